@@ -38,6 +38,12 @@ const LANES: usize = 2;
 /// How often the output of a running program is read.
 const LOOK: Duration = Duration::from_millis(100);
 
+/// How many of a program's panics are repeated at the end, how many lines of each, and how many characters of each line. An
+/// assertion that compares two values has three lines; the values may be whole outputs.
+const PANICS: usize = 5;
+const PANIC_LINES: usize = 9;
+const PANIC_COLUMNS: usize = 500;
+
 /// What all runs share.
 struct Lanes<'a> {
     context: &'a Context,
@@ -58,6 +64,20 @@ struct Running {
 struct End {
     status: ExitStatus,
     took: Duration,
+}
+
+/// A program whose tests did not all pass.
+struct Failed {
+    /// The command that runs it again, and what failed.
+    again: String,
+    /// See [`panics`].
+    panics: String,
+}
+
+impl Failed {
+    fn because(choice: &str, error: &anyhow::Error) -> Self {
+        Self { again: format!("cargo xtask test {choice}   # {error:#}"), panics: String::new() }
+    }
 }
 
 /// Runs all programs, each with `threads` tests at once. All but the patient one start when `ready` is done. The error
@@ -103,12 +123,12 @@ pub(super) fn run(
         for program in running.into_iter().chain(patiently_running) {
             match show(&program, out) {
                 Ok(again) => failed.extend(again),
-                Err(error) => failed.push(format!("cargo xtask test {}   # {error:#}", program.choice)),
+                Err(error) => failed.push(Failed::because(&program.choice, &error)),
             }
         }
         // If the other programs could not start, the earlier failures are still shown.
         if let Err(error) = others.join().map_err(|_| anyhow!("running the tests panicked")).flatten() {
-            failed.push(format!("cargo xtask test   # {error:#}"));
+            failed.push(Failed::because("", &error));
         }
         failed
     });
@@ -117,7 +137,8 @@ pub(super) fn run(
         say::line(&format!("tests: all passed in {took}; what they said is in {}", lanes.outputs.display()));
         return Ok(());
     }
-    bail!("some tests failed in {took}; to run them again:\n  {}", failed.join("\n  "))
+    let (again, panics): (Vec<_>, Vec<_>) = failed.into_iter().map(|failed| (failed.again, failed.panics)).unzip();
+    bail!("some tests failed in {took}:{}\nto run them again:\n  {}", panics.concat(), again.join("\n  "))
 }
 
 /// Puts the long programs first.
@@ -152,9 +173,8 @@ impl Lanes<'_> {
     }
 }
 
-/// Shows the output of a program as it comes, until the program ends. If it failed, returns the command that runs it
-/// again.
-fn show(program: &Running, out: &mut dyn Write) -> Result<Option<String>> {
+/// Shows the output of a program as it comes, until the program ends.
+fn show(program: &Running, out: &mut dyn Write) -> Result<Option<Failed>> {
     let choice = &program.choice;
     say::line(&format!("{choice} ..."));
     let mut said = File::open(&program.output).with_context(|| format!("failed to read {}", program.output.display()))?;
@@ -172,14 +192,37 @@ fn show(program: &Running, out: &mut dyn Write) -> Result<Option<String>> {
         return Ok(None);
     }
     say::line(&format!("{choice}: FAILED in {took} ({})", end.status));
-    let names = failed_tests(&String::from_utf8_lossy(&fs::read(&program.output).unwrap_or_default()));
-    Ok(Some(format!("cargo xtask test {choice}   # {}", names.join(", "))))
+    let output = fs::read(&program.output).unwrap_or_default();
+    let output = String::from_utf8_lossy(&output);
+    let again = format!("cargo xtask test {choice}   # {}", failed_tests(&output).join(", "));
+    Ok(Some(Failed { again, panics: panics(&output) }))
 }
 
 /// The names of the failed tests in libtest's output.
 fn failed_tests(output: &str) -> Vec<String> {
     let names = output.lines().filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
     names.map(str::to_owned).collect()
+}
+
+/// The last panics in libtest's output, each on lines of its own. Whoever sees only the end of a long log learns from them
+/// what went wrong.
+fn panics(output: &str) -> String {
+    let mut panics: Vec<String> = Vec::new();
+    let mut left = 0;
+    for line in output.lines() {
+        if line.starts_with("thread '") && line.contains(" panicked at ") {
+            panics.push(String::new());
+            left = PANIC_LINES;
+        } else if line.starts_with("note: ") || line.starts_with("failures:") || line.starts_with("---- ") {
+            left = 0;
+        }
+        if let Some(panic) = panics.last_mut().filter(|_| left > 0 && !line.is_empty()) {
+            panic.push_str("\n  ");
+            panic.extend(line.chars().take(PANIC_COLUMNS));
+            left -= 1;
+        }
+    }
+    panics.split_off(panics.len().saturating_sub(PANICS)).concat()
 }
 
 #[cfg(test)]
@@ -223,13 +266,19 @@ mod tests {
         let scripts = [
             ("runner-simulated", "simulated", "sleep 0.3; echo 'test slow::one ... FAILED'; exit 101"),
             ("good", "tests", "echo $CARGO_PKG_NAME with $RUST_TEST_THREADS"),
-            ("bad", "tests", "echo 'test deep::two ... FAILED'; echo 'test deep::three ... ok'; exit 101"),
+            (
+                "bad",
+                "tests",
+                r#"echo 'test deep::two ... FAILED'; echo 'test deep::three ... ok'
+                   printf "thread 'deep::two' (7) panicked at a.rs:1:2:\\nan error\\nnote: run with\\n\\nfailures:\\n"; exit 101"#,
+            ),
             ("killed", "tests", "kill -9 $$"),
         ];
         let (ended, said) = run_scripts("fails", &scripts, || Ok(()));
         let error = ended.unwrap_err().to_string();
         assert!(said.contains("good with 3\n") && said.contains("deep::three ... ok"), "{said}");
-        for named in ["simulated   # slow::one", "-p bad --test tests   # deep::two\n", "-p killed --test tests"] {
+        let why = "\n  thread 'deep::two' (7) panicked at a.rs:1:2:\n  an error\nto run them again:";
+        for named in ["simulated   # slow::one", why, "-p bad --test tests   # deep::two\n", "-p killed --test tests"] {
             assert!(error.contains(named), "{named}: {error}");
         }
         assert!(!error.contains("good"), "{error}");
