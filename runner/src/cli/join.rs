@@ -211,6 +211,7 @@ pub(super) fn run_config(
         profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),
         copy_rate: None,
+        backup: chosen.policy.as_ref().and_then(|file| file.policy.spec.backup.clone()),
         certificates: None,
     }
 }

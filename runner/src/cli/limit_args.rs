@@ -26,7 +26,7 @@ pub(super) struct LimitArgs {
     stale_learner: Option<StaleLearner>,
     /// What to do if this node's learner has all the data but etcd delays serving for 7 s [default: restart]
     #[arg(long, value_parser = word::<SilentLearner>(&[
-        "Restart it once, before it has a vote, if the launcher can (process, systemd)",
+        "Restart it once, before it has a vote, unless --launcher is external",
         "Wait until it serves",
     ]))]
     silent_learner: Option<SilentLearner>,

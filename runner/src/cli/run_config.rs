@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -12,6 +13,7 @@ use super::cluster_args::Trust;
 use super::state_dir::MemberState;
 use crate::capabilities::{HostContext, SystemProvider};
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
+use crate::config::policy::Backup;
 use crate::distribution::Distribution;
 use crate::event::{Event, EventKind, EventSink};
 use crate::kubernetes::{KubernetesSession, KubernetesSettings};
@@ -20,13 +22,18 @@ use crate::launch::{
     StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
 };
 use crate::pipeline::{
-    DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder, Services,
-    Severity,
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
+    Services, Severity,
 };
 use crate::plugins::{Plugins, Recorder};
 use crate::report::Printer;
-use crate::seed::{Copier, Draft, LocalDisk};
+use crate::seed::{BackupFolder, Copier, Draft, LocalDisk};
 use crate::tls::ClientTls;
+
+/// How many backups of a cluster are usually kept.
+const BACKUPS: usize = 3;
+/// How old a backup may usually be for no new one to be made: changes of the members mostly follow each other.
+const NEW_ENOUGH: Duration = Duration::from_secs(10 * 60);
 
 /// The paths and names of everything that a run uses outside of runner.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -55,6 +62,9 @@ pub(super) struct RunConfig {
     /// The limit for copying a database, in bytes per second. `None` copies as fast as possible.
     #[serde(default)]
     pub(super) copy_rate: Option<u64>,
+    /// The backups that are made before the members change.
+    #[serde(default)]
+    pub(super) backup: Option<Backup>,
     /// The settings for Kubernetes, or `None` if the API is not used.
     #[serde(default)]
     pub(super) kubernetes: Option<KubernetesSettings>,
@@ -105,6 +115,7 @@ impl RunConfig {
             profile: None,
             lock_prefix: None,
             copy_rate: None,
+            backup: None,
             kubernetes: None,
             notes: Vec::new(),
             certificates: None,
@@ -200,7 +211,12 @@ impl RunConfig {
         let launcher = self.launcher.build(version_file, announce);
         let platform = session.map(KubernetesSession::platform);
         let seeder = self.seeder(&cluster, &*launcher);
-        Ok(Services { cluster, launcher, seeder, lock, policy, monitors, platform, sink })
+        let backups = self.backup.clone().map(|backup| {
+            let keep = backup.keep.map_or(BACKUPS, usize::from);
+            let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
+            Arc::new(BackupFolder::new(Arc::clone(&cluster), backup.folder, keep, max_age)) as Arc<dyn Backups>
+        });
+        Ok(Services { cluster, launcher, seeder, backups, lock, policy, monitors, platform, sink })
     }
 
     /// Creates a client of the cluster. If runner starts the member, it also tries the peer ports as that member. Another

@@ -9,8 +9,7 @@ use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
 use super::paths::absolute;
 use super::signals;
-use crate::cluster::{MemberView, View};
-use crate::pipeline::{Failure, Outcome, observe_led};
+use crate::pipeline::{Failure, Outcome, backup_source, observe_led};
 use crate::report::human;
 use crate::seed;
 
@@ -40,7 +39,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
     let cluster = args.cluster.trust.reader(&context.defaults)?;
     let view = observe_led(&*cluster, &endpoints).await?;
-    let Some((source, endpoint)) = source(&view) else {
+    let Some(source) = backup_source(&view) else {
         return Err(Failure::new(Outcome::Unreachable, "no voter is healthy").hint("`runner status` shows why"));
     };
     let (printer, file, began) = (context.printer, absolute(args.file), Instant::now());
@@ -50,29 +49,20 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             && told.elapsed() >= TELL_EVERY
         {
             *told = Instant::now();
-            printer.say(&format!("{} from {}", human::bytes_of(bytes, all), source.member.label()));
+            printer.say(&format!("{} from {}", human::bytes_of(bytes, all), source.name));
         }
     };
     let saved = tokio::select! {
         biased;
         () = signals::stop_requested() => return Err(Failure::interrupted()),
-        saved = seed::save(&cluster, endpoint, &file, &tell) => saved,
+        saved = seed::save(&cluster, &source, &file, &tell) => saved,
     };
     let bytes = saved.map_err(|problem| problem.ends(Outcome::RolledBack))?;
-    let (name, path) = (source.member.label(), file.display());
+    let (name, path) = (source.name, file.display());
     if context.global.output == Output::Json {
-        let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.member.id.to_string() });
+        let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.id.to_string() });
         let _ = context.printer.data(&format!("{said:#}"));
     }
     printer.say(&format!("saved {} of {name} in {path} after {}", human::bytes(bytes), human::duration(began.elapsed())));
     Ok(ExitStatus::Success)
-}
-
-/// Returns the member to copy and its endpoint: the healthy voter that has applied most, and the leader only if it is alone,
-/// because every write waits for it.
-fn source(view: &View) -> Option<(&MemberView, &String)> {
-    let applied = |seen: &MemberView| seen.status.as_ref().map_or(0, |status| status.raft_applied_index);
-    let healthy = view.voters().filter(|seen| seen.healthy());
-    let best = healthy.max_by_key(|seen| (view.leader != Some(seen.member.id), applied(seen)))?;
-    Some((best, best.endpoint.as_ref()?))
 }

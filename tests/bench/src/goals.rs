@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
 use crate::stats::Spread;
 
@@ -19,6 +20,8 @@ const RESIDENT_MIB: f64 = 64.0;
 const LINEAR: f64 = 1.5;
 const HOOK_BY_PLUGIN: f64 = 20.0;
 const CHECK_BY_HEALTH: f64 = 1.2;
+/// How many times as long as wasmtime's own instance a call of a large plugin may take.
+const CALL_BY_INSTANCE: f64 = 2.0;
 
 /// How much worse than its bound a figure may be before `--short` fails: other programs may have disturbed a round.
 const FAR: f64 = 1.5;
@@ -80,6 +83,14 @@ impl Goal {
     pub(crate) fn decision(hook_by_plugin: Spread) -> Self {
         let text = format!("a plugin call at least {HOOK_BY_PLUGIN} times faster than a compiled exec hook");
         Self::at_least(text, format!("{:.1} times", hook_by_plugin.median), hook_by_plugin.median, HOOK_BY_PLUGIN)
+    }
+
+    /// A large plugin's call must not take much longer than wasmtime needs for its instance.
+    pub(crate) fn language(language: &Language) -> Self {
+        let text =
+            format!("a call of {} at most {CALL_BY_INSTANCE} times what wasmtime's own instance takes", language.name);
+        let times = language.call_by_instance.median;
+        Self::at_most(text, format!("{times:.2} times"), times, CALL_BY_INSTANCE)
     }
 
     /// A plugin call must not be slower than a webhook.

@@ -38,6 +38,9 @@ struct Arguments {
     /// The plugins to join with; `steady-sync.wasm` must be among them
     #[arg(long, value_name = "FILE", num_args = 1.., required = true)]
     plugins: Vec<PathBuf>,
+    /// Further plugins that decide on promotions, to be measured beside wasmtime alone
+    #[arg(long, value_name = "FILE", num_args = 1..)]
+    languages: Vec<PathBuf>,
     /// Rounds of joins on each etcd; each round joins once in every way
     #[arg(long, value_name = "N", default_value_t = 10)]
     rounds: usize,
@@ -113,6 +116,7 @@ async fn main() -> Result<()> {
     let decisions = plugin::measure(steady_sync, &bench.warm_cache, &hook, arguments.decisions).await?;
     eprintln!("bench: 1, 10 and 100 plugins, {} rounds", arguments.crowd_rounds);
     let crowds = plugin::many_plugins::measure(steady_sync, &bench.warm_cache, arguments.crowd_rounds).await?;
+    let languages = plugin::languages::measure(&arguments.languages, &bench.warm_cache, arguments.decisions).await?;
     let mut joins = Vec::new();
     for binary in &binaries {
         let stalls = binary.number() >= (3, 6, 0);
@@ -129,13 +133,15 @@ async fn main() -> Result<()> {
     };
     let mut goals: Vec<_> = joins.iter().flat_map(Rows::goals).collect();
     goals.extend(Goal::linear(&crowds));
+    goals.extend(languages.iter().map(Goal::language));
     if !cfg!(debug_assertions) {
         goals.extend([Goal::decision(decisions.hook_by_plugin), Goal::webhook(decisions.webhook_by_plugin)]);
         goals.extend(startup.iter().map(|startup| Goal::check(startup.check_by_health)));
     }
     let missed = arguments.short && goals.iter().any(|goal| goal.far);
     let versions = binaries.into_iter().map(|binary| binary.version).collect();
-    let report = Report { command: arguments.called, machine, versions, joins, decisions, crowds, startup, goals };
+    let report =
+        Report { command: arguments.called, machine, versions, joins, decisions, crowds, languages, startup, goals };
     println!("{}", table::render(&report));
     if let Some(folder) = &arguments.results {
         results::write(folder, &report)?;

@@ -9,6 +9,7 @@ use crate::goals::Goal;
 use crate::join::{Contender, Measured};
 use crate::machine::Machine;
 use crate::plugin::Decisions;
+use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
 use crate::starts::Starts;
 use crate::startup::Startup;
@@ -23,6 +24,7 @@ pub(crate) struct Report {
     pub(crate) joins: Vec<Rows>,
     pub(crate) decisions: Decisions,
     pub(crate) crowds: Vec<ManyPlugins>,
+    pub(crate) languages: Vec<Language>,
     /// `None` without joins, or without an etcdctl.
     pub(crate) startup: Option<Startup>,
     pub(crate) goals: Vec<Goal>,
@@ -63,7 +65,10 @@ pub(crate) struct Row {
     pub(crate) others_cpu: Spread,
     pub(crate) others_sent: Spread,
     pub(crate) slowest_write: Spread,
+    pub(crate) write_p99: Spread,
     pub(crate) failed_writes: usize,
+    pub(crate) processor: Option<Spread>,
+    pub(crate) estimate_off: Option<Spread>,
 }
 
 /// The steps of a join, in the order in which they are shown.
@@ -92,6 +97,9 @@ impl Row {
             others_cpu: of(|m| m.others.cpu_ms)?,
             others_sent: of(|m| m.others.sent_mb)?,
             slowest_write: of(|m| m.slowest_write)?,
+            write_p99: of(|m| m.write_p99)?,
+            processor: some(|m| m.processor),
+            estimate_off: some(|m| m.estimate_off),
             failed_writes: all.iter().map(|m| m.failed_writes).sum(),
         })
     }

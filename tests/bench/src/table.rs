@@ -3,6 +3,7 @@
 use crate::goals::Goal;
 use crate::join::Contender;
 use crate::plugin::Decisions;
+use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
 use crate::report::{Report, Rows};
 use crate::starts::Starts;
@@ -18,6 +19,7 @@ pub(crate) fn render(report: &Report) -> String {
         joins(rows, &mut lines);
     }
     decisions(&report.decisions, &mut lines);
+    languages(&report.languages, &mut lines);
     crowds(&report.crowds, &mut lines);
     if let Some(times) = &report.startup {
         startup(times, &mut lines);
@@ -59,6 +61,7 @@ fn joins(rows: &Rows, lines: &mut Vec<String>) {
         "others: processor",
         "others: sent",
         "longest write",
+        "99 % of writes",
         "failed writes",
         "comparing the data",
     ];
@@ -71,6 +74,7 @@ fn joins(rows: &Rows, lines: &mut Vec<String>) {
             cell(row.others_cpu, 0),
             cell(row.others_sent, 1),
             cell(row.slowest_write, 0),
+            cell(row.write_p99, 1),
             row.failed_writes.to_string(),
             some(row.compared, 0),
         ];
@@ -88,6 +92,16 @@ fn joins(rows: &Rows, lines: &mut Vec<String>) {
     for (name, mib) in &rows.resident_mib {
         lines.push(format!("  {:NAME$} {:>28}", format!("{name}: peak resident, MiB"), spread(*mib, 1)));
     }
+    for row in &rows.rows {
+        if let (Some(processor), Some(off)) = (row.processor, row.estimate_off) {
+            lines.push(format!(
+                "  {}: uses {:.1} % of a processor while the data comes; its estimates are off by {:.0} % at most",
+                row.contender.name(),
+                processor.median,
+                off.max
+            ));
+        }
+    }
     lines.push(String::new());
 }
 
@@ -103,6 +117,24 @@ fn decisions(decisions: &Decisions, lines: &mut Vec<String>) {
     if let Some(python) = decisions.python {
         let ratio = format!("{:.0}", python.median / decisions.plugin.median);
         lines.push(format!("  {:NAME$} {:>28}   {ratio:>21}", "exec hook, python3", spread(python, 0)));
+    }
+    lines.push(String::new());
+}
+
+fn languages(languages: &[Language], lines: &mut Vec<String>) {
+    if languages.is_empty() {
+        return;
+    }
+    lines.push("the same decision in other languages, min / median / max in us".to_owned());
+    lines.push(format!("  {:24} {:>27} {:>27} {:>21}", "", "wasmtime's own instance", "plugin call", "by the instance"));
+    for language in languages {
+        lines.push(format!(
+            "  {:24} {:>27} {:>27} {:>21}",
+            language.name,
+            spread(language.instance, 0),
+            spread(language.call, 0),
+            spread(language.call_by_instance, 1)
+        ));
     }
     lines.push(String::new());
 }

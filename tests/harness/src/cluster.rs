@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, Client, ConnectOptions, MemberAddOptions};
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 
 use crate::member::SERVE;
 use crate::{
@@ -157,6 +158,16 @@ impl RealCluster {
         for number in 0..megabytes {
             client.put(format!("fill/{number}"), value.clone(), None).await.expect("the cluster takes writes");
         }
+    }
+
+    /// Adds this many small entries to the log.
+    pub async fn write_entries(&self, entries: usize) {
+        let client = self.client().await;
+        let writes = stream::iter(0..entries).map(|number| {
+            let mut client = client.clone();
+            async move { client.put(format!("small/{number}"), "x", None).await.map(drop) }
+        });
+        writes.buffer_unordered(64).try_collect::<()>().await.expect("the cluster takes writes");
     }
 
     async fn attempt(options: &ClusterOptions) -> anyhow::Result<Self> {

@@ -13,7 +13,7 @@ pub use binaries::{
     repository, runner_bin, target_dir,
 };
 pub use cluster::{ClusterOptions, RealCluster, connect};
-pub use control_plane::{ControlPlane, Parts, RealNode};
+pub use control_plane::{ControlPlane, Parts, RealNode, note};
 pub use hosts::{Family, Host, Network, in_a_network_of_its_own};
 pub use kube_api::{Call, InjectedFault, KubeApi};
 pub use kubeadm::Kubeadm;

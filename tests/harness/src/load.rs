@@ -30,8 +30,8 @@ pub struct LoadReport {
     pub written: u64,
     /// The error of each write that failed.
     pub failures: Vec<String>,
-    /// How long the slowest write took.
-    pub slowest: Duration,
+    /// How long each write took, also if it failed.
+    pub times: Vec<Duration>,
 }
 
 impl Load {
@@ -50,6 +50,11 @@ impl Load {
 }
 
 impl LoadReport {
+    /// How long the slowest write took.
+    pub fn slowest(&self) -> Duration {
+        self.times.iter().max().copied().unwrap_or_default()
+    }
+
     /// Panics unless something was written and nothing failed.
     pub fn expect_no_failure(&self) {
         assert!(self.written > 0, "nothing was written: {self:?}");
@@ -82,7 +87,7 @@ async fn write(client: Client, mut stopped: oneshot::Receiver<()>) -> LoadReport
             Ok(Err(error)) => report.failures.push(error.to_string()),
             Err(_) => report.failures.push(format!("no answer within {TOO_SLOW:?}")),
         }
-        report.slowest = report.slowest.max(start.elapsed());
+        report.times.push(start.elapsed());
         tokio::time::sleep(PAUSE).await;
     }
     report

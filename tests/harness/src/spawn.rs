@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use jiff::Timestamp;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -155,6 +156,17 @@ impl Finished {
     /// The events of this kind.
     pub fn events_of(&self, kind: &str) -> Vec<Value> {
         events(&self.stdout).filter(|e| e["kind"] == kind).collect()
+    }
+
+    /// Returns the time from the first event of this kind that `fits` to the end of a step, or `None` if no event fits.
+    /// Panics if the step did not end after it.
+    pub fn to_the_end_of(&self, step: &str, kind: &str, fits: impl Fn(&Value) -> bool) -> Option<Duration> {
+        let first = |kind: &str, fits: &dyn Fn(&Value) -> bool| {
+            let event = self.events_of(kind).into_iter().find(|event| fits(event))?;
+            Some(event["at"].as_str()?.parse::<Timestamp>().expect("a time"))
+        };
+        let ended = first("step-finished", &|event| event["step"] == step).expect("the step has ended");
+        Some(ended.duration_since(first(kind, &fits)?).try_into().expect("it is before the end"))
     }
 }
 

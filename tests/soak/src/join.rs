@@ -28,7 +28,7 @@ pub(crate) async fn copied(site: &mut Site, kind: &str, tally: &mut Tally) -> Re
     ensure!(cluster_version(newest).await?.is_some(), "it does not tell the cluster's version, which was in its copy");
     tally.joins += 1;
     tally.writes += writes.written;
-    tally.slowest_write = tally.slowest_write.max(writes.slowest);
+    tally.slowest_write = tally.slowest_write.max(writes.slowest());
     tally.snapshots += usize::from(finding("copy-overtaken").is_some());
     tally.uncompared += usize::from(finding("not-compared").is_some());
     tally.took.entry(kind.to_owned()).or_default().push(start_to_read(&run)?);

@@ -9,6 +9,9 @@ use crate::{context::Context, guests, process, say, setup};
 /// One reference plugin for each role.
 const PLUGINS: [&str; 3] = ["version-window", "steady-sync", "run-summary"];
 
+/// The same decision in other languages, measured if `cargo xtask guests` has built them.
+const LANGUAGES: [&str; 4] = ["rust-caught-up", "go-caught-up", "js-caught-up", "python-caught-up"];
+
 /// Joins a few members with the runner that the tests have built. Returns an error if a goal is missed by more than half,
 /// twice: the machine may have had other work the first time.
 pub(crate) fn short(context: &Context) -> Result<()> {
@@ -44,6 +47,14 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
         "--called={}",
         ["cargo xtask bench"].into_iter().chain(arguments.iter().map(String::as_str)).collect::<Vec<_>>().join(" ")
     ));
+    let (languages, missing): (Vec<_>, Vec<_>) =
+        LANGUAGES.map(|name| guests::component(context, name)).into_iter().partition(|file| file.is_file());
+    if !languages.is_empty() {
+        bench.arg("--languages").args(languages);
+    }
+    if !missing.is_empty() {
+        say::line("plugins in other languages are not all built, and only some are measured; hint: cargo xtask guests");
+    }
     bench.args(arguments);
     Err(bench.exec()).context("failed to start runner-bench")
 }

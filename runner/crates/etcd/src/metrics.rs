@@ -55,15 +55,17 @@ fn parse(page: &str) -> MemberMetrics {
     for line in page.lines().filter(|line| line.starts_with("etcd_")) {
         let Some((name, value)) = sample(line) else { continue };
         match name {
+            "etcd_server_id" => found.member = line.split('"').nth(1).and_then(|id| id.parse().ok()),
             "etcd_server_proposals_applied_total" => found.applied_index = Some(whole(value)),
             "etcd_server_proposals_committed_total" => found.committed_index = Some(whole(value)),
             "etcd_network_peer_received_bytes_total" => {
-                found.received_bytes = Some(found.received_bytes.unwrap_or(0) + whole(value));
+                found.received_bytes = Some(found.received_bytes.unwrap_or(0).saturating_add(whole(value)));
             }
             "etcd_server_proposals_pending" => found.proposals_pending = Some(whole(value)),
+            "etcd_debugging_mvcc_keys_total" => found.keys = Some(whole(value)),
             "etcd_server_has_leader" => found.has_leader = Some(value > 0.0),
             "etcd_network_snapshot_receive_success" => {
-                found.snapshots_received = Some(found.snapshots_received.unwrap_or(0) + whole(value));
+                found.snapshots_received = Some(found.snapshots_received.unwrap_or(0).saturating_add(whole(value)));
             }
             "etcd_network_snapshot_receive_inflights_total" | "etcd_server_snapshot_apply_in_progress_total" => {
                 in_flight = Some(in_flight.unwrap_or(0.0) + value);
@@ -103,9 +105,12 @@ mod tests {
             etcd_network_snapshot_receive_inflights_total{From=\"a1\"} 1\n\
             etcd_network_snapshot_receive_success{From=\"a1\"} 2\n\
             etcd_server_has_leader 1\n\
+            etcd_server_id{server_id=\"8e9e05c52164694d\"} 1\n\
+            etcd_debugging_mvcc_keys_total 9.7656e+05\n\
             etcd_server_proposals_pending 3\n\
             etcd_server_snapshot_apply_in_progress_total 0\n";
         let expected = MemberMetrics {
+            member: Some(MemberId(0x8e9e_05c5_2164_694d)),
             applied_index: Some(1_234_000),
             committed_index: Some(1_235_000),
             received_bytes: Some(123),
@@ -113,8 +118,15 @@ mod tests {
             snapshots_received: Some(2),
             proposals_pending: Some(3),
             has_leader: Some(true),
+            keys: Some(976_560),
         };
         assert_eq!(parse(page), expected);
+    }
+
+    #[test]
+    fn absurd_counters_have_a_sum() {
+        let line = "etcd_network_peer_received_bytes_total{From=\"a1\"} 1e30\n";
+        assert_eq!(parse(&line.repeat(2)).received_bytes, Some(u64::MAX));
     }
 
     #[test]

@@ -35,6 +35,7 @@ mod flags;
 mod known_version;
 mod log;
 mod mark;
+mod member_processes;
 mod operator_args;
 mod preflight;
 mod process;

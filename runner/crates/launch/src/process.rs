@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::data_dir::Claim;
 use super::flags::{self, FlagInput};
+use super::member_processes::MemberProcesses;
 use super::process_table::{self, Process};
 use super::program::EtcdProgram;
 use super::version::EtcdVersion;
@@ -32,6 +33,7 @@ const IN_BETWEEN: Duration = Duration::from_secs(10);
 pub struct ProcessLauncher {
     config: ProcessConfig,
     program: EtcdProgram,
+    processes: MemberProcesses,
     child: Mutex<OurChild>,
     starting: tokio::sync::Mutex<()>,
 }
@@ -50,7 +52,8 @@ impl ProcessLauncher {
         config.etcd = program.path().to_owned();
         config.log_file = data_dir::normal(&config.log_file);
         config.member.make_absolute();
-        Self { config, program, child: Mutex::default(), starting: tokio::sync::Mutex::default() }
+        let processes = MemberProcesses::new(&config.member.data_dir, &config.etcd);
+        Self { config, program, processes, child: Mutex::default(), starting: tokio::sync::Mutex::default() }
     }
 
     /// Remembers the program's version in this file, so that later runs need not ask for it.
@@ -116,8 +119,7 @@ impl ProcessLauncher {
         let deadline = Instant::now() + IN_BETWEEN;
         loop {
             self.reap();
-            let (dir, program) = (self.config.member.data_dir.clone(), self.config.etcd.clone());
-            let found = blocking(move || process_table::find(&dir, &program)).await;
+            let found = self.processes.all().await;
             let ours = self.child.lock().unwrap_or_else(PoisonError::into_inner).process.is_some();
             if !found.is_empty() || !ours || Instant::now() >= deadline {
                 return found;
@@ -233,8 +235,15 @@ impl Launcher for ProcessLauncher {
         Ok(true)
     }
 
+    async fn age(&self) -> Option<Duration> {
+        self.processes.age().await
+    }
+
     async fn running(&self) -> Running {
-        if self.find().await.is_empty() { Running::No { log: self.last_words() } } else { Running::Yes }
+        match self.processes.any().await || !self.find().await.is_empty() {
+            true => Running::Yes,
+            false => Running::No { log: self.last_words() },
+        }
     }
 
     async fn where_to_look(&self) -> Vec<String> {

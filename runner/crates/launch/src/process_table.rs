@@ -78,15 +78,22 @@ fn of_program(program: &str) -> Vec<(PathBuf, Vec<String>)> {
 /// Returns the start times of all running processes of this program, whoever started them. They are accurate to 10 ms.
 pub(super) fn started(program: &str) -> Vec<SystemTime> {
     let (now, up) = both_clocks();
-    let began = |folder: PathBuf| {
-        let stat = fs::read_to_string(folder.join("stat")).ok()?;
-        // The program's name is in parentheses and may contain anything. The start time, in ticks since boot, is field
-        // 22 in proc(5).
-        let ticks: u64 = stat.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
-        let since_boot = Duration::from_millis(ticks * 1000 / clock_ticks_per_second());
-        Some(now - up.checked_sub(since_boot)?)
-    };
+    let began = |folder: PathBuf| Some(now - up.checked_sub(start(&folder)?)?);
     of_program(program).into_iter().filter_map(|(folder, _)| began(folder)).collect()
+}
+
+/// Returns how long this process has been running, accurate to 10 ms, or `None` if it has ended.
+pub(super) fn age(pid: Pid) -> Option<Duration> {
+    both_clocks().1.checked_sub(start(&PathBuf::from(format!("/proc/{pid}")))?)
+}
+
+/// Returns when a process was started, as the time since boot. `folder` is the process's folder in /proc.
+fn start(folder: &Path) -> Option<Duration> {
+    let stat = fs::read_to_string(folder.join("stat")).ok()?;
+    // The program's name is in parentheses and may contain anything. The start time, in ticks since boot, is field 22 in
+    // proc(5).
+    let ticks: u64 = stat.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
+    Some(Duration::from_millis(ticks * 1000 / clock_ticks_per_second()))
 }
 
 /// Returns the time of day and the time since boot at the same moment. Of several readings, uses the one with the least
@@ -202,7 +209,8 @@ impl Process {
     }
 }
 
-fn uses(pid: Pid, data_dir: &Path, program: &Path) -> bool {
+/// Whether this is an etcd process that uses this data directory.
+pub(super) fn uses(pid: Pid, data_dir: &Path, program: &Path) -> bool {
     let proc = PathBuf::from(format!("/proc/{pid}"));
     let Some(arguments) = arguments_of(&proc) else { return false };
     if !arguments.first().is_some_and(|name| is_etcd(&proc, name, program)) {

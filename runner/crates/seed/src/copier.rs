@@ -10,6 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::time::Instant;
 
+use super::source_watch::given_up;
 use super::{Contents, ContentsError, Disk, Draft, Prepared, SeedError, StreamCheck, StreamError};
 use runner_core::Problem;
 use runner_core::cluster::{AlarmKind, Cluster, ClusterError, MemberStatus, Version, advice};
@@ -27,13 +28,6 @@ const PIECE: u64 = 32 << 10;
 /// How long to wait before a follower is asked again for a revision that it has not reached. etcd's default heartbeat
 /// interval is 100 ms.
 const BEHIND: Duration = Duration::from_millis(50);
-
-/// How often the source is checked during a copy. The copy is a long read, so the source cannot reuse pages that are
-/// freed meanwhile.
-const WATCH: Duration = Duration::from_secs(5);
-
-/// After how many checks in a row without an answer a copy is given up.
-const SILENCES: usize = 2;
 
 /// The percentage of its quota at which the source's database ends a copy: a database that exceeds its quota accepts no
 /// more writes.
@@ -124,6 +118,35 @@ impl Copier {
         read.await.map_err(|problem| CopyError { again: false, problem })?
     }
 
+    /// Receives the whole database, and returns its length. `before` is the source's status before the copy.
+    async fn receive(&self, number: u64, source: &Source, before: &MemberStatus, tell: Tell<'_>) -> Result<u64, CopyError> {
+        let mut stream = self.cluster.snapshot(&source.endpoint).await.map_err(|error| unreached(&error))?;
+        let batch = self.rate.map_or(BATCH, |rate| (rate / 8).clamp(PIECE, BATCH)) as usize;
+        let (mut check, mut held, mut total) = (StreamCheck::default(), Vec::with_capacity(batch), 0);
+        let began = Instant::now();
+        while let Some(piece) = stream.next().await.map_err(|error| unreached(&error))? {
+            // The copy's state is that of a moment between the two calls.
+            if check.length() == 0 && self.proven(source).await?.raft_term != before.raft_term {
+                return Err(again("the cluster held an election as the copy began".to_owned()));
+            }
+            check.push(&piece.bytes, piece.remaining).map_err(|error| damaged(source, error))?;
+            total = total.max(check.length() + piece.remaining);
+            held.extend_from_slice(&piece.bytes);
+            if held.len() >= batch {
+                self.write(number, std::mem::replace(&mut held, Vec::with_capacity(batch))).await?;
+                tell(check.length(), total);
+                if let Some(rate) = self.rate {
+                    // The source waits while nothing is read: HTTP/2 sends no more than was asked for.
+                    tokio::time::sleep_until(began + Duration::from_secs_f64(check.length() as f64 / rate as f64)).await;
+                }
+            }
+        }
+        self.write(number, held).await?;
+        let length = check.finish().map_err(|error| damaged(source, error))?;
+        tell(length, length);
+        Ok(length)
+    }
+
     /// Returns the source's status once it has applied an entry that was written for this purpose. Every entry before
     /// that one is then in its database with its own term, and is reflected in the term that the status reports. The
     /// reason is that etcd sets an entry's index and term in the database, then its term for the status, and answers
@@ -203,44 +226,13 @@ impl Seeder for Copier {
     async fn copy(&self, source: &Source, tell: Tell<'_>) -> Result<Copied, CopyError> {
         let number = self.begin().await?;
         let before = self.proven(source).await?;
-        let mut stream = self.cluster.snapshot(&source.endpoint).await.map_err(|error| unreached(&error))?;
-        let batch = self.rate.map_or(BATCH, |rate| (rate / 8).clamp(PIECE, BATCH)) as usize;
-        let (mut check, mut held, mut total) = (StreamCheck::default(), Vec::with_capacity(batch), 0);
-        let (began, mut looked, mut silent) = (Instant::now(), None::<Instant>, 0);
-        while let Some(piece) = stream.next().await.map_err(|error| unreached(&error))? {
-            check.push(&piece.bytes, piece.remaining).map_err(|error| damaged(source, error))?;
-            total = total.max(check.length() + piece.remaining);
-            held.extend_from_slice(&piece.bytes);
-            match looked {
-                // Checked at the first piece: the copy's state is that of a moment between the two calls.
-                None if self.proven(source).await?.raft_term != before.raft_term => {
-                    return Err(again("the cluster held an election as the copy began".to_owned()));
-                }
-                Some(at) if at.elapsed() < WATCH => {}
-                None => looked = Some(Instant::now()),
-                Some(_) => {
-                    // A source that no longer answers may itself be waiting for the end of the copy: a defragmentation
-                    // does, and blocks all writes.
-                    silent = match self.cluster.status_and_quota(&source.endpoint).await {
-                        Ok(told) => judge(source, told, true).map(|_| 0)?,
-                        Err(error) if silent + 1 == SILENCES => return Err(unreached(&error)),
-                        Err(_) => silent + 1,
-                    };
-                    looked = Some(Instant::now());
-                }
+        let length = tokio::select! {
+            biased;
+            length = self.receive(number, source, &before, tell) => length?,
+            error = given_up(&self.cluster, source, |status, quota| judge(source, (status, quota), true).map(drop)) => {
+                return Err(error);
             }
-            if held.len() >= batch {
-                self.write(number, std::mem::replace(&mut held, Vec::with_capacity(batch))).await?;
-                tell(check.length(), total);
-                if let Some(rate) = self.rate {
-                    // The source waits while nothing is read: HTTP/2 sends no more than was asked for.
-                    tokio::time::sleep_until(began + Duration::from_secs_f64(check.length() as f64 / rate as f64)).await;
-                }
-            }
-        }
-        self.write(number, held).await?;
-        let length = check.finish().map_err(|error| damaged(source, error))?;
-        tell(length, length);
+        };
         let contents = self.arrived(number, length).await?;
         if contents.cluster_version.map(Version::line) != Version::parse(&before.version).map(Version::line) {
             let agreed = contents.cluster_version.map_or_else(|| "none".to_owned(), |version| version.to_string());
@@ -364,7 +356,7 @@ fn again(text: String) -> CopyError {
     CopyError { again: true, problem: Problem::new(text) }
 }
 
-fn unreached(error: &ClusterError) -> CopyError {
+pub(crate) fn unreached(error: &ClusterError) -> CopyError {
     CopyError { again: true, problem: not_copied(error) }
 }
 

@@ -3,6 +3,7 @@
 //! Reads etcd's files as etcd wrote them, trusts nothing in them unchecked, and writes the files from which etcd
 //! starts. `runner-core` decides when a join begins with a copy, and whether the cluster may have the member.
 
+mod backups;
 mod bolt;
 mod contents;
 mod copier;
@@ -10,11 +11,13 @@ mod disk;
 mod draft;
 mod save;
 mod snap;
+mod source_watch;
 mod stream;
 #[cfg(test)]
 mod testing;
 mod v2_store;
 
+pub use backups::BackupFolder;
 pub use bolt::{BoltError, ReadAt};
 pub use contents::{Contents, ContentsError};
 pub use copier::Copier;

@@ -1,41 +1,100 @@
 //! Saves a member's database in a file, as `etcdctl snapshot save` does.
 
-use std::io::Write as _;
-use std::path::Path;
+use std::fs::{self, DirEntry, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use tempfile::NamedTempFile;
+use tokio::time::timeout;
 
 use super::StreamCheck;
-use super::copier::not_copied;
-use runner_core::Problem;
+use super::copier::{not_copied, unreached};
+use super::source_watch::given_up;
+use runner_core::cluster::{AlarmKind, MemberStatus};
+use runner_core::pipeline::{CopyError, Source, Tell};
+use runner_core::{Problem, human};
 use runner_etcd::EtcdCluster;
 use runner_launch::blocking;
 
 /// The most bytes that are written at once.
 const BATCH: usize = 1 << 20;
 
-/// Saves the database of the member at this endpoint, and returns its size in bytes. `etcdutl snapshot restore` reads the
-/// file. It appears under its name once it is complete and on the disk; only this user can read it, as it may hold secrets.
-/// `tell` gets the bytes so far, and all.
+/// The end of an unfinished file's name.
+const UNFINISHED: &str = ".runner-unfinished";
+
+/// How old an unfinished file must be to be removed. A new one is locked a moment after it was created.
+const ABANDONED: Duration = Duration::from_secs(60);
+
+/// How long a write may take. Meanwhile the source keeps all old pages.
+const HANGS: Duration = Duration::from_secs(60);
+
+/// The percentage of its quota at which the source's database ends a copy of it. Somebody may want to save a database that is
+/// almost full.
+const FULL: u64 = 98;
+
+/// Saves the member's database, and returns its size in bytes. `etcdutl snapshot restore` reads the file. It appears under its
+/// name once it is complete and on the disk; only this user can read it, as it may hold secrets. `tell` gets the bytes so far,
+/// and all.
 ///
 /// This proves that the database arrived as it was sent, and not that the member's own data is whole.
 ///
 /// # Errors
 ///
-/// Fails if the file exists or cannot be written, or if the database does not arrive completely.
-pub async fn save(
-    cluster: &EtcdCluster,
-    endpoint: &str,
-    file: &Path,
-    tell: &(dyn Fn(u64, u64) + Sync),
-) -> Result<u64, Problem> {
-    let cannot = |error: &dyn std::fmt::Display| Problem::new(format!("cannot write {}: {error}", file.display()));
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+/// Fails if the file exists or cannot be written, if the database does not arrive completely, or if the source runs out of
+/// space meanwhile.
+pub async fn save(cluster: &EtcdCluster, source: &Source, file: &Path, tell: Tell<'_>) -> Result<u64, Problem> {
     if file.exists() {
         return Err(Problem::new(format!("{} exists already", file.display())).hint("give another name"));
     }
-    let mut draft = NamedTempFile::new_in(folder).map_err(|error| cannot(&error))?;
-    let mut stream = cluster.snapshot(endpoint).await.map_err(|error| not_copied(&error))?;
+    let before = cluster.status_and_quota(&source.endpoint).await.map_err(|error| unreached(&error).problem)?;
+    // If it was full already, nobody can write, and the database does not grow.
+    let (size_before, full_before) = (before.0.db_size, nospace(&before.0));
+    let grows = |status: MemberStatus, quota: Option<u64>| match quota {
+        _ if full_before || status.db_size <= size_before => Ok(()),
+        Some(quota) if nospace(&status) || u128::from(status.db_size) * 100 >= u128::from(quota) * u128::from(FULL) => {
+            let size = human::bytes_of(status.db_size, quota);
+            let text = format!("{} is running out of space ({size}), and saving its database makes it grow", source.name);
+            let problem = Problem::new(text).hint("compact and defragment the database first");
+            Err(CopyError { again: false, problem })
+        }
+        _ => Ok(()),
+    };
+    let cannot = |error: io::Error| Problem::new(format!("cannot write {}: {error}", file.display()));
+    let (draft, length) = tokio::select! {
+        biased;
+        received = receive(cluster, source, file, tell, &cannot) => received?,
+        error = given_up(cluster, source, grows) => return Err(error.problem),
+    };
+    let (path, folder) = (file.to_owned(), folder(file));
+    let kept = blocking(move || {
+        draft.as_file().sync_all()?;
+        draft.persist_noclobber(path).map_err(|error| error.error)?;
+        File::open(folder)?.sync_all()
+    });
+    kept.await.map_err(cannot)?;
+    Ok(length)
+}
+
+fn folder(file: &Path) -> PathBuf {
+    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned()
+}
+
+fn nospace(status: &MemberStatus) -> bool {
+    status.alarms().iter().any(|alarm| alarm.kind == AlarmKind::Nospace)
+}
+
+/// Writes the whole database into a draft, and returns that with its length.
+async fn receive(
+    cluster: &EtcdCluster,
+    source: &Source,
+    file: &Path,
+    tell: Tell<'_>,
+    cannot: &(dyn Fn(io::Error) -> Problem + Sync),
+) -> Result<(NamedTempFile, u64), Problem> {
+    let place = folder(file);
+    let mut draft = blocking(move || draft(&place)).await.map_err(cannot)?;
+    let mut stream = cluster.snapshot(&source.endpoint).await.map_err(|error| not_copied(&error))?;
     let (mut check, mut held, mut all) = (StreamCheck::default(), Vec::with_capacity(BATCH), 0);
     loop {
         let piece = stream.next().await.map_err(|error| not_copied(&error))?;
@@ -47,7 +106,9 @@ pub async fn save(
         }
         if ended || held.len() >= BATCH {
             let bytes = std::mem::replace(&mut held, Vec::with_capacity(BATCH));
-            draft = blocking(move || draft.write_all(&bytes).map(|()| draft)).await.map_err(|error| cannot(&error))?;
+            let written = timeout(HANGS, blocking(move || draft.write_all(&bytes).map(|()| draft))).await;
+            let hangs = |_| io::Error::new(io::ErrorKind::TimedOut, "the disk has not answered for a minute");
+            draft = written.map_err(hangs).and_then(|written| written).map_err(cannot)?;
             tell(check.length(), all);
         }
         if ended {
@@ -55,12 +116,51 @@ pub async fn save(
         }
     }
     let length = check.finish().map_err(|error| Problem::new(error.to_string()))?;
-    let (path, folder) = (file.to_owned(), folder.to_owned());
-    let kept = blocking(move || {
-        draft.as_file().sync_all()?;
-        draft.persist_noclobber(path).map_err(|error| error.error)?;
-        std::fs::File::open(folder)?.sync_all()
-    });
-    kept.await.map_err(|error| cannot(&error))?;
-    Ok(length)
+    Ok((draft, length))
+}
+
+/// Creates an unfinished file, which is locked while a process writes to it.
+fn draft(folder: &Path) -> io::Result<NamedTempFile> {
+    for entry in fs::read_dir(folder)?.flatten() {
+        // Another user's file cannot be removed, and is in nobody's way.
+        let _ = remove_abandoned(&entry);
+    }
+    let draft = tempfile::Builder::new().prefix(".").suffix(UNFINISHED).tempfile_in(folder)?;
+    // Not every file system has locks. Without them, nobody removes the file.
+    let _ = draft.as_file().try_lock();
+    Ok(draft)
+}
+
+/// Removes an unfinished file whose process was killed.
+fn remove_abandoned(entry: &DirEntry) -> io::Result<()> {
+    let unfinished = entry.file_name().to_string_lossy().ends_with(UNFINISHED) && entry.file_type()?.is_file();
+    if unfinished && entry.metadata()?.modified()?.elapsed().is_ok_and(|age| age > ABANDONED) {
+        File::options().append(true).open(entry.path())?.try_lock()?;
+        fs::remove_file(entry.path())?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn only_what_a_killed_process_has_left_is_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let running = draft(folder.path()).unwrap();
+        let left = folder.path().join(format!(".abc{UNFINISHED}"));
+        let new = folder.path().join(format!(".def{UNFINISHED}"));
+        let other = folder.path().join(".abc.db");
+        [&left, &new, &other].into_iter().for_each(|path| fs::write(path, "x").unwrap());
+        for path in [running.path(), &left, &other] {
+            let file = File::options().append(true).open(path).unwrap();
+            file.set_modified(SystemTime::now() - 2 * ABANDONED).unwrap();
+        }
+        let next = draft(folder.path()).unwrap();
+        assert!(!left.exists());
+        assert!([running.path(), next.path(), &new, &other].iter().all(|path| path.exists()));
+    }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::{By, Incident, Moment, MutationKind, Op, Simulation, When};
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Cluster as _, MemberId, quorum};
-use runner_core::pipeline::{Conclusion, DataDir, Operation};
+use runner_core::pipeline::{Conclusion, DataDir, Operation, Replaced};
 
 use crate::world::{NODE, World, virtually};
 use runner_core::terms::{Outcome, Seed};
@@ -65,7 +65,8 @@ impl Actor {
         Self::TakesTheLock,
     ];
 
-    fn incidents(self, voters: usize) -> Vec<Incident> {
+    /// What it does to a cluster of this many voters, of which it may hurt the last one.
+    pub fn incidents(self, voters: usize) -> Vec<Incident> {
         let (node, voter) = (NODE.to_owned(), format!("node-{voters}"));
         match self {
             Self::AddsALearner => vec![Incident::RivalAdds],
@@ -94,13 +95,22 @@ impl Actor {
     }
 
     /// How many voters this actor makes unavailable.
-    fn voters_taken(self, voters: usize) -> usize {
+    pub fn voters_taken(self, voters: usize) -> usize {
         match self {
             Self::KillsAVoter | Self::KillsTheLeader => 1,
             Self::TakesAllPower => voters,
             _ => 0,
         }
     }
+}
+
+/// Which voter the newcomer replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replaces {
+    /// One that is down, and leaves before the newcomer is added.
+    Lost,
+    /// One that runs, and leaves once the newcomer has its vote.
+    Running,
 }
 
 /// One schedule: a cluster, an actor, and the moment at which it interferes.
@@ -116,6 +126,8 @@ pub struct Rude {
     pub busy: bool,
     /// Whether the newcomer begins with a copy of the database.
     pub seeded: bool,
+    /// Whether the newcomer takes the place of the last voter, and whether that one is down and leaves first.
+    pub replaces: Option<Replaces>,
     /// Who interferes.
     pub actor: Actor,
     /// The call of the run before which the actor interferes.
@@ -129,13 +141,28 @@ impl Rude {
         let rate = if self.busy { 200 } else { 0 };
         let mut faults = crate::Faults::none();
         if meddles {
-            for incident in self.actor.incidents(self.voters) {
+            for incident in self.actor.incidents(self.hurt()) {
                 faults = faults.when(When::AnyCall(self.call as usize), incident);
             }
         }
         let builder = Simulation::builder().version(self.version).voters(self.voters).write_rate(rate);
-        let world = World::new(builder.faults(faults).seed(7));
+        let mut world = World::new(builder.faults(faults).seed(7));
+        world.plan_mut().replaces = self.replaces.map(|which| {
+            let last = world.simulation.voter(self.voters);
+            let member = world.simulation.baseline().members.into_iter().find(|member| member.name == last);
+            Replaced { member: member.expect("a voter"), first: which == Replaces::Lost }
+        });
         world.seeded(if self.seeded { Seed::Always } else { Seed::Never })
+    }
+
+    /// The number of the voter that the actor may hurt: the last one that stays.
+    fn hurt(self) -> usize {
+        self.voters - usize::from(self.replaces.is_some() && self.voters > 1)
+    }
+
+    /// How many voters are down from the beginning.
+    fn all_down(self) -> usize {
+        self.down + usize::from(self.replaces == Some(Replaces::Lost))
     }
 
     /// Takes down the voters that are down from the beginning; the leader is never one of them.
@@ -143,7 +170,10 @@ impl Rude {
         for n in 0..self.down {
             world.simulation.incident(Incident::Crash(format!("node-{}", self.voters - 1 - n)));
         }
-        if self.down > 0 {
+        if self.replaces == Some(Replaces::Lost) {
+            world.simulation.incident(Incident::Crash(world.simulation.voter(self.voters)));
+        }
+        if self.all_down() > 0 {
             tokio::time::sleep(Duration::from_secs(6)).await;
         }
     }
@@ -281,10 +311,19 @@ impl Rude {
     fn look(self, world: &World, end: Option<&Conclusion>, obeyed: &[MemberId]) -> Result<(), String> {
         let changes = world.simulation.mutations();
         let list = world.simulation.members();
+        let replaced = world.plan().replaces.as_ref().map(|old| old.member.id);
+        let left = changes.iter().position(|m| m.kind == MutationKind::Removed && Some(m.id) == replaced);
+        // Others put a member on this node that votes from the beginning.
+        let rejoined = world.simulation.rejoined();
+        let votes =
+            changes.iter().position(|m| m.kind == MutationKind::Promoted || rejoined.iter().any(|(_, id)| *id == m.id));
+        if self.replaces == Some(Replaces::Running) && left.is_some_and(|left| votes.is_none_or(|vote| vote > left)) {
+            return Err("the replaced voter, which was running, left before its successor had a vote".to_owned());
+        }
         // The runner removes no voter of others, and no member that the run did not add.
         for change in changes.iter().filter(|m| m.kind == MutationKind::Removed && m.by == By::Runner) {
             let of = |kind, by| changes.iter().any(|m| m.id == change.id && m.kind == kind && m.by == by);
-            if obeyed.contains(&change.id) {
+            if obeyed.contains(&change.id) || replaced == Some(change.id) {
                 continue;
             }
             // A learner at our URL that never started looks exactly like an add of ours whose answer was lost.
@@ -302,7 +341,8 @@ impl Rude {
                 return Err(format!("a remedy that was obeyed removed {id}, which had a vote"));
             }
         }
-        let gone = world.simulation.baseline().members.into_iter().find(|m| list.get(m.id).is_none());
+        let gone =
+            world.simulation.baseline().members.into_iter().find(|m| list.get(m.id).is_none() && replaced != Some(m.id));
         if let Some(lost) = gone {
             return Err(format!("a voter that was there before is gone: {lost:?}"));
         }
@@ -326,7 +366,7 @@ impl Rude {
     /// The quorum may only be lost through the schedule itself, or in the one case that cannot be excluded.
     fn quorum(self, world: &World) -> Result<(), String> {
         let lost = world.simulation.quorum_lost();
-        let left = self.voters.saturating_sub(self.down + self.actor.voters_taken(self.voters));
+        let left = self.voters.saturating_sub(self.all_down() + self.actor.voters_taken(self.voters));
         if lost.is_zero() || left < quorum(self.voters) {
             return Ok(());
         }

@@ -10,8 +10,8 @@ use runner_core::Problem;
 use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
-    Answer, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan, Journal, Newcomer,
-    Operation, Platform, PluginFault, PolicyEngine, Purpose, Record, Sample, Services, Timeouts, Verdict, Waiver,
+    Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan, Journal,
+    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Record, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
@@ -33,6 +33,7 @@ pub struct World {
     plan: JoinPlan,
     outer_lock: Option<LockWrapper>,
     platform: Option<Arc<dyn Platform>>,
+    backups: Option<Arc<dyn Backups>>,
     over: Option<ClusterWrapper>,
 }
 
@@ -113,6 +114,10 @@ impl World {
             most_voters: None,
             replaces: None,
         };
+        Self::with(simulation, plan)
+    }
+
+    fn with(simulation: Simulation, plan: JoinPlan) -> Self {
         Self {
             simulation,
             journal: Arc::default(),
@@ -122,6 +127,7 @@ impl World {
             plan,
             outer_lock: None,
             platform: None,
+            backups: None,
             over: None,
         }
     }
@@ -129,6 +135,20 @@ impl World {
     /// Creates a world with a cluster of this version and size, and with these faults.
     pub fn of(version: &str, voters: usize, faults: Faults) -> Self {
         Self::new(Simulation::builder().version(version).voters(voters).write_rate(200).faults(faults).seed(7))
+    }
+
+    /// Another runner in the same world, with the same plan and a journal of its own.
+    pub fn beside(&self, run: &str) -> Self {
+        Self::with(self.simulation.clone(), JoinPlan { run: run.to_owned(), ..self.plan.clone() })
+    }
+
+    /// Lets this much time pass in the cluster. Outside of [`virtually`], it stands still.
+    pub fn wait(&self, time: Duration) {
+        virtually(async {
+            self.simulation.elapsed();
+            tokio::time::sleep(time).await;
+            self.simulation.elapsed();
+        });
     }
 
     /// The plan of the run.
@@ -170,6 +190,11 @@ impl World {
     /// Sets Kubernetes' side of the run.
     pub fn with_platform(&mut self, platform: Arc<dyn Platform>) {
         self.platform = Some(platform);
+    }
+
+    /// Sets where the database is backed up before the members change.
+    pub fn with_backups(&mut self, backups: Arc<dyn Backups>) {
+        self.backups = Some(backups);
     }
 
     /// Lets the runner reach the cluster through this wrapper from now on.
@@ -230,6 +255,7 @@ impl World {
             cluster: self.cluster(),
             launcher: self.simulation.launcher(NODE),
             seeder: Some(self.simulation.seeder(NODE)),
+            backups: self.backups.clone(),
             lock,
             policy: self.verdicts.clone(),
             monitors: self.monitors.clone().map(|m| m as Arc<dyn PolicyEngine>),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::mpsc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -11,6 +12,7 @@ use anyhow::{Context, Result, bail};
 use jiff::Timestamp;
 use serde_json::Value;
 
+use super::cost::cpu_ms;
 use super::resident::Spare;
 use super::site::Site;
 use super::{Bench, Contender, Measured, millis};
@@ -19,11 +21,16 @@ use super::{Bench, Contender, Measured, millis};
 /// missed.
 const LOOK: Duration = Duration::from_millis(5);
 
+/// The shortest wait for the data, in seconds, whose figures say something: the kernel counts processor time in steps of
+/// 10 ms, and an estimate needs some progress.
+const LONG: f64 = 2.0;
+
 /// A runner that has ended.
 struct Ended {
     events: Vec<Value>,
     command: f64,
     peak_resident: Option<u64>,
+    processor: Option<f64>,
 }
 
 /// Runs the command to its end, and then reads through the new member. Gives away the spare memory as soon as the
@@ -53,6 +60,8 @@ pub(crate) async fn join(
         compared: waited_for_comparison(&ended.events),
         steps: steps(&ended.events),
         peak_resident: ended.peak_resident,
+        processor: ended.processor,
+        estimate_off: estimate_off(&ended.events),
         ..Measured::default()
     })
 }
@@ -85,7 +94,16 @@ fn run(command: &mut Command, mut spare: Option<Spare>) -> Result<Ended> {
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let pid = child.id();
     let copied = |line: &str| line.contains(r#""kind":"step-finished""#) && line.contains(r#""step":"copy""#);
-    let on_line = move |line: &str| drop(spare.take_if(|_| copied(line)));
+    let (seen, marks) = mpsc::channel();
+    let on_line = move |line: &str| {
+        drop(spare.take_if(|_| copied(line)));
+        let begins = line.contains(r#""kind":"step-started""#) && line.contains(r#""step":"sync""#);
+        let comes = line.contains(r#""kind":"sync-progress""#) && !line.contains(r#""etaMs":null"#);
+        if begins || comes {
+            // Nobody listens any more if the command has failed.
+            let _ = seen.send((Instant::now(), cpu_ms(pid)));
+        }
+    };
     let (stdout, stderr) = (reader(child.stdout.take(), on_line), reader(child.stderr.take(), |_| ()));
     let memory = std::thread::spawn(move || {
         let mut peak = None;
@@ -102,7 +120,37 @@ fn run(command: &mut Command, mut spare: Option<Spare>) -> Result<Ended> {
         bail!("runner join failed ({status})\n{stdout}\n{stderr}");
     }
     let events = stdout.lines().map(serde_json::from_str).collect::<Result<_, _>>().context("its events are JSON lines")?;
-    Ok(Ended { events, command, peak_resident: memory.join().ok().flatten() })
+    Ok(Ended {
+        events,
+        command,
+        peak_resident: memory.join().ok().flatten(),
+        processor: share(&marks.iter().collect::<Vec<_>>()),
+    })
+}
+
+/// Returns the processor time between the first and the last mark, in percent of the time between them.
+fn share(marks: &[(Instant, Result<f64>)]) -> Option<f64> {
+    let ((began, Ok(before)), (ended, Ok(after))) = (marks.first()?, marks.last()?) else { return None };
+    let seconds = (*ended - *began).as_secs_f64();
+    (seconds >= LONG).then(|| (after - before) / 10.0 / seconds)
+}
+
+/// Returns by how much the run's estimates of when the data will be there were wrong at most, from the first quarter of that time
+/// on, in percent of the whole of it.
+fn estimate_off(events: &[Value]) -> Option<f64> {
+    let begin = at(events, "step-started", "sync").ok()?;
+    let progress = events.iter().filter(|event| event["kind"] == "sync-progress");
+    let seen: Vec<_> = progress
+        .filter_map(|event| Some((event["at"].as_str()?.parse::<Timestamp>().ok()?, event["etaMs"].as_f64())))
+        .collect();
+    // There is no estimate any more once the data is there.
+    let end = seen.get(seen.iter().rposition(|(_, left)| left.is_some())? + 1)?.0;
+    let whole = end.duration_since(begin).as_secs_f64();
+    let off = seen.into_iter().filter_map(|(at, left)| {
+        let truth = end.duration_since(at).as_secs_f64();
+        (truth <= 0.75 * whole).then_some((left? / 1000.0 - truth).abs() / whole * 100.0)
+    });
+    off.max_by(f64::total_cmp).filter(|_| whole >= LONG)
 }
 
 /// Returns `VmHWM` in bytes, or `None` once the process has released its memory.

@@ -46,6 +46,8 @@ pub(crate) struct Costs {
     alone: Vec<Cost>,
     before: Vec<Cost>,
     began: Instant,
+    /// The voter that led when the join began: afterwards the new member may lead.
+    leader: usize,
 }
 
 impl Costs {
@@ -60,16 +62,15 @@ impl Costs {
             alone.add(before, 1.0 / seconds);
             alone.add(first, -1.0 / seconds);
         }
-        Ok(Self { alone, before, began: now })
+        Ok(Self { alone, before, began: now, leader: cluster.leader().await })
     }
 
     /// Returns what the join has cost the leader, and what it has cost all others together.
     pub(crate) async fn end(self, cluster: &mut RealCluster) -> Result<(Cost, Cost)> {
         let (after, seconds) = (Cost::of_voters(cluster).await?, self.began.elapsed().as_secs_f64());
-        let leader = cluster.leader().await;
         let (mut of_leader, mut of_others) = (Cost::default(), Cost::default());
         for (voter, ((after, before), alone)) in after.iter().zip(&self.before).zip(&self.alone).enumerate() {
-            let sum = if voter == leader { &mut of_leader } else { &mut of_others };
+            let sum = if voter == self.leader { &mut of_leader } else { &mut of_others };
             sum.add(after, 1.0);
             sum.add(before, -1.0);
             sum.add(alone, -seconds);
@@ -80,7 +81,7 @@ impl Costs {
 
 /// Returns the processor time of all threads of a process, in user space and in the kernel: fields 14 and 15 of
 /// proc_pid_stat(5). The second field is a name in parentheses.
-fn cpu_ms(process: u32) -> Result<f64> {
+pub(super) fn cpu_ms(process: u32) -> Result<f64> {
     let line = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
     let (_, fields) = line.rsplit_once(") ").context("a name in parentheses")?;
     let ticks = fields.split(' ').skip(11).take(2).map(str::parse::<u64>).sum::<Result<u64, _>>()?;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use runner_harness::EtcdBinary;
@@ -62,6 +62,8 @@ pub(crate) struct Measured {
     pub(crate) writes: u64,
     pub(crate) failed_writes: usize,
     pub(crate) slowest_write: f64,
+    /// The time that 99 of 100 writes did not exceed.
+    pub(crate) write_p99: f64,
     /// From the start of the command until its end, or `None` if there is no command.
     pub(crate) command: Option<f64>,
     /// From the very beginning until the answer to a linearizable read that is sent after the end of the command.
@@ -72,6 +74,11 @@ pub(crate) struct Measured {
     pub(crate) steps: BTreeMap<String, f64>,
     /// The most resident memory that the command had, in bytes, or `None` if there is no command.
     pub(crate) peak_resident: Option<u64>,
+    /// How much of a processor the command used while the data came, in percent, or `None` if that was short.
+    pub(crate) processor: Option<f64>,
+    /// By how much its estimates of the end were wrong at most from the first quarter on, in percent of the whole time,
+    /// or `None` if that was short.
+    pub(crate) estimate_off: Option<f64>,
 }
 
 /// The settings of the measurements.
@@ -168,10 +175,17 @@ impl Bench {
             others,
             writes: writes.written,
             failed_writes: writes.failures.len(),
-            slowest_write: writes.slowest.as_secs_f64() * 1000.0,
+            slowest_write: writes.slowest().as_secs_f64() * 1000.0,
+            write_p99: p99(writes.times),
             ..joined
         })
     }
+}
+
+/// Returns the time that 99 of 100 do not exceed, in milliseconds.
+fn p99(mut times: Vec<Duration>) -> f64 {
+    times.sort_unstable();
+    times.get((times.len() * 99).div_ceil(100).saturating_sub(1)).map_or(0.0, |time| time.as_secs_f64() * 1000.0)
 }
 
 fn millis(began: Instant) -> f64 {

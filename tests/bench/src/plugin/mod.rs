@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use crate::stats::Spread;
 use webhook::Webhook;
 
+pub(crate) mod languages;
 pub(crate) mod many_plugins;
 
 mod facts;

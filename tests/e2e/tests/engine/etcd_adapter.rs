@@ -24,6 +24,7 @@ fn adapter(cluster: &RealCluster) -> EtcdCluster {
     EtcdCluster::new(cluster.client_files().as_ref().map(tls)).unwrap()
 }
 
+#[track_caller]
 fn reason<T>(result: Result<T, ClusterError>) -> Reason {
     result.err().expect("an error").reason
 }
@@ -60,6 +61,7 @@ async fn every_version_is_understood() {
         etcd.linearizable_read(&at).await.unwrap();
         let metrics = etcd.metrics(&cluster.members[0].metrics_url).await.unwrap();
         assert!(metrics.applied_index.is_some_and(|i| i >= status.raft_applied_index), "{metrics:?}");
+        assert_eq!(metrics.member, Some(status.member_id));
         // The client port has the same page, with TLS if the cluster uses it.
         assert!(etcd.metrics(&at).await.unwrap().applied_index >= metrics.applied_index);
 
@@ -128,6 +130,7 @@ async fn a_learner_joins(etcd: &EtcdCluster, cluster: &mut RealCluster, mut lear
     let mut initial = cluster.initial_cluster();
     initial.push((learner.name.clone(), learner.peer_url.clone()));
     learner.bootstrap(&initial, "existing");
+    let mut started = Instant::now();
     learner.start();
     let there = learner.client_url.clone();
     let own = eventually("the learner's status", LONG, async || etcd.status(&there).await).await;
@@ -152,9 +155,23 @@ async fn a_learner_joins(etcd: &EtcdCluster, cluster: &mut RealCluster, mut lear
     .await;
     assert!(etcd.member_list(at).await.unwrap().get(id).unwrap().voter());
     assert_eq!(reason(etcd.promote(at, id).await), Reason::MemberNotLearner);
-    // The strict check requires that every voter has been connected for 5 s, and the new one has just joined.
+    // The strict check requires that every voter has been connected for 5 s, and the new one has just joined. On a busy
+    // machine that may be longer ago, and then it has to connect anew.
     let another = [format!("http://127.0.0.1:{}", free_port())];
-    assert_eq!(reason(etcd.add_learner(at, &another).await), Reason::UnhealthyCluster);
+    let refused = loop {
+        match etcd.add_learner(at, &another).await {
+            Err(refused) => break refused,
+            Ok(added) => {
+                let connected = started.elapsed();
+                assert!(connected >= Duration::from_secs(5), "an add was accepted {connected:?} after a voter's start");
+                etcd.remove(at, added).await.unwrap();
+                cluster.kill(1);
+                started = Instant::now();
+                cluster.restart(1).await;
+            }
+        }
+    };
+    assert_eq!(refused.reason, Reason::UnhealthyCluster);
     eventually("the new voter to do its service", LONG, async || etcd.linearizable_read(&there).await).await;
 }
 

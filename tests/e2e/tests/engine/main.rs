@@ -1,5 +1,6 @@
 //! Tests of joins with real etcd: all ways to begin and to end one, and what etcd really answers.
 
+mod backup;
 mod certificates;
 mod concurrent_joins;
 mod demo;

@@ -2,8 +2,7 @@
 
 use std::process::Command;
 
-use runner_harness::{EtcdBinary, Finished, Node, RealCluster, SOON, Spawned, Stage, Tls, newest, of_minor};
-use rustix::process::Signal;
+use runner_harness::{EtcdBinary, Finished, Node, RealCluster, SOON, Spawned, Stage, Tls, assert_serves, newest, of_minor};
 
 use super::removal::names;
 
@@ -58,19 +57,43 @@ async fn a_running_leader_is_replaced() {
     assert!(names.len() == 3 && names.contains(&"new".to_owned()) && !names.contains(&old), "{names:?}");
 }
 
-/// A runner that is killed right after the removal goes on with the join.
+/// Kills a replacement as it begins each of these steps, and goes on with it each time. In the end, the new member has the
+/// old one's place.
+async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
+    let mut stage = Stage::set(voters, &newest(), Tls::On).await;
+    if !runs {
+        stage.cluster.kill(voters - 1);
+    }
+    let old = format!("m{voters}");
+    let mut running = Spawned::start(replace(&stage.node, &stage.cluster, &old));
+    for step in at {
+        running.event("step-started", step, SOON).await;
+        let killed = running.kill();
+        // The last step may end before the signal arrives.
+        assert!(killed.code().is_none() || Some(step) == at.last(), "killed as {step} began: {}", killed.stdout);
+        let mut resume = stage.node.command("resume");
+        resume.args(["--name", &stage.node.name, "--output", "json"]);
+        running = Spawned::start(resume);
+    }
+    running.finish(SOON).await.expect_code(0);
+    let names = names(&stage.cluster, 0).await;
+    assert!(names.len() == voters && names.contains(&"new".to_owned()) && !names.contains(&old), "{names:?}");
+    assert_serves(&stage.node).await;
+}
+
 #[tokio::test]
-async fn an_interrupted_replacement_is_resumed() {
-    let mut stage = Stage::set(3, &newest(), Tls::On).await;
-    stage.cluster.kill(2);
-    let mut running = Spawned::start(replace(&stage.node, &stage.cluster, "m3"));
-    running.event("step-finished", "replace", SOON).await;
-    running.signal(Signal::KILL);
-    running.finish(SOON).await;
-    let mut resume = stage.node.command("resume");
-    resume.args(["--name", &stage.node.name]);
-    Spawned::start(resume).finish(SOON).await.expect_code(0);
-    assert_eq!(names(&stage.cluster, 0).await, ["m1", "m2", "new"]);
+async fn a_replacement_of_a_dead_voter_of_three_goes_on_after_each_kill() {
+    killed_at_each_step(3, false, &["replace", "add-learner", "start-member", "sync", "promote", "verify"]).await;
+}
+
+#[tokio::test]
+async fn a_replacement_of_a_dead_voter_of_five_goes_on_after_each_kill() {
+    killed_at_each_step(5, false, &["replace", "add-learner", "start-member", "sync", "promote", "verify"]).await;
+}
+
+#[tokio::test]
+async fn a_replacement_of_a_running_voter_goes_on_after_each_kill() {
+    killed_at_each_step(3, true, &["add-learner", "start-member", "sync", "promote", "verify", "replace"]).await;
 }
 
 /// Nothing is removed if the node cannot join, or if nobody was asked.

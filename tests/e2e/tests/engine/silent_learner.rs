@@ -1,10 +1,11 @@
-//! Tests with real etcd of its own wait of 7 s, which occurs if a new member is caught up by a snapshot that has its
-//! name in it. If runner is told to wait, the wait is seen; if runner may restart the learner, the wait is cut.
+//! Tests with real etcd of learners that have all data but do not serve clients.
+//!
+//! One of them waits for 7 s, if it is caught up by a snapshot that has its name in it. If runner is told to wait, the wait
+//! is seen; if runner may restart the learner, the wait is cut. Another one waits until somebody writes.
 
 use std::time::Duration;
 
-use jiff::Timestamp;
-use runner_harness::{Finished, SOON, Spawned, Stage, Tls, newest};
+use runner_harness::{Finished, SOON, Spawned, Stage, Tls, every_minor, newest};
 use serde_json::Value;
 
 /// etcd's request timeout with the default election timeout: 5 s and twice 1 s (server/config, `ReqTimeout`).
@@ -18,10 +19,7 @@ const TRIES: usize = 12;
 /// are caught up by a snapshot.
 async fn stage() -> Stage {
     let stage = Stage::set(1, &newest(), Tls::On).await;
-    let mut client = stage.cluster.client().await;
-    for number in 0..400 {
-        client.put(format!("small/{number}"), "x", None).await.expect("it takes writes");
-    }
+    stage.cluster.write_entries(400).await;
     stage
 }
 
@@ -34,16 +32,6 @@ async fn join(stage: &Stage, arguments: &[&str]) -> Finished {
     joined
 }
 
-/// Returns the time from the first matching event of this kind to the end of the sync, or `None` if no event matches.
-fn to_the_end_of_sync(joined: &Finished, kind: &str, fits: impl Fn(&Value) -> bool) -> Option<Duration> {
-    let first = |kind: &str, fits: &dyn Fn(&Value) -> bool| {
-        let event = joined.events_of(kind).into_iter().find(|event| fits(event))?;
-        Some(event["at"].as_str()?.parse::<Timestamp>().expect("a time"))
-    };
-    let ended = first("step-finished", &|event| event["step"] == "sync").expect("it was in sync");
-    Some(ended.duration_since(first(kind, &fits)?).try_into().expect("it is before the end"))
-}
-
 #[tokio::test]
 async fn a_restart_cuts_it() {
     for _ in 0..TRIES {
@@ -51,10 +39,10 @@ async fn a_restart_cuts_it() {
         let joined = join(&stage, &[]).await;
         let restart =
             |event: &Value| event["reason"].as_str().is_some_and(|reason| reason.contains("restarted, because etcd"));
-        if let Some(took) = to_the_end_of_sync(&joined, "waiting", restart) {
+        if let Some(took) = joined.to_the_end_of("sync", "waiting", restart) {
             assert!(took < ETCDS_WAIT - Duration::from_secs(1), "{took:?}: {}", joined.stdout);
             // The silence is noticed within half a second, or somewhat later on a busy machine.
-            let all = to_the_end_of_sync(&joined, "step-started", |event| event["step"] == "sync").expect("it began");
+            let all = joined.to_the_end_of("sync", "step-started", |event| event["step"] == "sync").expect("it began");
             assert!(all - took < Duration::from_secs(3), "{all:?}: {}", joined.stdout);
             assert!(joined.stdout.contains("restarted once to cut etcd's wait"), "{}", joined.stdout);
             return;
@@ -70,10 +58,23 @@ async fn it_is_waited_for_where_that_is_asked_for() {
         let stage = stage().await;
         let joined = join(&stage, &["--silent-learner", "wait"]).await;
         assert!(!joined.stdout.contains("restarted"), "{}", joined.stdout);
-        let took = to_the_end_of_sync(&joined, "step-started", |event| event["step"] == "sync").expect("it began");
+        let took = joined.to_the_end_of("sync", "step-started", |event| event["step"] == "sync").expect("it began");
         if took > ETCDS_WAIT - Duration::from_secs(1) {
             return;
         }
     }
     panic!("no newcomer of {TRIES} was silent: is the wait gone from etcd {}?", newest().version);
+}
+
+/// A member that was caught up by a snapshot counts no entry as applied until the next one, and refuses its own name while
+/// it seems to be over 5,000 entries behind. In a cluster where nobody writes, that would last for ever.
+#[tokio::test]
+async fn it_serves_even_if_nobody_writes() {
+    for binary in every_minor() {
+        let stage = Stage::set(1, &binary, Tls::Off).await;
+        stage.cluster.write_entries(5_200).await;
+        let joined = join(&stage, &["--silent-learner", "wait"]).await;
+        let took = joined.to_the_end_of("sync", "step-started", |event| event["step"] == "sync").expect("it began");
+        assert!(took < ETCDS_WAIT + Duration::from_secs(3), "{}: {took:?}: {}", binary.version, joined.stdout);
+    }
 }

@@ -58,6 +58,23 @@ async fn a_learner_gets_its_vote_by_itself() {
     stage.assert_no_trace();
 }
 
+/// A learner that was caught up by a snapshot refuses its own name until it has applied another entry.
+#[tokio::test]
+async fn a_learner_gets_its_vote_even_if_nobody_writes() {
+    let stage = Stage::set(1, &newest(), Tls::On).await;
+    let cluster = &stage.cluster;
+    cluster.write_entries(5_200).await;
+    let watcher = watch(&stage.node, cluster, &["--all"]);
+    let (mut learner, _) = cluster.add_by_hand("by-hand").await;
+    learner.start();
+    eventually("it has a vote", SOON, async || {
+        let voters = voters(cluster).await;
+        if voters.len() == 2 { Ok(()) } else { Err(voters.join(", ")) }
+    })
+    .await;
+    stop(watcher).await;
+}
+
 /// A standby learner takes the place of a lost voter as soon as that is removed.
 #[tokio::test]
 async fn a_standby_learner_replaces_a_removed_voter() {
@@ -77,6 +94,71 @@ async fn a_standby_learner_replaces_a_removed_voter() {
         if voters == ["m1", "m2", "new"] { Ok(()) } else { Err(voters.join(", ")) }
     })
     .await;
+    stop(watcher).await;
+}
+
+/// Waits until this member has a vote.
+async fn votes(cluster: &RealCluster, name: &str) {
+    let has = async || match voters(cluster).await {
+        voters if voters.iter().any(|voter| voter == name) => Ok(()),
+        voters => Err(voters.join(", ")),
+    };
+    eventually("it has a vote", SOON, has).await;
+}
+
+/// The first watcher holds the join lock when it is killed. The second one promotes the learner as soon as the lock has expired.
+#[tokio::test]
+async fn another_watcher_takes_over_from_one_that_was_killed() {
+    let stage = Stage::set(3, &newest(), Tls::On).await;
+    let cluster = &stage.cluster;
+    let mut first = watch(&stage.node, cluster, &["--all", "--voters", "4", "--stability", "1m"]);
+    let (mut learner, _) = cluster.add_by_hand("by-hand").await;
+    learner.start();
+    first.event("step-finished", "lock", SOON).await;
+    let second = watch(&stage.another("second"), cluster, &["--all", "--voters", "4"]);
+    first.kill();
+    votes(cluster, "by-hand").await;
+    stop(second).await;
+}
+
+/// A watcher's machine is paused while it promotes a learner. Another one promotes that learner, and one more stands by. Then
+/// the first watcher goes on, and knows where it is.
+#[tokio::test]
+async fn a_watcher_that_was_paused_harms_nobody() {
+    let stage = Stage::set(3, &newest(), Tls::On).await;
+    let cluster = &stage.cluster;
+    let mut first = watch(&stage.another("first"), cluster, &["--all", "--voters", "4", "--stability", "3s"]);
+    let (mut learner, _) = cluster.add_by_hand("by-hand").await;
+    learner.start();
+    first.event("step-finished", "lock", SOON).await;
+    first.signal(Signal::STOP);
+    let second = watch(&stage.another("second"), cluster, &["--all", "--voters", "4"]);
+    votes(cluster, "by-hand").await;
+    stage.joined_with(&["--standby"]).await.expect_code(0);
+    says(&second, "new: stays a learner, as the cluster has 4 voters").await;
+    first.signal(Signal::CONT);
+    first.event("run-finished", "", SOON).await;
+    says(&first, "new: stays a learner, as the cluster has 4 voters").await;
+    for watcher in [first, second] {
+        stop(watcher).await;
+    }
+    assert_eq!(voters(cluster).await, ["by-hand", "m1", "m2", "m3"]);
+}
+
+/// The leader dies while a learner's promotion is under way. The learner gets its vote once four voters can lose one.
+#[tokio::test]
+async fn a_learner_gets_its_vote_although_the_leader_dies() {
+    let mut stage = Stage::set(3, &newest(), Tls::On).await;
+    let mut watcher = watch(&stage.node, &stage.cluster, &["--all", "--voters", "4", "--stability", "2s"]);
+    let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    learner.start();
+    watcher.event("step-finished", "lock", SOON).await;
+    let leader = stage.cluster.leader().await;
+    stage.cluster.kill(leader);
+    let waits = watcher.event("waiting", "promote", SOON).await;
+    assert!(waits["reason"].to_string().contains("the cluster would stop if the new voter failed"), "{waits}");
+    stage.cluster.restart(leader).await;
+    votes(&stage.cluster, "by-hand").await;
     stop(watcher).await;
 }
 

@@ -2,14 +2,20 @@
 
 use std::time::Duration;
 
-use runner_harness::{ControlPlane, SOON, Spawned, eventually};
+use etcd_client::MemberAddOptions;
+use runner_harness::{ControlPlane, SOON, Spawned, eventually, note};
+use serde_json::Value;
 
 use crate::{NEWEST, begun};
 
 /// Starts `runner kubeadm-join` on the second node, with its events on standard output.
 fn joining(plane: &ControlPlane) -> Spawned {
+    joining_with(plane, &[])
+}
+
+fn joining_with(plane: &ControlPlane, more: &[&str]) -> Spawned {
     plane.write_join_config(1);
-    plane.nodes[1].start_runner(&["kubeadm-join", "--config=/etc/join.yaml", "--output=json"])
+    plane.nodes[1].start_runner(&[&["kubeadm-join", "--config=/etc/join.yaml", "--output=json"], more].concat())
 }
 
 /// A run can be killed at every step up to the end of the member's join, and the same command continues it each time.
@@ -33,6 +39,50 @@ async fn killed_at_every_step_and_gone_on_with() {
     }
     plane.runner_join(1, &[]).await;
     plane.assert_voters(&[0, 1]).await;
+}
+
+/// After a snapshot, etcd may leave clients without an answer for 7 s. If runner ends it, the kubelet starts it again
+/// sooner, also after an earlier join that was undone. Meanwhile another node tries to join, as kubeadm does every half
+/// second; etcd logs each refusal on every member, and that is not why this one has ended.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_silent_member_is_restarted() {
+    let plane = begun(NEWEST, 2).await;
+    let mut undone = joining_with(&plane, &["--seed=never", "--stability=10m"]);
+    undone.event("step-started", "sync", SOON).await;
+    undone.kill();
+    plane.nodes[1].runner(&["rollback"]).await.expect_code(0);
+    // Four of six members were silent, so the chance that none of eight is silent is about 1 in 7,000.
+    for _ in 0..8 {
+        let mut run = joining_with(&plane, &["--seed=never"]);
+        run.event("step-started", "start-member", SOON).await;
+        let (run, ()) = tokio::join!(run.finish(SOON), other_tries_to_join(&plane));
+        let run = run.expect_code(0);
+        plane.assert_voters(&[0, 1]).await;
+        let restart = |event: &Value| event["reason"].as_str().is_some_and(|reason| reason.contains("restarted, because"));
+        if let Some(took) = run.to_the_end_of("sync", "waiting", restart) {
+            note(&format!("  from the restart of a silent member to the end of sync: {:.1} s", took.as_secs_f64()));
+            assert!(took < Duration::from_secs(5), "{took:?}: {}", run.stdout);
+            return;
+        }
+        assert!(!run.stdout.contains("does not serve clients"), "silent and not restarted: {}", run.stdout);
+        plane.reset(1).await;
+        plane.assert_voters(&[0]).await;
+    }
+    panic!("no member of eight was silent: is the wait gone from etcd {}?", plane.parts.etcd);
+}
+
+/// Tries to add another learner, which etcd refuses until this one has a vote, and removes it again.
+async fn other_tries_to_join(plane: &ControlPlane) {
+    let mut client = plane.nodes[0].etcd().await.expect("it answers");
+    let other = || Some(MemberAddOptions::new().with_is_learner());
+    let added = loop {
+        match client.member_add(["https://10.255.255.1:2380".to_owned()], other()).await {
+            Ok(added) => break added.member().expect("the added member").id(),
+            Err(_) => tokio::time::sleep(Duration::from_millis(200)).await,
+        }
+    };
+    client.member_remove(added).await.expect("it was just added");
 }
 
 /// If runner is killed while kubeadm works for it, kubeadm ends too or continues alone, and the same command completes

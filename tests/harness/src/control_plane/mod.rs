@@ -256,7 +256,7 @@ fn report(what: &str, took: Duration) {
 }
 
 /// Adds a line to the file that `cargo xtask node` shows at the end.
-fn note(line: &str) {
+pub fn note(line: &str) {
     use std::io::Write as _;
     if let Some(file) = std::env::var_os("RUNNER_NODE_TIMES") {
         let open = fs::File::options().append(true).create(true).open(file);

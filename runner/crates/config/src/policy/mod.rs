@@ -4,6 +4,7 @@
 //! are ignored. A mistake is reported with its file, line, column and path. For an unknown key, the nearest known one
 //! is suggested.
 
+pub use backup::Backup;
 pub use model::{
     ApiVersion, Digest, Gate, JoinPolicy, Limits, Metadata, Plugin, PluginName, Reason, Source, Spec, Timeouts, Until,
     Waiver,
@@ -16,6 +17,7 @@ pub use watch::Watch;
 pub use super::document::{Diagnostic, Location, MAX_SIZE};
 pub use super::spelled::Spelled;
 
+mod backup;
 mod model;
 mod quantity;
 mod read;

@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use super::backup::Backup;
 use super::quantity::{HumanDuration, Quantity};
 use super::watch::Watch;
 use crate::grants::Grants;
@@ -78,6 +79,9 @@ pub struct Spec {
     /// Default: `Auto`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<Spelled<Seed>>,
+    /// Backs up the cluster's database before a join, a promotion or a replacement changes the members. Default: no backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backup>,
     /// Which learners `runner watch` promotes, and what else it does by itself.
     #[serde(skip_serializing_if = "is_default")]
     pub watch: Watch,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::backup::Backup;
 use super::model::JoinPolicy;
 use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
 
@@ -121,6 +122,9 @@ impl PolicyFile {
         }
         if let Some((key, what)) = spec.watch.trouble() {
             return Err(self.diagnostic(&["spec", "watch", key], what));
+        }
+        if let Some((key, what)) = spec.backup.as_ref().and_then(Backup::trouble) {
+            return Err(self.diagnostic(&["spec", "backup", key], what));
         }
         Ok(())
     }

@@ -84,6 +84,8 @@ pub struct Alarm {
 /// does not exist (yet). Names and kinds of the metrics are the same from etcd 3.4 to 3.7.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberMetrics {
+    /// `etcd_server_id`: whose metrics these are. Absent until the member has loaded its data.
+    pub member: Option<MemberId>,
     /// `etcd_server_proposals_applied_total`: the index of the last applied entry.
     pub applied_index: Option<u64>,
     /// `etcd_server_proposals_committed_total`: the index of the last entry that the member knows to be committed and has
@@ -105,6 +107,9 @@ pub struct MemberMetrics {
     pub proposals_pending: Option<u64>,
     /// `etcd_server_has_leader`: whether the member hears from a leader.
     pub has_leader: Option<bool>,
+    /// `etcd_debugging_mvcc_keys_total`: the number of keys in the member's memory. While the member loads a database, these
+    /// are the ones that it has loaded (`restore`, server/storage/mvcc/kvstore.go).
+    pub keys: Option<u64>,
 }
 
 #[cfg(test)]

@@ -27,15 +27,17 @@ use crate::event::EventKind;
 use crate::terms::{Outcome, RunKind, Step};
 
 /// The steps that can be undone, in order.
-const BEFORE: [&dyn Reversible; 9] = [
+const BEFORE: [&dyn Reversible; 11] = [
     &steps::Discover,
     &steps::Check(CheckFor::Member),
+    &steps::Backup(RightBefore::Add),
     &steps::Copy,
     &steps::Lock,
     &steps::Replace(RightBefore::Add),
     &steps::AddLearner,
     &steps::StartMember,
     &steps::Sync,
+    &steps::Backup(RightBefore::Promotion),
     &steps::Replace(RightBefore::Promotion),
 ];
 

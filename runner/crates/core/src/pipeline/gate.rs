@@ -8,8 +8,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::plan::Gate;
 use super::policy_engine::Sample;
+use crate::cluster::MemberId;
 
 /// The gate's decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,10 +26,13 @@ pub enum GateDecision {
     },
 }
 
-/// The number of samples that are kept for the gate and the plugins. If there are more, every second one of the older
-/// half is dropped. So the newest half minute stays complete at the default interval, and a plugin that requires hours
-/// of stability still gets samples from all that time.
+/// The number of samples from which on older ones are dropped. The newer half stays complete: half a minute at the default
+/// interval. A gate or a plugin that requires hours of stability gets samples from all that time.
 const KEPT: usize = 1200;
+
+/// How far apart two of the older samples may get, as a share of their age. With 4 %, an interval of 50 ms and a whole week, at
+/// most 500 of them remain.
+const APART: f64 = 0.04;
 
 /// The number of steady samples that the gate needs, however short the required stability is.
 const LEAST_SAMPLES: u32 = 3;
@@ -41,16 +47,33 @@ pub struct Window {
 }
 
 impl Window {
-    /// Adds a sample, and thins out the older half if there are too many.
-    pub fn push(&mut self, sample: Sample) {
+    /// Adds a sample, and drops older ones if there are too many.
+    pub fn push(&mut self, sample: Sample, gate: &Gate) {
         self.samples.push_back(sample);
         if self.samples.len() > KEPT {
-            let mut place = 0;
-            self.samples.retain(|_| {
-                place += 1;
-                place > KEPT / 2 || place % 2 == 1
-            });
+            self.thin_out(sample.at, gate);
         }
+        if self.samples.len() > KEPT {
+            self.samples.pop_front();
+        }
+    }
+
+    /// Drops those of the older samples that are not missed. Where a steady stretch begins or ends stays.
+    fn thin_out(&mut self, now: Timestamp, gate: &Gate) {
+        let (Some(first), old) = (self.samples.front().copied(), self.samples.len() / 2) else { return };
+        let nexts: Vec<_> = self.samples.iter().skip(1).take(old).map(|sample| sample.at).collect();
+        let (mut kept, mut before, mut nexts) = (first.at, first, nexts.into_iter());
+        self.samples.retain(|sample| {
+            let Some(next) = nexts.next() else { return true };
+            let changed = state(sample, gate) != state(&before, gate);
+            let apart = next.duration_since(kept).as_secs_f64() > APART * now.duration_since(next).as_secs_f64();
+            before = *sample;
+            let keep = sample.at == first.at || changed || apart;
+            if keep {
+                kept = sample.at;
+            }
+            keep
+        });
     }
 
     /// Returns the newest sample.
@@ -113,10 +136,15 @@ impl Window {
     /// steady.
     fn stretch(&self, gate: &Gate) -> Option<(&Sample, u32)> {
         let last = self.samples.back()?;
-        let leader = last.leader?;
-        let steady = |s: &&Sample| s.reachable && s.lag() <= gate.max_lag && s.leader == Some(leader) && s.term == last.term;
+        let wanted = (true, Some(last.leader?), last.term);
+        let steady = |sample: &&Sample| state(sample, gate) == wanted;
         self.samples.iter().rev().take_while(steady).zip(1..).last()
     }
+}
+
+/// Whether the learner keeps up, and under which leader and term. As long as this is the same, the learner is steady.
+fn state(sample: &Sample, gate: &Gate) -> (bool, Option<MemberId>, u64) {
+    (sample.reachable && sample.lag() <= gate.max_lag, sample.leader, sample.term)
 }
 
 fn closed(reason: impl Into<String>) -> GateDecision {
@@ -126,9 +154,10 @@ fn closed(reason: impl Into<String>) -> GateDecision {
 #[cfg(test)]
 mod tests {
     use jiff::{SignedDuration, Timestamp};
+    use rand::rngs::SmallRng;
+    use rand::{Rng as _, SeedableRng as _};
 
     use super::*;
-    use crate::cluster::MemberId;
 
     fn sample(at_ms: i64, leader_index: u64, applied_index: u64) -> Sample {
         let at = Timestamp::UNIX_EPOCH + SignedDuration::from_millis(at_ms);
@@ -141,7 +170,7 @@ mod tests {
 
     fn window(samples: impl IntoIterator<Item = Sample>) -> Window {
         let mut window = Window::default();
-        samples.into_iter().for_each(|s| window.push(s));
+        samples.into_iter().for_each(|s| window.push(s, &gate()));
         window
     }
 
@@ -173,7 +202,7 @@ mod tests {
         let mut w =
             window([sample(0, 1000, 1000), sample(50, 1020, 1000), sample(100, 1020, 1020), sample(150, 1020, 1020)]);
         assert_eq!(reason(&w), "steady for 50 ms, 100 ms required");
-        w.push(sample(200, 1020, 1020));
+        w.push(sample(200, 1020, 1020), &gate());
         assert_eq!(reason(&w), "open");
     }
 
@@ -188,6 +217,50 @@ mod tests {
         let eager = Gate { stability: Duration::ZERO, ..gate() };
         let at = |times: &[i64]| window(times.iter().map(|at| sample(*at, 1000, 1000))).next_sample(&eager).as_millis();
         assert_eq!([at(&[0]), at(&[0, 1]), at(&[0, 1, 2])], [1, 1, 50]);
+    }
+
+    /// The first sample is not steady: it must not be the only old one that is left.
+    #[test]
+    fn samples_of_all_times_are_kept() {
+        let mut w = window([sample(0, 1000, 0)]);
+        for hours in [1, 4] {
+            let stability = Duration::from_secs(hours * 3600);
+            let enough = |w: &Window| w.judge(&Gate { stability, ..gate() }) == GateDecision::Open;
+            let last = w.last().unwrap().at.as_millisecond();
+            let opened = (last..).step_by(1000).skip(1).find(|at| {
+                w.push(sample(*at, 1000, 1000), &gate());
+                enough(&w)
+            });
+            assert_eq!(opened.unwrap(), 1000 + hours as i64 * 3_600_000);
+            let kept = w.to_vec();
+            assert!(kept.len() <= KEPT);
+            let seconds = |from: &Sample, to: &Sample| to.at.duration_since(from.at).as_secs_f64();
+            let newest = w.last().unwrap();
+            for (place, pair) in kept.windows(2).enumerate() {
+                let (gap, age) = (seconds(&pair[0], &pair[1]), seconds(&pair[1], newest));
+                let most = if place + KEPT / 2 > kept.len() { 1.0 } else { 1.0_f64.max(APART * age) };
+                assert!(gap <= most, "a gap of {gap} s {age} s ago");
+            }
+        }
+    }
+
+    /// What was dropped may not make a bad time look good.
+    #[test]
+    fn a_long_stretch_begins_after_the_last_bad_sample() {
+        let stability = 600_000;
+        let gate = Gate { stability: Duration::from_millis(stability as u64), ..gate() };
+        for (seed, apart) in [(1, 20), (2, 900)] {
+            let (mut random, mut window, mut steady) = (SmallRng::seed_from_u64(seed), Window::default(), None);
+            let opened = (0..).step_by(50).find(|at| {
+                // At random times within 10 minutes.
+                let bad = *at < 600_000 && random.random_ratio(1, apart);
+                steady = if bad { None } else { steady.or(Some(*at)) };
+                window.push(sample(*at, 1000, if bad { 0 } else { 1000 }), &gate);
+                assert!(window.samples.len() <= KEPT);
+                window.judge(&gate) == GateDecision::Open
+            });
+            assert_eq!(opened, steady.map(|since| since + stability), "one of {apart} samples is bad, seed {seed}");
+        }
     }
 
     #[test]

@@ -163,11 +163,21 @@ pub trait Launcher: Send + Sync {
     async fn start(&self, spec: &MemberSpec) -> Result<Started, Problem>;
 
     /// Restarts the member with its existing data. Returns true once it was handed over, and false if nothing was done:
-    /// the launcher cannot do that within a second or two (through a kubelet or an operator), or cannot tell that the
-    /// process is this member's. Only called for a learner.
+    /// the launcher cannot do that within a second or two (if an operator starts the member, for example), or cannot tell
+    /// that the process is this member's. Only called for a learner.
     async fn restart(&self, spec: &MemberSpec) -> Result<bool, Problem> {
         let _ = spec;
         Ok(false)
+    }
+
+    /// Returns how long a restart takes longer than etcd itself needs.
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Returns how long the member's etcd has been running, or `None` if it is not, or if that is not known.
+    async fn age(&self) -> Option<Duration> {
+        None
     }
 
     /// Returns whether the member's etcd runs.

@@ -1,11 +1,12 @@
 //! The join as a sequence of steps. It works on traits, so that the same code runs with a real cluster and with a
 //! simulated one.
 //!
-//! `discover → check → (copy) → lock → (replace) → add-learner → start-member → sync → promote → verify → announce`.
+//! `discover → check → (backup) → (copy) → lock → (replace) → add-learner → start-member → sync → promote → verify → announce`.
 //! Each step first observes and then acts, so that a run can be repeated from any point. [`execute`] runs the steps in
 //! order and handles failures.
 
 pub use absent::Absent;
+pub use backups::{Backup, Backups};
 pub use execute::{Operation, check_for_worker, check_only, execute};
 pub use gate::{GateDecision, Window};
 pub use journal::{Journal, JournalError, JournalState, Peeked, Record};
@@ -20,6 +21,7 @@ pub use run::Interrupt;
 pub use seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
 pub use services::Services;
 pub use start::{FromData, start_from_data};
+pub use steps::backup_source;
 pub use waiver::Waiver;
 pub use watcher::{Look, Wanted, Watcher};
 
@@ -32,6 +34,7 @@ pub mod checks;
 
 mod absent;
 mod backoff;
+mod backups;
 mod claim;
 mod ended;
 mod execute;
@@ -49,6 +52,7 @@ mod plan;
 mod platform;
 mod policy_engine;
 mod proof;
+mod quiet;
 mod removal;
 mod run;
 mod seeder;

@@ -28,7 +28,9 @@ pub(super) async fn prove(cluster: &dyn Cluster, leader: &str, learner: MemberId
     if written.leader != Some(written.member_id) {
         return Ok(Proof::Missing { reason: "the leader has changed".to_owned() });
     }
-    let entry = written.raft_applied_index;
+    // The committed index covers the entry. The applied one may not yet: etcd answers a proposal right before it counts
+    // the entry as applied (`apply` in server/etcdserver/server.go).
+    let entry = written.raft_index;
     let applied = async {
         loop {
             let seen = cluster.status(url).await.ok().filter(|own| own.member_id == learner);

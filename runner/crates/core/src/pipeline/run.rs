@@ -57,6 +57,8 @@ pub(super) struct Run {
     pub(super) window: Window,
     /// Whether the run ends after the checks.
     pub(super) only_checked: bool,
+    /// When this process last made the backup that the policy asks for.
+    pub(super) backed_up: Option<Instant>,
     /// Whether the member starts with a copy, or `None` if the checks have not decided that.
     pub(super) copies: Option<bool>,
     /// The copy that this process has made and not used yet, and when it began to copy.
@@ -123,6 +125,7 @@ impl Run {
             view: None,
             window: Window::default(),
             only_checked: false,
+            backed_up: None,
             copies: None,
             copied: None,
             first_start: false,

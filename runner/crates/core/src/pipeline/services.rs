@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{JoinLock, Launcher, Platform, PolicyEngine, Seeder};
+use super::{Backups, JoinLock, Launcher, Platform, PolicyEngine, Seeder};
 use crate::cluster::Cluster;
 use crate::event::EventSink;
 
@@ -16,6 +16,8 @@ pub struct Services {
     /// The seeder that copies another member's database for the new member. `None` if this launcher's members cannot
     /// start with a copy.
     pub seeder: Option<Arc<dyn Seeder>>,
+    /// Where the database is backed up before the members change. `None` if no backup is wanted.
+    pub backups: Option<Arc<dyn Backups>>,
     /// The lock that lets only one run join at a time.
     pub lock: Arc<dyn JoinLock>,
     /// The plugins whose answers are enforced.

@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::JoinLock;
+use super::quiet::{self, Quiet};
 use super::removal::makes_way;
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
@@ -109,6 +110,7 @@ struct Learner {
     joins: Option<Instant>,
     /// When it last did not answer while a voter was lost.
     silent: Option<Instant>,
+    quiet: Quiet,
 }
 
 /// Why a learner has no vote yet.
@@ -257,9 +259,13 @@ impl Watcher {
         if !self.any(&view.list(), tell) {
             return Ok(None);
         }
-        let leader = view.leader_view().and_then(|leader| leader.status.as_ref().ok());
         // Without the leader's own status, nobody knows how far behind a learner is.
-        let Some(committed) = leader.map(|status| status.raft_index) else { return Ok(None) };
+        let Some((leader, committed)) = view
+            .leader_view()
+            .and_then(|leader| Some((leader.endpoint.as_deref()?, leader.status.as_ref().ok()?.raft_index)))
+        else {
+            return Ok(None);
+        };
         let (mut ready, takes_place) = (None, self.makes_way().is_some());
         for seen in view.members.iter().filter(|seen| self.wanted.includes(&seen.member)) {
             let learner = self.learners.entry(seen.member.id).or_default();
@@ -267,6 +273,10 @@ impl Watcher {
                 Some(why) => {
                     if takes_place && seen.status.is_err() {
                         learner.silent = Some(Instant::now());
+                    }
+                    let waits = quiet::Waits::by_status(seen.status.as_ref(), committed, self.wanted.max_lag);
+                    if learner.quiet.is_due(waits, committed) {
+                        learner.quiet.write_for(seen.member.id, waits, cluster, leader).await;
                     }
                     learner.waits(&seen.member, why, tell);
                     learner.catches_up(seen, self.wanted.stall, tell);

@@ -23,6 +23,8 @@ words! {
         Discover = "discover",
         /// Runs the built-in checks and the health checks of plugins.
         Check = "check",
+        /// Backs up the cluster's database, if the policy asks for that.
+        Backup = "backup",
         /// Copies another member's database to this node.
         Copy = "copy",
         /// Takes the join lock.

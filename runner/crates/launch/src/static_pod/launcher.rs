@@ -1,6 +1,7 @@
 //! The launcher for static pods: writes the manifest, watches what the kubelet does with it, and removes it again.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -16,6 +17,7 @@ use super::pod_log::Starts;
 use super::pod_removal::{KUBELET, Pods};
 use super::probes::Probes;
 use crate::data_dir::Claim;
+use crate::member_processes::MemberProcesses;
 use crate::process_table::{self, Process};
 use crate::{EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, log, mark, preflight, refuse};
 use runner_core::Problem;
@@ -30,6 +32,10 @@ const LOOP: u64 = 2;
 /// After this time, a started etcd that has ended is waiting for the kubelet's back-off, which begins at 10 s.
 const AWAY: Duration = Duration::from_secs(15);
 
+/// How long the kubelet may take to notice that a container has ended (`genericPlegRelistPeriod` in
+/// pkg/kubelet/kubelet.go).
+const STARTS_AGAIN: Duration = Duration::from_secs(1);
+
 /// How often the state is checked.
 pub(super) const EVERY: Duration = Duration::from_millis(100);
 
@@ -39,9 +45,13 @@ pub(super) const EVERY: Duration = Duration::from_millis(100);
 /// only says where to look. It never touches a manifest that runner did not write.
 pub struct StaticPodLauncher {
     config: StaticPodConfig,
+    /// Processes in containers are visible on the node, too.
+    processes: MemberProcesses,
     made: SystemTime,
     /// When a started etcd was first seen to have ended. `None` if it has not ended.
     away: Mutex<Option<Instant>>,
+    /// How many of the container's restarts runner itself has caused.
+    asked_for: AtomicU64,
     one_at_a_time: tokio::sync::Mutex<()>,
 }
 
@@ -51,7 +61,15 @@ impl StaticPodLauncher {
         config.member.make_absolute();
         config.kubelet_config = data_dir::normal(&config.kubelet_config);
         config.manifests_dir = config.manifests_dir.map(|dir| data_dir::resolved(&dir));
-        Self { config, made: SystemTime::now(), away: Mutex::default(), one_at_a_time: tokio::sync::Mutex::default() }
+        let processes = MemberProcesses::new(&config.member.data_dir, Path::new("etcd"));
+        Self {
+            config,
+            processes,
+            made: SystemTime::now(),
+            away: Mutex::default(),
+            asked_for: AtomicU64::new(0),
+            one_at_a_time: tokio::sync::Mutex::default(),
+        }
     }
 
     /// Returns the configuration with absolute paths, for the journal.
@@ -76,14 +94,8 @@ impl StaticPodLauncher {
         Ok(Pods::of(kubelet.pod_logs(), &kubelet.manifests_dir(&self.config)?))
     }
 
-    /// Returns the etcd processes that use our data directory. Processes in containers are visible on the node, too.
-    async fn processes(&self) -> Vec<rustix::process::Pid> {
-        let dir = self.config.member.data_dir.clone();
-        blocking(move || process_table::find(&dir, Path::new("etcd"))).await
-    }
-
     pub(super) async fn runs(&self) -> bool {
-        !self.processes().await.is_empty()
+        self.processes.any().await
     }
 
     /// Whether there is a manifest for an etcd, whoever wrote it.
@@ -170,7 +182,7 @@ impl StaticPodLauncher {
             Some((_, Found::Nothing)) | None => {}
         }
         let directories = self.config.member.directories();
-        for pid in self.processes().await {
+        for pid in self.processes.all().await {
             let process = Process::hold(pid, &directories.data, Path::new("etcd"))?;
             if let Some(what) = process.and_then(|process| process.logs_elsewhere(&directories)) {
                 return Ok(Some(what));
@@ -193,7 +205,7 @@ impl StaticPodLauncher {
 
     /// Ends the member's processes.
     pub(super) async fn end(&self, whose: &Identity) -> Result<(), Problem> {
-        for pid in self.processes().await {
+        for pid in self.processes.all().await {
             // The owner of the data is read again, because the last check may be a minute old.
             if data_dir::claimed(self.config.member.directories(), whose).await? != Claim::Its {
                 return Err(refuse(
@@ -309,6 +321,30 @@ impl Launcher for StaticPodLauncher {
         written.map(|()| Started::Now)
     }
 
+    /// Ends etcd; the kubelet then starts its container again, with the same manifest. It does so at once only the first
+    /// time that a pod's container ends: after that it waits for 10 s and more (`doBackOff` in
+    /// pkg/kubelet/kuberuntime/kuberuntime_manager.go).
+    async fn restart(&self, spec: &MemberSpec) -> Result<bool, Problem> {
+        let _one_at_a_time = self.one_at_a_time.lock().await;
+        let (Some(whose), Some((_, Found::Ours { since, .. }))) = (&spec.identity, self.found()?) else { return Ok(false) };
+        let starts = Starts::since(&self.kubelet()?.pod_logs(), since);
+        let first = starts.newest.is_some() && starts.restarts == 0;
+        if !first || process_table::started(KUBELET).is_empty() || self.others(whose).await?.is_some() {
+            return Ok(false);
+        }
+        self.asked_for.fetch_add(1, Ordering::Relaxed);
+        self.end(whose).await?;
+        Ok(true)
+    }
+
+    fn restart_takes(&self) -> Duration {
+        STARTS_AGAIN
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        self.processes.age().await
+    }
+
     async fn running(&self) -> Running {
         let runs = self.runs().await;
         let (Ok(kubelet), Ok(folder)) = (self.kubelet(), self.folder()) else { return Running::Unknown };
@@ -321,11 +357,17 @@ impl Launcher for StaticPodLauncher {
             Err(_) => return Running::Unknown,
         };
         let starts = Starts::since(&kubelet.pod_logs(), since);
+        let asked_for = self.asked_for.load(Ordering::Relaxed);
+        if !runs && starts.restarts < asked_for {
+            // The kubelet is about to start it again, and its log does not say why it ended.
+            return Running::Unknown;
+        }
         // An etcd that ran before the kubelet was started may have ended with the node. A kubelet that was just started
         // is not in a back-off.
-        let kubelet_began = process_table::started(KUBELET).into_iter().max().unwrap_or(self.made);
-        let away = self.stays_away(!runs && starts.written_since(kubelet_began));
-        if runs && starts.restarts < LOOP {
+        let kubelet_began = || process_table::started(KUBELET).into_iter().max().unwrap_or(self.made);
+        let away = self.stays_away(!runs && starts.written_since(kubelet_began()));
+        let restarts = starts.restarts.saturating_sub(asked_for);
+        if runs && restarts < LOOP {
             return Running::Yes;
         }
         let Some(newest) = &starts.newest else { return Running::Unknown };
@@ -333,8 +375,8 @@ impl Launcher for StaticPodLauncher {
         let log = newest.display();
         match log::meaning(&words) {
             Some(meaning) => words.push(format!("{meaning} (its log: {log})")),
-            None if starts.restarts >= LOOP => {
-                words.push(format!("the kubelet has restarted it {} times (its log: {log})", starts.restarts));
+            None if restarts >= LOOP => {
+                words.push(format!("the kubelet has restarted it {restarts} times (its log: {log})"));
             }
             None if away => {
                 words.push(format!("it has exited, and the kubelet waits before it starts it again (its log: {log})"))

@@ -3,7 +3,7 @@
 //! The structure is that of kubeadm's `phases/etcd/local.go` and `util/staticpod` (1.31 to 1.37), so that
 //! `kubeadm upgrade` and `kubeadm reset` can manage what runner wrote. The intended differences are:
 //!
-//! - the first line is a comment, by which runner recognises its own manifest;
+//! - the first line is a comment, by which runner recognises its own manifest, and an annotation has the member's id;
 //! - the startup probe requests what a learner can answer. kubeadm's requests `/readyz`, which etcd since 3.5.19 and
 //!   3.6.0 refuses on a learner, so that the kubelet kills a member that needs longer to catch up than the probe
 //!   allows;
@@ -33,6 +33,10 @@ pub(super) const FILE: &str = "etcd.yaml";
 /// The annotation in which kubeadm and runner look for etcd's endpoints.
 const ADVERTISED: &str = "kubeadm.kubernetes.io/etcd.advertise-client-urls";
 
+/// The annotation with the member's id. The kubelet takes two pods with the same content for the same pod (`applyDefaults`,
+/// pkg/kubelet/config/common.go), and would count the ends of an earlier attempt's container against this one.
+const MEMBER: &str = "runner.dev/member";
+
 /// The value of the priority class `system-node-critical`.
 const NODE_CRITICAL: i32 = 2_000_001_000;
 
@@ -57,7 +61,7 @@ pub(super) fn patched(spec: &MemberSpec, config: &StaticPodConfig, version: &Etc
 pub(super) fn same_but_for_others(a: &str, b: &str) -> bool {
     let matters = |line: &&str| {
         let flag = line.trim_start().trim_start_matches("- ");
-        !["--initial-cluster=", "--initial-cluster-state=", mark::MARK].iter().any(|start| flag.starts_with(start))
+        !["--initial-cluster=", "--initial-cluster-state=", MEMBER, mark::MARK].iter().any(|start| flag.starts_with(start))
     };
     a.lines().filter(matters).eq(b.lines().filter(matters))
 }
@@ -118,9 +122,11 @@ fn pod(spec: &MemberSpec, config: &StaticPodConfig, version: &EtcdVersion) -> Re
         ..Container::default()
     };
     let label = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+    let member = spec.identity.map(|whose| label(MEMBER, &whose.member_id.to_string()));
+    let annotations = std::iter::once(label(ADVERTISED, &spec.client_urls.join(","))).chain(member);
     Ok(Pod {
         metadata: ObjectMeta {
-            annotations: Some(BTreeMap::from([label(ADVERTISED, &spec.client_urls.join(","))])),
+            annotations: Some(annotations.collect()),
             labels: Some(BTreeMap::from([label("component", "etcd"), label("tier", "control-plane")])),
             name: Some("etcd".to_owned()),
             namespace: Some("kube-system".to_owned()),

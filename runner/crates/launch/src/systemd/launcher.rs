@@ -1,14 +1,14 @@
 //! The launcher for systemd: writes the unit, has systemd run it, and removes it again.
 
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 
 use super::files::Paths;
 use super::{systemctl, unit};
 use crate::data_dir::Claim;
-use crate::process_table;
+use crate::member_processes::MemberProcesses;
 use crate::program::EtcdProgram;
 use crate::{SystemdConfig, blocking, data_dir, flags, log, preflight, refuse};
 use runner_core::Problem;
@@ -26,6 +26,7 @@ const LOOP: u64 = 2;
 pub struct SystemdLauncher {
     config: SystemdConfig,
     program: EtcdProgram,
+    processes: MemberProcesses,
     one_at_a_time: tokio::sync::Mutex<()>,
 }
 
@@ -37,7 +38,8 @@ impl SystemdLauncher {
         config.unit = config.unit.strip_suffix(".service").unwrap_or(&config.unit).to_owned();
         config.unit_dir = data_dir::normal(&config.unit_dir);
         config.member.make_absolute();
-        Self { config, program, one_at_a_time: tokio::sync::Mutex::default() }
+        let processes = MemberProcesses::new(&config.member.data_dir, &config.etcd);
+        Self { config, program, processes, one_at_a_time: tokio::sync::Mutex::default() }
     }
 
     /// Remembers the program's version in this file, so that later runs need not ask for it.
@@ -63,8 +65,7 @@ impl SystemdLauncher {
     }
 
     async fn runs(&self) -> bool {
-        let (dir, program) = (self.config.member.data_dir.clone(), self.config.etcd.clone());
-        !blocking(move || process_table::find(&dir, &program)).await.is_empty()
+        self.processes.any().await
     }
 
     /// Checks everything but the ports.
@@ -173,6 +174,10 @@ impl Launcher for SystemdLauncher {
         systemctl::stop(&self.unit()).await?;
         systemctl::start(&self.unit()).await?;
         Ok(true)
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        self.processes.age().await
     }
 
     async fn running(&self) -> Running {

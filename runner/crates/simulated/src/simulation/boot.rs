@@ -104,6 +104,10 @@ impl State {
         if !self.serves(node) {
             return self.schedule(Duration::from_millis(500), Pending::Publish { node, generation });
         }
+        if self.nodes[node].refuses() {
+            // etcd tries again without a pause.
+            return self.schedule(Duration::from_millis(10), Pending::Publish { node, generation });
+        }
         self.index += 1.0;
         let (name, urls) = {
             let target = &self.nodes[node];
@@ -114,7 +118,10 @@ impl State {
             entry.member.client_urls = urls;
         }
         if self.settings.publish_stall && self.behind_log(node) {
-            let timeout = self.settings.request_timeout();
+            let (timeout, index) = (self.settings.request_timeout(), self.index);
+            if let Some(snapshot) = &mut self.nodes[node].snapshot {
+                snapshot.index = index;
+            }
             return self.schedule(timeout, Pending::Publish { node, generation });
         }
         self.nodes[node].published = Some(self.index);

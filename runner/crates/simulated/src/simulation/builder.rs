@@ -33,6 +33,7 @@ pub(super) struct Settings {
     pub(super) snapshot_rate: f64,
     pub(super) apply_rate: f64,
     pub(super) hash_takes: Duration,
+    pub(super) out_of_sight: bool,
     pub(super) lock_ttl: Duration,
     pub(super) faults: Faults,
     pub(super) seed: u64,
@@ -87,6 +88,7 @@ impl Default for Builder {
             snapshot_rate: 100_000_000.0,
             apply_rate: f64::INFINITY,
             hash_takes: Duration::ZERO,
+            out_of_sight: false,
             lock_ttl: Duration::from_secs(30),
             faults: Faults::none(),
             seed: 0,
@@ -224,6 +226,13 @@ impl Builder {
     /// How long a member takes to hash its data; meanwhile it does not answer. Default: 0 s.
     pub fn hash_takes(mut self, time: Duration) -> Self {
         self.0.hash_takes = time;
+        self
+    }
+
+    /// Whether runner sees nothing of the newcomer's data directory, and the first voter's metrics instead of the newcomer's.
+    /// Default: false.
+    pub fn out_of_sight(mut self, yes: bool) -> Self {
+        self.0.out_of_sight = yes;
         self
     }
 

@@ -167,6 +167,8 @@ impl State {
             let kind = if alarm.kind == AlarmKind::Corrupt { "CORRUPT" } else { "NOSPACE" };
             format!("memberID:{} alarm:{kind} ", alarm.member.0)
         }));
+        // etcd answers a proposal right before it counts the entry as applied, so that a status may be one entry behind.
+        let applied = if leader == target.id() { target.applied - 1.0 } else { target.counted() };
         let db_size = if self.sees_itself_learner(node) { target.size } else { self.db_size() } as u64;
         MemberStatus {
             cluster_id: self.cluster_id,
@@ -176,7 +178,7 @@ impl State {
             db_size_in_use: db_size,
             leader,
             raft_index: target.matched as u64,
-            raft_applied_index: target.applied as u64,
+            raft_applied_index: applied as u64,
             raft_term: self.term,
             learner: self.sees_itself_learner(node),
             errors,

@@ -32,7 +32,10 @@ pub struct SimulatedLauncher {
 
 impl SimulatedLauncher {
     pub(super) fn new(shared: Arc<Shared>, at: usize, name: &str) -> Self {
-        let (version, metrics_url) = shared.with(|s| (s.nodes[at].version_text.clone(), s.nodes[at].metrics_url.clone()));
+        let (version, metrics_url) = shared.with(|s| {
+            let measured = if s.settings.out_of_sight { 0 } else { at };
+            (s.nodes[at].version_text.clone(), s.nodes[measured].metrics_url.clone())
+        });
         Self { caller: Caller { shared }, at, name: name.to_owned(), version, metrics_url }
     }
 
@@ -129,7 +132,8 @@ impl Launcher for SimulatedLauncher {
 
     /// Returns zero if a fault hits the call.
     async fn data_size(&self) -> u64 {
-        self.look(Op::DataSize, |s| s.nodes[self.at].size as u64).await.unwrap_or(0)
+        let seen = self.look(Op::DataSize, |s| if s.settings.out_of_sight { 0 } else { s.nodes[self.at].size as u64 });
+        seen.await.unwrap_or(0)
     }
 
     fn metrics_url(&self) -> Option<String> {

@@ -72,7 +72,16 @@ pub struct Simulation {
 /// The state that all handles share.
 struct Shared {
     state: Mutex<State>,
-    crashes: Mutex<Vec<(u64, Moment, Arc<Notify>)>>,
+    crashes: Mutex<Vec<Point>>,
+}
+
+/// A call in which the runner dies or is suspended.
+struct Point {
+    number: u64,
+    moment: Moment,
+    reached: Arc<Notify>,
+    /// How long the runner is suspended, or `None` if it dies.
+    suspended: Option<Duration>,
 }
 
 /// Whether something happens before a call does anything, or after it has taken effect but before its caller sees the
@@ -85,8 +94,8 @@ pub enum Moment {
     After,
 }
 
-/// A call that never returns, because the runner dies in it. Created by [`Simulation::crash_at`], and disarmed when it
-/// is dropped.
+/// A call in which the runner dies or is suspended. Created by [`Simulation::crash_at`] and [`Simulation::suspend_at`], and
+/// disarmed when it is dropped.
 #[must_use = "it is disarmed when it is dropped"]
 pub struct CrashPoint {
     shared: Arc<Shared>,
@@ -204,8 +213,18 @@ impl Simulation {
     /// future that makes the call once the point is reached: that is the runner's death. The machines and everything
     /// else live on.
     pub fn crash_at(&self, k: u64, moment: Moment) -> CrashPoint {
+        self.point(k, moment, None)
+    }
+
+    /// Makes the k-th call of all (counted from one) take this much longer, because the runner's machine is suspended. Other
+    /// runners go on meanwhile.
+    pub fn suspend_at(&self, k: u64, moment: Moment, time: Duration) -> CrashPoint {
+        self.point(k, moment, Some(time))
+    }
+
+    fn point(&self, number: u64, moment: Moment, suspended: Option<Duration>) -> CrashPoint {
         let reached = Arc::new(Notify::new());
-        self.shared.points().push((k, moment, reached.clone()));
+        self.shared.points().push(Point { number, moment, reached: reached.clone(), suspended });
         CrashPoint { shared: self.shared.clone(), reached }
     }
 
@@ -359,7 +378,7 @@ impl CrashPoint {
 
 impl Drop for CrashPoint {
     fn drop(&mut self) {
-        self.shared.points().retain(|(_, _, reached)| !Arc::ptr_eq(reached, &self.reached));
+        self.shared.points().retain(|point| !Arc::ptr_eq(&point.reached, &self.reached));
     }
 }
 
@@ -376,25 +395,30 @@ impl Shared {
         call(&mut self.lock())
     }
 
-    fn points(&self) -> MutexGuard<'_, Vec<(u64, Moment, Arc<Notify>)>> {
+    fn points(&self) -> MutexGuard<'_, Vec<Point>> {
         self.crashes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Moves the crash point after this call, if there is one, to the next call: the runner no longer waits for this one.
     fn given_up(&self, number: u64) {
         let next = self.with(|s| s.calls) + 1;
-        for (k, moment, _) in self.points().iter_mut().filter(|(k, m, _)| (*k, *m) == (number, Moment::After)) {
-            (*k, *moment) = (next, Moment::Before);
+        let this = |point: &&mut Point| (point.number, point.moment) == (number, Moment::After);
+        for point in self.points().iter_mut().filter(this) {
+            (point.number, point.moment) = (next, Moment::Before);
         }
     }
 
-    /// Never returns if this call is a crash point.
+    /// Never returns if the runner dies in this call, and later if it is suspended.
     async fn crash(&self, number: u64, moment: Moment) {
-        let point =
-            self.points().iter().find(|(k, m, _)| *k == number && *m == moment).map(|(_, _, reached)| reached.clone());
-        if let Some(reached) = point {
-            reached.notify_one();
-            pending::<()>().await;
+        let is_it = |point: &&Point| point.number == number && point.moment == moment;
+        let suspended = self.points().iter().find(is_it).map(|point| {
+            point.reached.notify_one();
+            point.suspended
+        });
+        match suspended {
+            None => {}
+            Some(None) => pending().await,
+            Some(Some(time)) => tokio::time::sleep(time).await,
         }
     }
 }

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use super::builder::Settings;
-use super::rules::CatchUp;
+use super::rules::{self, CatchUp};
 use super::seeder::{Draft, Miscopy};
 use super::state::{Done, LaunchCall, Pending, State};
-use runner_core::cluster::Version;
-use runner_core::cluster::{MemberId, MemberMetrics};
+use runner_core::cluster::{MemberId, MemberMetrics, Version};
 use runner_core::pipeline::{Identity, MemberSpec};
 
 /// What the data directory holds.
@@ -19,12 +18,16 @@ pub(super) enum Data {
     Foreign(String),
 }
 
+/// What a member receives per second by the leader's heartbeats, in bytes: one of 76 bytes every 100 ms (measured with
+/// etcd 3.6.16).
+const HEARTBEATS: f64 = 760.0;
+
 /// A snapshot that is being received.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Snapshot {
     done: f64,
     total: f64,
-    index: f64,
+    pub(super) index: f64,
 }
 
 #[derive(Clone, Debug)]
@@ -55,6 +58,10 @@ pub(super) struct Node {
     pub(super) snapshot: Option<Snapshot>,
     /// How many snapshots have been received since the process started.
     snapshots: u64,
+    /// The last index in the snapshot that was received since the process started.
+    installed: f64,
+    /// The last index that it had applied before that snapshot.
+    before_installed: f64,
     /// Bytes received from its peers since the process started.
     received: f64,
     /// The side of a network split; nodes on different sides cannot reach each other.
@@ -98,6 +105,8 @@ impl Node {
             applied: 0.0,
             snapshot: None,
             snapshots: 0,
+            installed: 0.0,
+            before_installed: 0.0,
             received: 0.0,
             side: 0,
             side_since: Duration::ZERO,
@@ -140,14 +149,27 @@ impl Node {
 
     pub(super) fn metrics(&self) -> MemberMetrics {
         MemberMetrics {
+            member: self.id(),
             applied_index: Some(self.applied as u64),
             committed_index: Some(self.applied as u64),
             received_bytes: Some(self.received as u64),
             snapshot_in_flight: Some(self.snapshot.is_some()),
             snapshots_received: Some(self.snapshots),
-            proposals_pending: Some(u64::from(!self.client_open)),
+            proposals_pending: Some(u64::from(!self.client_open && !self.refuses())),
             has_leader: Some(self.belief.is_some()),
+            keys: None,
         }
+    }
+
+    /// The last index that the member counts as applied. Those of a snapshot do not count until it applies another entry.
+    pub(super) fn counted(&self) -> f64 {
+        if self.installed > 0.0 && self.applied.floor() <= self.installed { self.before_installed } else { self.applied }
+    }
+
+    /// Whether the member refuses every proposal, because it seems to be far behind (`maxGapBetweenApplyAndCommitIndex`,
+    /// server/etcdserver/v3_server.go).
+    pub(super) fn refuses(&self) -> bool {
+        rules::publishes_as_a_request(self.version) && self.matched > self.counted() + 5_000.0
     }
 
     /// Ends the process.
@@ -165,6 +187,7 @@ impl Node {
     /// Lets the member receive data for some time. `first` is the first index that the leader still has in its log.
     fn receive(&mut self, seconds: f64, index: f64, first: f64, total: f64, settings: &Settings) {
         let mut seconds = seconds;
+        self.received += seconds * HEARTBEATS;
         let missing = match settings.catch_up {
             CatchUp::Log => false,
             CatchUp::Snapshot => self.matched < 1.0,
@@ -185,6 +208,7 @@ impl Node {
             if snapshot.done < snapshot.total {
                 return;
             }
+            (self.before_installed, self.installed) = (self.applied, snapshot.index);
             self.matched = snapshot.index;
             self.applied = snapshot.index;
             self.snapshot = None;
@@ -267,7 +291,7 @@ impl State {
         let (now, target) = (self.now, &mut self.nodes[node]);
         target.generation += 1;
         target.up_since = Some(now);
-        (target.received, target.snapshots) = (0.0, 0);
+        (target.received, target.snapshots, target.installed) = (0.0, 0, 0.0);
         target.log.clear();
         let generation = target.generation;
         self.schedule(boot, Pending::Boot { node, generation });

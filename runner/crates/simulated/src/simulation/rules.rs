@@ -32,6 +32,12 @@ pub(super) fn counts_learners_at_bootstrap(newcomer: Version) -> bool {
     newcomer.line() >= (3, 6)
 }
 
+/// Whether a member of this version publishes its name by a request that it refuses while it seems to be far behind
+/// (`publishV3`, since 3.6).
+pub(super) fn publishes_as_a_request(member: Version) -> bool {
+    member.line() >= (3, 6)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

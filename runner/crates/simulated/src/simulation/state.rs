@@ -68,6 +68,8 @@ pub(super) enum Done {
 pub(super) struct State {
     pub(super) settings: Settings,
     epoch: Instant,
+    /// When the time was last read.
+    seen: Instant,
     pub(super) now: Duration,
     pub(super) rng: SmallRng,
     queue: BTreeMap<(Duration, u64), Pending>,
@@ -120,6 +122,7 @@ impl State {
         let index = settings.log_index as f64;
         let mut state = Self {
             epoch: Instant::now(),
+            seen: Instant::now(),
             now: ORIGIN,
             rng,
             queue: BTreeMap::new(),
@@ -248,7 +251,13 @@ impl State {
 
     /// Lets the time pass until now.
     pub(super) fn sync(&mut self) {
-        let until = ORIGIN + Instant::now().saturating_duration_since(self.epoch);
+        let now = Instant::now();
+        if now < self.seen {
+            // This is another runtime, whose paused clock has begun anew.
+            self.epoch = now - (self.now - ORIGIN);
+        }
+        self.seen = now;
+        let until = ORIGIN + now.saturating_duration_since(self.epoch);
         while let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= until) {
             let ((at, _), pending) = next.remove_entry();
             self.flow(at);

@@ -246,6 +246,8 @@ fn a_learner_that_stalls_is_given_up() {
     let world = World::new(Simulation::builder().version("3.5.35").voters(3).log_index(500_000).faults(faults));
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}\n{}", world.story());
+    // It still receives the leader's heartbeats, but they are no progress.
+    assert!(conclusion.message.contains("no progress for 1m"), "{conclusion:?}");
     // The learner was the run's own: it was undone, and there is no log that it could have lost.
     assert!(!conclusion.hints.iter().any(|hint| hint.contains("never catches up")), "{conclusion:?}");
     assert!(!world.must_be_whole("stalled"));

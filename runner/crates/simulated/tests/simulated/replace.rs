@@ -16,7 +16,7 @@ fn replacing(version: &str, voters: usize, down: bool, faults: Faults) -> World 
     world.plan_mut().seed = if World::begins_with_copies(version) { Seed::Auto } else { Seed::Never };
     if down {
         world.simulation.incident(Incident::Crash(name));
-        virtually(async { tokio::time::sleep(Duration::from_secs(10)).await });
+        world.wait(Duration::from_secs(10));
     }
     world
 }

@@ -4,38 +4,48 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use runner_core::pipeline::Operation;
-use runner_simulated::rude::{Actor, Rude};
+use runner_simulated::rude::{Actor, Replaces, Rude};
 
-/// Clusters on both sides of each change of etcd's rules, in every size: version, voters, voters that are down, and
-/// whether the newcomer begins with a copy.
-const CLUSTERS: [(&str, usize, usize, bool); 14] = [
-    ("3.5.35", 1, 0, false),
-    ("3.5.35", 3, 0, false),
-    ("3.4.23", 1, 0, false),
-    ("3.4.23", 2, 0, false),
-    ("3.5.29", 4, 0, false),
-    ("3.5.30", 4, 1, false),
-    ("3.6.10", 3, 0, false),
-    ("3.6.11", 5, 1, false),
-    ("3.6.16", 1, 0, false),
-    ("3.7.3", 1, 0, false),
-    ("3.7.3", 2, 0, false),
-    ("3.7.3", 5, 0, false),
-    ("3.6.16", 1, 0, true),
-    ("3.7.3", 3, 0, true),
+/// Clusters on both sides of each change of etcd's rules, in every size: version, voters, voters that are down, whether the
+/// newcomer begins with a copy, and whom it replaces.
+const CLUSTERS: [(&str, usize, usize, bool, Option<Replaces>); 20] = [
+    ("3.5.35", 1, 0, false, None),
+    ("3.5.35", 3, 0, false, None),
+    ("3.4.23", 1, 0, false, None),
+    ("3.4.23", 2, 0, false, None),
+    ("3.5.29", 4, 0, false, None),
+    ("3.5.30", 4, 1, false, None),
+    ("3.6.10", 3, 0, false, None),
+    ("3.6.11", 5, 1, false, None),
+    ("3.6.16", 1, 0, false, None),
+    ("3.7.3", 1, 0, false, None),
+    ("3.7.3", 2, 0, false, None),
+    ("3.7.3", 5, 0, false, None),
+    ("3.6.16", 1, 0, true, None),
+    ("3.7.3", 3, 0, true, None),
+    ("3.5.35", 3, 0, false, Some(Replaces::Lost)),
+    ("3.7.3", 5, 0, true, Some(Replaces::Lost)),
+    ("3.6.16", 5, 1, false, Some(Replaces::Lost)),
+    ("3.5.35", 3, 0, false, Some(Replaces::Running)),
+    ("3.7.3", 5, 0, true, Some(Replaces::Running)),
+    ("3.7.3", 1, 0, false, Some(Replaces::Running)),
 ];
 
 #[test]
 #[allow(clippy::print_stdout, reason = "the figure is what the README quotes")]
 fn nobody_is_harmed_whoever_meddles_and_every_run_comes_to_its_end() {
     let mut schedules = Vec::new();
-    for (at, (version, voters, down, seeded)) in CLUSTERS.into_iter().enumerate() {
+    for (at, (version, voters, down, seeded, replaces)) in CLUSTERS.into_iter().enumerate() {
         for busy in [true, false] {
-            let of = |actor, call, dies| Rude { version, voters, down, busy, seeded, actor, call, dies };
+            let of = |actor, call, dies| Rude { version, voters, down, busy, seeded, replaces, actor, call, dies };
             let calls = of(Actor::AddsALearner, u64::MAX, None).calls().expect("it joins where nobody meddles");
             for actor in Actor::ALL {
                 // The first two clusters are tested at every call; the others share the calls among them.
-                let step = if at < 2 { 1 } else { 4 };
+                let step = match (at, replaces) {
+                    (0..2, _) => 1,
+                    (_, None) => 4,
+                    (_, Some(_)) => 12,
+                };
                 for call in (1 + at as u64 % step..=calls + 2).step_by(step as usize) {
                     for dies in [None, Some(Operation::Resume), Some(Operation::Rollback)] {
                         schedules.push(of(actor, call, dies));

@@ -62,6 +62,18 @@ fn a_large_database_is_not_loaded_twice() {
     assert_eq!(world.simulation.count(Op::Stop), 0, "{}", world.story());
 }
 
+/// A member that was caught up by a snapshot refuses its own name until it has applied another entry.
+#[test]
+fn it_serves_even_if_nobody_writes() {
+    for silent in [SilentLearner::Wait, SilentLearner::Restart] {
+        let builder = Simulation::builder().version("3.7.3").voters(3).write_rate(0).db_size(500_000_000);
+        let mut world = World::new(builder.catch_up(CatchUp::Snapshot).publish_stall(true).seed(7));
+        world.plan_mut().silent_learner = silent;
+        let took = joined(&world);
+        assert!(took < Duration::from_secs(9), "{silent:?}: {took:?}\n{}", world.story());
+    }
+}
+
 #[test]
 fn killed_in_every_call_of_it_then_resumed_or_rolled_back() {
     let whole = world(3, SilentLearner::Restart, Faults::none());

@@ -13,18 +13,18 @@ use runner_core::pipeline::{
 };
 use runner_core::terms::Outcome;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
-use runner_simulated::{Faults, Incident, Moment, MutationKind, Op};
+use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
 use tokio::time::{Instant, sleep};
 
 /// How long a watcher works in a test.
 const WORKS: Duration = Duration::from_secs(30 * 60);
 
-fn wanted(voters: usize) -> Wanted {
+pub(crate) fn wanted(voters: usize) -> Wanted {
     Wanted { members: Vec::new(), except: Vec::new(), voters, max_lag: 50, stall: Duration::from_secs(60) }
 }
 
 /// A world with a standby learner that is to become a voter.
-fn standing_by(version: &str) -> World {
+pub(crate) fn standing_by(version: &str) -> World {
     let mut world = World::of(version, 3, Faults::none());
     world.plan_mut().purpose = Purpose::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
@@ -39,7 +39,7 @@ async fn watch(world: &mut World, wanted: Wanted) -> (Vec<String>, bool) {
 }
 
 /// Like [`watch`], but a voter that has been down for this long makes way for the learner.
-async fn watch_and_replace(world: &mut World, wanted: Wanted, lost: Duration) -> (Vec<String>, bool) {
+pub(crate) async fn watch_and_replace(world: &mut World, wanted: Wanted, lost: Duration) -> (Vec<String>, bool) {
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher = Watcher::new(wanted, world.simulation.endpoints());
     let mut lost = Absent::new(lost);
@@ -124,6 +124,62 @@ fn a_learner_that_has_caught_up_has_a_vote_soon() {
     }
 }
 
+/// After a snapshot, a learner counts as behind until it applies another entry.
+#[test]
+fn a_learner_that_was_away_has_a_vote_even_if_nobody_writes() {
+    for version in VERSIONS {
+        let mut world = standing_by(version);
+        let happens = |incident| world.simulation.incident(incident);
+        happens(Incident::Split(vec![NODE.to_owned()]));
+        happens(Incident::WriteRate(10_000));
+        world.wait(Duration::from_secs(30));
+        happens(Incident::WriteRate(0));
+        happens(Incident::Heal);
+        let (said, promoted) = virtually(watch(&mut world, wanted(4)));
+        assert!(promoted, "{version}: {said:?}\n{}", world.story());
+    }
+}
+
+/// A firewall is between a new learner and the others. When it is gone, the learner gets a snapshot, and refuses its own name
+/// until it has applied another entry.
+#[test]
+fn a_learner_that_is_connected_late_has_a_vote_soon() {
+    let away = Duration::from_secs(25 * 60);
+    for version in VERSIONS {
+        let mut world = World::of(version, 3, Faults::none());
+        let simulation = world.simulation.clone();
+        simulation.schedule(When::Call(Op::Start, 1), Incident::WriteRate(10_000));
+        let start = {
+            let undisturbed = World::of(version, 3, Faults::none());
+            virtually(undisturbed.run(Operation::Join));
+            undisturbed.simulation.trace().into_iter().find(|call| call.op == Op::Start).expect("it starts").number
+        };
+        assert!(virtually(world.run_until_crash(Operation::Join, start, Moment::After)).is_none());
+        // Its etcd has begun, and has not published its name.
+        world.wait(Duration::from_millis(60));
+        simulation.incident(Incident::Split(vec![NODE.to_owned()]));
+        world.wait(Duration::from_secs(30));
+        simulation.incident(Incident::WriteRate(0));
+        world.plan_mut().purpose = Purpose::Promotion;
+        let began = simulation.elapsed();
+        let connects = async {
+            sleep(away).await;
+            simulation.incident(Incident::Heal);
+            std::future::pending::<()>().await;
+        };
+        let (said, promoted) = virtually(async {
+            tokio::select! {
+                watched = watch(&mut world, wanted(4)) => watched,
+                () = connects => unreachable!("it waits for ever"),
+            }
+        });
+        assert!(promoted, "{version}: {said:?}\n{}", world.story());
+        let vote = simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Promoted);
+        let took = vote.expect("it has a vote").at - began - away;
+        assert!(took < Duration::from_secs(30), "{version}: {took:?}");
+    }
+}
+
 #[test]
 fn nobody_gets_a_vote_that_is_not_wanted() {
     for wanted in [
@@ -183,7 +239,7 @@ fn a_lost_voter_makes_way_for_a_learner_and_only_after_its_time() {
 
 /// A world with a standby learner, of whose voters the last ones are down. Its next run promotes the learner in the place of
 /// the last one.
-fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) -> World {
+pub(crate) fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) -> World {
     let mut world = World::of(version, voters, Faults::none());
     world.plan_mut().purpose = Purpose::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
@@ -196,7 +252,7 @@ fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) -> World {
     world.plan_mut().replaces = Some(Replaced { member: member.expect("it is there"), first: true });
     (world.plan_mut().purpose, world.plan_mut().most_voters) = (Purpose::Promotion, Some(voters));
     world.plan_mut().run = "run-2".to_owned();
-    virtually(async { sleep(Duration::from_secs(10)).await });
+    world.wait(Duration::from_secs(10));
     world
 }
 

@@ -34,6 +34,32 @@ async fn a_source_that_dies() {
     same(&stage.cluster, &stage.node).await;
 }
 
+/// While its database is copied, a member cannot reuse free pages. The copy ends before the database has used up its quota.
+#[tokio::test]
+async fn a_source_that_fills_up() {
+    const QUOTA: i64 = 70_000_000;
+    // Each commit writes a whole leaf anew, so the growth depends on how the writes fall into batches. With a commit for
+    // each write, a step is a few values, and the next status shows it.
+    let extra = vec![format!("--quota-backend-bytes={QUOTA}"), "--backend-batch-limit=1".to_owned()];
+    let stage = Stage::with(ClusterOptions { members: 1, binary: of_minor("3.7"), tls: Tls::Off, extra }).await;
+    let mut client = stage.cluster.client().await;
+    let mut fill_to = async |percent: i64| {
+        while client.status().await.expect("it answers").db_size() * 100 < QUOTA * percent {
+            client.put("fill", vec![b'x'; 200_000], None).await.expect("the cluster takes writes");
+        }
+    };
+    fill_to(65).await;
+    let mut join = stage.command();
+    join.args(["--seed=always", "--copy-rate=1Mi"]);
+    let mut join = Spawned::start(join);
+    join.event("copy-progress", "", SOON).await;
+    fill_to(90).await;
+    let ended = join.finish(SOON).await;
+    assert!(ended.stdout.contains("has reached 90 % of its quota"), "{}", ended.stdout);
+    client.put("after", "x", None).await.expect("the cluster takes writes");
+    stage.assert_baseline().await;
+}
+
 /// A run that has changed nothing in the cluster is undone although the node's certificates are gone, as after `kubeadm
 /// reset`.
 #[tokio::test]

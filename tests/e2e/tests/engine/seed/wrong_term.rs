@@ -115,6 +115,7 @@ async fn joins_all_the_same(minor: &str, members: usize, wrong: fn(u64) -> u64) 
     let services = Services {
         cluster: etcd_cluster.clone(),
         seeder: Some(Arc::new(Liar { copier, data_dir: launcher.data_dir_path(), wrong })),
+        backups: None,
         lock: Arc::new(EtcdLock::new(etcd_cluster, plan.run.clone(), plan.name.clone())),
         launcher: launcher.clone(),
         policy: Arc::new(nobody),

@@ -50,7 +50,7 @@ fn unknown_keys_and_the_nearest() {
     ");
     says!(spec("  plugin: []\n"), @r"
     policy.yaml:6:3: spec.plugin: unknown key `plugin`
-    hint: did you mean `plugins`? expected one of plugins, gate, timeouts, onApprovalTimeout, staleLearner, silentLearner, seed, watch
+    hint: did you mean `plugins`? expected one of plugins, gate, timeouts, onApprovalTimeout, staleLearner, silentLearner, seed, backup, watch
     ");
     says!(spec("  timeouts: {learner: 5m}\n"), @r"
     policy.yaml:6:14: spec.timeouts.learner: unknown key `learner`

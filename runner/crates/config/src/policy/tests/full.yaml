@@ -33,6 +33,7 @@ spec:
   staleLearner: Fail
   silentLearner: Wait
   seed: Auto
+  backup: {folder: /var/backups/etcd, keep: 5, maxAge: 1h}
   plugins:
   - name: version-window
     source: plugins/version-window.wasm

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::copy::choice::Choice;
-use super::replace;
+use super::{backup, replace};
 use crate::cluster::View;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
@@ -51,6 +51,7 @@ impl Reversible for Check {
         if self.0 == CheckFor::Member {
             let ready = run.services.launcher.preflight().await;
             ready.map_err(|e| e.ends(Outcome::CheckRefused))?;
+            backup::check(run, &view).await?;
             copy = Choice::begin(run, &view).await?;
             version = run.services.launcher.version();
         }
@@ -118,8 +119,9 @@ impl Reversible for Check {
 }
 
 /// Repeats all checks after a wait. Meanwhile, another operator or tool may have changed the cluster, a maintenance
-/// window may have closed, or a port may have been taken.
+/// window may have closed, a port may have been taken, or a backup may have become too old.
 pub(super) async fn again(run: &mut Run) -> Result<(), Failure> {
+    backup::again(run).await?;
     run.view = None;
     Check(CheckFor::Member).run(run).await.map(drop)
 }

@@ -40,8 +40,8 @@ const COUNT_EVERY: Duration = Duration::from_secs(1);
 const TELLING: u64 = KEPT / 20;
 /// The pause between two tries: about as long as the fastest election takes.
 const PAUSE: Duration = Duration::from_secs(1);
-/// If a copy took longer than this, the cluster may have changed, and everything is checked again.
-const LONG: Duration = Duration::from_secs(5);
+/// If a copy or a backup took longer than this, the cluster may have changed, and everything is checked again.
+pub(super) const LONG: Duration = Duration::from_secs(5);
 
 #[async_trait]
 impl Reversible for Copy {

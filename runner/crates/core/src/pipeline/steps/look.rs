@@ -64,9 +64,11 @@ pub(super) async fn look(run: &mut Run, id: MemberId, closely: bool) -> ClusterR
     };
     let candidate = candidate.and_then(Result::ok).filter(|c| c.member_id == id);
     let metrics = match (&candidate, run.services.launcher.metrics_url()) {
-        (candidate, Some(url)) if closely || candidate.is_none() => cluster.metrics(&url).await.unwrap_or_default(),
-        _ => MemberMetrics::default(),
+        (candidate, Some(url)) if closely || candidate.is_none() => cluster.metrics(&url).await.ok(),
+        _ => None,
     };
+    // If others start the learner, this may be the metrics listener of another member on this machine.
+    let metrics = metrics.filter(|metrics| metrics.member.is_none_or(|its| its == id)).unwrap_or_default();
     let applied_index = candidate.as_ref().map(|c| c.raft_applied_index).or(metrics.applied_index).unwrap_or(0);
     let sample = Sample {
         at: clock::now(),

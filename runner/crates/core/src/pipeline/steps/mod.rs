@@ -2,6 +2,8 @@
 
 pub(super) use add_learner::AddLearner;
 pub(super) use announce::announce;
+pub(super) use backup::Backup;
+pub use backup::backup_source;
 pub(super) use check::{Check, CheckFor, joined};
 pub(super) use copy::{Copy, tidy};
 pub(super) use discover::Discover;
@@ -16,11 +18,13 @@ pub(super) use verify::verify;
 mod add_learner;
 mod announce;
 mod approval;
+mod backup;
 mod check;
 mod copy;
 mod discover;
 mod lock;
 mod look;
+mod patience;
 mod promote;
 mod replace;
 mod seeded;

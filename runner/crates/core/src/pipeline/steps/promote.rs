@@ -130,8 +130,11 @@ async fn is_voter(run: &mut Run, id: MemberId) -> Result<bool, Refused> {
 /// Returns why the gate is closed at the moment, or `None` if it is open.
 async fn not_steady(run: &mut Run, id: MemberId) -> Result<Option<String>, Failure> {
     let seen = look_again(run, id, false).await.map_err(|e| Failure::cluster("cannot follow the learner's progress", &e))?;
-    let Some(seen) = seen else { return Ok(Some("the leader does not answer".to_owned())) };
-    run.window.push(seen.sample);
+    let Some(seen) = seen else {
+        run.window = Window::default();
+        return Ok(Some("the leader does not answer".to_owned()));
+    };
+    run.window.push(seen.sample, &run.plan.gate);
     Ok(match run.window.judge(&run.plan.gate) {
         GateDecision::Open => None,
         GateDecision::Closed { reason } => Some(reason),

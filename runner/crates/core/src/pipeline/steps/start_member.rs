@@ -24,7 +24,7 @@ use crate::terms::{Outcome, Step};
 
 /// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
 /// 1 KiB values on two busy cores, including the comparison with other members.
-const LOADED_AT_LEAST: u64 = 20_000_000;
+pub(super) const LOADED_AT_LEAST: u64 = 20_000_000;
 
 /// The pause after the member did not answer, for example because its pod does not run yet.
 const REFUSED: Duration = Duration::from_millis(20);

@@ -10,14 +10,16 @@ use super::add_learner::removed_by_other;
 use super::approval::{self, Answered};
 use super::copy::choice::LARGEST;
 use super::look::{Seen, look};
+use super::patience::{PUBLISHES_AGAIN, Patience, etcds_wait};
 use super::seeded::{Comparing, awaited, goes_on};
 use super::time_left::TimeLeft;
 use crate::cluster::remedy::{Only, Remedy};
-use crate::cluster::{Member, MemberId};
+use crate::cluster::{Member, MemberId, MemberMetrics};
 use crate::event::{EventKind, Progress};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::warn;
-use crate::pipeline::gate::GateDecision;
+use crate::pipeline::gate::{GateDecision, Window};
+use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
 use crate::pipeline::{Failure, Purpose, Running};
@@ -30,8 +32,11 @@ pub(in crate::pipeline) struct Sync;
 const TELL_EVERY: Duration = Duration::from_millis(100);
 /// The time between two samples while the learner is far behind.
 const FAR_INTERVAL: Duration = Duration::from_millis(500);
-/// The time in which a learner must catch up, before the time for the size of its database is added.
-const BUDGET_BASE: Duration = Duration::from_secs(10 * 60);
+/// A learner that is far behind and needs longer than this is looked at less often.
+const LONG: Duration = Duration::from_secs(2);
+/// How long the leader may not answer until nobody knows whether the learner was steady meanwhile. In hours, it may once be
+/// late.
+const UNKNOWN: Duration = Duration::from_secs(5);
 /// How long a learner that has caught up may be silent before that is reported, and the time between two such reports.
 const SILENCE: Duration = Duration::from_secs(1);
 /// How long a learner may wait for its name to be applied after it has applied all entries up to the name's: longer than it
@@ -42,14 +47,11 @@ const OVERLOOKED: Duration = Duration::from_millis(20);
 /// not show what it waits for. Any other learner has served clients for about 100 ms by then
 /// (`tests/e2e/tests/engine/silent_learner.rs`). An unnecessary restart costs as much time again.
 const GRACE: Duration = Duration::from_millis(250);
-/// How long etcd waits before it publishes a member again, without two election timeouts (`ReqTimeout`,
-/// server/config/config.go). It does so from its start until it succeeds (`publishV3`, server/etcdserver/server.go).
-const PUBLISHES_AGAIN: Duration = Duration::from_secs(5);
 /// How fast a restarted member reads its data, in bytes per second. With 353 MB in values of 1 KiB on two busy cores, it
 /// took 3 to 4 s until it served: etcd then compares the data with the other members', too.
 const RELOADED: f64 = 100e6;
-/// The slowest transfer that is still worth waiting for, in bytes per second.
-const SLOWEST_RATE: u64 = 1 << 20;
+/// The size of a database that takes about half a second to load, in bytes.
+const LONG_TO_LOAD: u64 = 100_000_000;
 
 #[async_trait]
 impl Reversible for Sync {
@@ -69,6 +71,7 @@ impl Reversible for Sync {
             let seen = match seen {
                 Ok(seen) => seen,
                 Err(error) => {
+                    watch.unknown.get_or_insert_with(Instant::now);
                     // Without a leader, no member makes progress.
                     goes_on(run, None, false, true)?;
                     watch.troubled.wait_out(run, "cannot follow the learner's progress", &error).await?;
@@ -76,10 +79,14 @@ impl Reversible for Sync {
                 }
             };
             watch.troubled.renew();
+            if watch.unknown.take().is_some_and(|since| since.elapsed() > UNKNOWN.min(run.plan.gate.stability)) {
+                run.window = Window::default();
+            }
             watch.tell_lost_lock(run);
             if seen.candidate.as_ref().is_some_and(|c| !c.learner) && voter(run, id).await? {
                 return Ok("the member is already a voter".to_owned());
             }
+            watch.count_keys(run, &seen).await;
             watch.tell(run, &seen);
             seen.moves(run)?;
             let lag = seen.sample.lag();
@@ -87,7 +94,7 @@ impl Reversible for Sync {
                 watch.comparing.begin(run, seen.leader.db_size);
             }
             let compared = watch.comparing.settled(run).await?;
-            run.window.push(seen.sample);
+            run.window.push(seen.sample, &run.plan.gate);
             match run.window.judge(&run.plan.gate) {
                 GateDecision::Open if !compared => watch.wait_for_comparison(run).await?,
                 // During a comparison the member reads all of its data, and answers hardly any requests. That is
@@ -95,16 +102,22 @@ impl Reversible for Sync {
                 GateDecision::Closed { .. } if watch.comparing.under_way() => watch.wait_for_comparison(run).await?,
                 // The plugins decide on promotions.
                 GateDecision::Open if run.plan.purpose == Purpose::Standby => return Ok(watch.summary(lag)),
-                GateDecision::Open => match ask(run, id, &mut watch).await? {
-                    Answered::Approved => return Ok(watch.summary(lag)),
-                    Answered::Later(pause) => run.pause(pause.max(run.plan.gate.interval)).await?,
-                },
+                GateDecision::Open => {
+                    let asked = Instant::now();
+                    match ask(run, id, &mut watch).await? {
+                        Answered::Approved => return Ok(watch.summary(lag)),
+                        Answered::Later(pause) => run.pause(pause.max(run.plan.gate.interval)).await?,
+                    }
+                    watch.patience.leave_out(asked);
+                }
                 GateDecision::Closed { reason } => {
                     watch.check_stall(run, &seen, &reason).await?;
+                    watch.write_for(run, &seen, id).await;
                     watch.wake(run, &seen, id).await;
                     watch.tell_silence(run, &seen);
-                    let far =
-                        lag > run.plan.gate.max_lag.saturating_mul(20) && watch.started.elapsed() > Duration::from_secs(2);
+                    let comes = seen.metrics.snapshot_in_flight == Some(true) && !awaited(run);
+                    let long = watch.patience.waited() > LONG || (comes && watch.left.is_some_and(|left| left > LONG));
+                    let far = long && lag > run.plan.gate.max_lag.saturating_mul(20);
                     let near = run.window.next_sample(&run.plan.gate);
                     let near = if watch.closed.is_some() { near.min(OVERLOOKED) } else { near };
                     run.pause(if far { FAR_INTERVAL } else { near }).await?;
@@ -142,22 +155,27 @@ async fn ask(run: &mut Run, id: MemberId, watch: &mut Watch) -> Result<Answered,
 
 /// The state that is kept between two samples.
 struct Watch {
-    started: Instant,
+    patience: Patience,
     /// The wait while the leader's status cannot be read.
     troubled: Backoff,
+    /// Since when the leader has not answered.
+    unknown: Option<Instant>,
     /// The wait while the observation for the plugins cannot be made.
     unseen: Backoff,
     opened: Option<Instant>,
     told: Option<Instant>,
     time_left: TimeLeft,
-    signs: Signs,
-    moved: Instant,
+    /// Whether the leader was asked for the number of its keys.
+    counted: bool,
+    /// The last estimate of the time left.
+    left: Option<Duration>,
     /// When it was last reported, or first seen, that the learner has all data but does not answer.
     silent: Option<Instant>,
     /// Since when the learner has had all data and has not served clients.
     closed: Option<Instant>,
     /// The leader's last entry when the sync began. The member's name was in the member list then, so it is not beyond that.
     named: Option<u64>,
+    quiet: Quiet,
     /// Whether a restart was tried, which is done only once.
     woken: bool,
     /// Whether the learner was restarted.
@@ -169,30 +187,22 @@ struct Watch {
     said_compared: bool,
 }
 
-/// The signs of progress. If none of them changes, the learner has stalled.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-struct Signs {
-    applied: u64,
-    received: u64,
-    data_size: u64,
-    reachable: bool,
-}
-
 impl Watch {
     fn new(run: &Run) -> Self {
-        let now = Instant::now();
         Self {
-            started: now,
+            patience: Patience::new(),
             troubled: Backoff::new(Step::Sync, run.plan.timeouts.stall),
+            unknown: None,
             unseen: Backoff::new(Step::Sync, run.plan.timeouts.stall),
             opened: None,
             told: None,
             time_left: TimeLeft::default(),
-            signs: Signs::default(),
-            moved: now,
+            counted: false,
+            left: None,
             silent: None,
             closed: None,
             named: None,
+            quiet: Quiet::default(),
             woken: false,
             restarted: false,
             lock_lost: false,
@@ -235,8 +245,27 @@ impl Watch {
             let reason = "comparing all of the member's data with another member's".to_owned();
             run.emit(EventKind::Waiting { step: Step::Sync, reason, left: None });
         }
-        (self.silent, self.closed, self.moved) = (None, None, Instant::now());
+        (self.silent, self.closed) = (None, None);
+        self.patience.renew();
         run.unless_interrupted(self.comparing.answered_within(run.plan.gate.interval)).await
+    }
+
+    /// Lets a learner go on that would otherwise wait until somebody writes.
+    async fn write_for(&mut self, run: &mut Run, seen: &Seen, id: MemberId) {
+        let waits = match &seen.candidate {
+            Some(own) => Waits::by_status(Ok(own), seen.sample.leader_index, run.plan.gate.max_lag),
+            None if seen.silent => Waits::by_metrics(&seen.metrics, seen.sample.leader_index),
+            None => Waits::No,
+        };
+        let cancel = run.cancel.clone();
+        let writes = async {
+            if self.quiet.is_due(waits, seen.sample.leader_index)
+                && let Ok(leader) = run.leader().await
+            {
+                self.quiet.write_for(id, waits, &*run.services.cluster, &leader).await;
+            }
+        };
+        cancel.run_until_cancelled(writes).await;
     }
 
     /// Restarts a learner that has all data but does not serve clients, so that it need not wait for the end of etcd's
@@ -253,24 +282,17 @@ impl Watch {
             // A restarted member has its data compared with every voter's.
             && seen.leader.db_size <= LARGEST;
         // If it has seen that its name was applied, it is only slow.
-        if !seen.silent || !caught_up || !possible || seen.metrics.proposals_pending == Some(0) {
+        let only_slow = seen.metrics.proposals_pending == Some(0);
+        let silent = seen.silent && caught_up && possible && !only_slow;
+        let Some(age) = (if silent { age(run).await } else { None }).filter(|age| pays_off(run, seen, *age)) else {
             self.closed = None;
             return;
-        }
-        let now = Instant::now();
-        let election = run.services.launcher.election_timeout();
-        let first = run.first_start && run.member_started.is_some_and(|started| now - started < PUBLISHES_AGAIN);
+        };
+        let (now, election) = (Instant::now(), run.services.launcher.election_timeout());
+        let first = run.first_start && age < PUBLISHES_AGAIN;
         let overlooked = first && seen.metrics.proposals_pending.is_some();
         let grace = if overlooked { OVERLOOKED } else { GRACE.max(election / 4) };
         if now - *self.closed.get_or_insert(now) < grace {
-            return;
-        }
-        // Without the time of its start, nobody knows when the wait ends.
-        let Some(started) = run.member_started else { return };
-        let wait = (PUBLISHES_AGAIN + 2 * election).as_secs_f64();
-        let left = wait - (now - started).as_secs_f64() % wait;
-        // The other members read their data for it, so it must be worth it.
-        if left / 2.0 <= GRACE.as_secs_f64() + seen.leader.db_size as f64 / RELOADED {
             return;
         }
         // The list must come from the quorum: a learner that has become a voter meanwhile must not be restarted,
@@ -290,13 +312,32 @@ impl Watch {
             Ok(false) => return,
             Err(error) => format!("the member has the data but does not serve clients, and cannot be restarted: {error}"),
         };
-        (self.silent, self.moved) = (None, Instant::now());
+        self.silent = None;
+        self.patience.renew();
         run.emit(EventKind::Waiting { step: Step::Sync, reason, left: None });
     }
 
     fn summary(&self, lag: u64) -> String {
         let restarted = if self.restarted { ", restarted once to cut etcd's wait" } else { "" };
         format!("{lag} entries behind{restarted}{}", self.comparing.summary())
+    }
+
+    /// Asks the leader once how many keys it has, if they take the learner a while.
+    async fn count_keys(&mut self, run: &mut Run, seen: &Seen) {
+        // Not before the learner's etcd runs: it would be noticed later.
+        let begun = seen.metrics.has_leader.is_some() && seen.sample.lag() > run.plan.gate.max_lag;
+        if self.counted || !begun || seen.leader.db_size < LONG_TO_LOAD {
+            return;
+        }
+        self.counted = true;
+        let cancel = run.cancel.clone();
+        let asks = async {
+            let leader = run.leader().await?;
+            run.services.cluster.metrics(&leader).await
+        };
+        if let Some(Ok(MemberMetrics { keys: Some(keys), .. })) = cancel.run_until_cancelled(asks).await {
+            self.time_left.set_keys(keys);
+        }
     }
 
     fn tell(&mut self, run: &mut Run, seen: &Seen) {
@@ -307,7 +348,9 @@ impl Watch {
         }
         self.told = Some(now);
         let (applied, lag) = (seen.sample.applied_index, seen.sample.lag());
-        let (rate, left) = self.time_left.estimate(bytes, seen.leader.db_size, applied, lag);
+        let keys = seen.metrics.keys.unwrap_or(0);
+        let (rate, left) = self.time_left.estimate(bytes, seen.leader.db_size, applied, lag, keys);
+        self.left = left;
         run.emit(EventKind::SyncProgress(Progress {
             leader_index: seen.sample.leader_index,
             applied_index: applied,
@@ -328,25 +371,8 @@ impl Watch {
         {
             return Err(Failure::stopped(&log));
         }
-        let signs = Signs {
-            applied: seen.sample.applied_index,
-            received: seen.metrics.received_bytes.unwrap_or(0),
-            data_size: seen.data_size,
-            reachable: seen.sample.reachable,
-        };
-        let now = Instant::now();
-        if signs != self.signs || seen.metrics.snapshot_in_flight == Some(true) {
-            (self.signs, self.moved) = (signs, now);
-        }
-        let budget = BUDGET_BASE + Duration::from_secs(seen.leader.db_size / SLOWEST_RATE);
-        let limit = run.plan.timeouts.stall;
-        let over = if now - self.moved >= limit {
-            format!("no progress for {}", humantime::format_duration(limit))
-        } else if self.started.elapsed() >= budget {
-            format!("not caught up within {}", humantime::format_duration(budget))
-        } else {
-            return self.still_there(run).await;
-        };
+        let election = run.services.launcher.election_timeout();
+        let Some(over) = self.patience.over(seen, &run.plan, election) else { return self.still_there(run).await };
         let mut failure = Failure::new(Outcome::TimedOut, format!("the learner does not catch up: {over}; {reason}"))
             .hint("look at the member's log, the network between it and the leader, and its disk");
         failure.hints.extend(run.services.launcher.where_to_look().await);
@@ -360,7 +386,7 @@ impl Watch {
 
     /// Fails if the member is no longer in the list. The list is only read if there was no progress for two seconds.
     async fn still_there(&mut self, run: &mut Run) -> Result<(), Failure> {
-        if self.moved.elapsed() < Duration::from_secs(2) {
+        if self.patience.idle() < Duration::from_secs(2) {
             return Ok(());
         }
         match (run.journal.state().member(), run.member_list().await) {
@@ -368,6 +394,23 @@ impl Watch {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns how long the member that this run has started has been running, or `None` if this run has not started it.
+async fn age(run: &Run) -> Option<Duration> {
+    let handed_over = run.member_started?.elapsed();
+    // The kubelet starts it later.
+    Some(run.services.launcher.age().await.unwrap_or(handed_over))
+}
+
+/// Whether a restart of a member of this age saves at least half of the time that etcd would still wait. The other members
+/// read their data for it.
+fn pays_off(run: &Run, seen: &Seen, age: Duration) -> bool {
+    let launcher = &run.services.launcher;
+    let wait = etcds_wait(launcher.election_timeout()).as_secs_f64();
+    let left = wait - age.as_secs_f64() % wait;
+    let restart = (GRACE + launcher.restart_takes()).as_secs_f64() + seen.leader.db_size as f64 / RELOADED;
+    left / 2.0 > restart
 }
 
 /// Returns the advice for a member that another operator or tool has started again without its log. The leader

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::cluster::{MemberId, Version, View};
+use crate::cluster::{MemberId, MemberStatus, MemberView, Version, View};
 use crate::human;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::run::Run;
@@ -15,6 +15,9 @@ use crate::terms::{Outcome, Seed, Severity};
 /// How many entries a leader keeps behind its own snapshot (`DefaultSnapshotCatchUpEntries`,
 /// server/etcdserver/server.go).
 pub(super) const KEPT: u64 = 5_000;
+
+/// How many entries a follower may be behind to be preferred to the leader: more than are written between two questions.
+const FOLLOWS: u64 = 200;
 /// The first version of each release line whose members may start with a copy. The newest versions of both lines are
 /// tested: `tests/e2e/tests/engine/seed`. Up to 3.5, the membership is stored in another place, and a copy does not
 /// contain it faithfully. 3.6.4 is the first version of its line that keeps the membership in both of its places
@@ -268,22 +271,30 @@ fn suitable(view: &View, own: Option<&str>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the voter to copy from, another one with each try. Healthy followers come first, so that the leader is
-/// spared if possible.
+/// Returns the voter to copy from, another one with each try. None with an alarm is copied from.
 fn source(view: &View, tried: usize) -> Option<Source> {
+    let well: Vec<_> = sources(view).into_iter().filter(|(_, alarmed)| !alarmed).collect();
+    let next = tried.checked_rem(well.len())?;
+    well.into_iter().nth(next).map(|(source, _)| source)
+}
+
+/// Returns the healthy voters, the best one to copy from first, and whether each has an alarm. Followers come before the leader,
+/// because every write waits for that, except those that are catching up.
+pub(in crate::pipeline::steps) fn sources(view: &View) -> Vec<(Source, bool)> {
     // An alarm without a member is about a member that etcd cannot identify.
     let alarmed = |id: MemberId| view.alarms.iter().any(|alarm| alarm.member == id || alarm.member == MemberId(0));
-    let mut voters: Vec<_> = view.voters().filter(|m| m.healthy() && !alarmed(m.member.id)).collect();
-    voters.sort_by_key(|m| view.leader == Some(m.member.id));
-    let well: Vec<Source> = voters
-        .into_iter()
-        .filter_map(|voter| {
-            let (status, endpoint) = (voter.status.as_ref().ok()?, voter.endpoint.clone()?);
-            Some(Source { id: voter.member.id, name: voter.member.label(), endpoint, db_size: status.db_size })
-        })
-        .collect();
-    let next = tried.checked_rem(well.len())?;
-    well.into_iter().nth(next)
+    let healthy = view.voters().filter(|voter| voter.healthy());
+    let mut voters: Vec<_> = healthy.filter_map(|voter| Some((voter, voter.status.as_ref().ok()?))).collect();
+    let last = voters.iter().map(|(_, status)| status.raft_index).max().unwrap_or(0);
+    voters.sort_by_key(|(voter, status)| {
+        let behind = last.saturating_sub(status.raft_applied_index);
+        (behind > FOLLOWS, view.leader == Some(voter.member.id), behind)
+    });
+    let source = |(voter, status): (&MemberView, &MemberStatus)| {
+        let (id, name, endpoint) = (voter.member.id, voter.member.label(), voter.endpoint.clone()?);
+        Some((Source { id, name, endpoint, db_size: status.db_size }, alarmed(id)))
+    };
+    voters.into_iter().filter_map(source).collect()
 }
 
 #[cfg(test)]
@@ -333,6 +344,20 @@ pub(in crate::pipeline::steps) mod tests {
         assert_eq!(source(&seen, 0), None, "nobody knows whose it is");
         assert_eq!(source(&view(Vec::new()), 0), None);
         assert_eq!(source(&view(vec![voter(1, "3.6.16")]), 2).map(|s| s.db_size), Some(1));
+    }
+
+    #[test]
+    fn followers_that_catch_up_are_copied_from_last() {
+        let with = |id, applied| {
+            let mut voter = voter(id, "3.6.16");
+            if let Ok(status) = &mut voter.status {
+                (status.raft_index, status.raft_applied_index) = (10_000, applied);
+            }
+            voter
+        };
+        let seen = view(vec![with(1, 10_000), with(2, 4_000), with(3, 9_990), with(4, 9_999)]);
+        let names: Vec<_> = sources(&seen).into_iter().map(|(source, _)| source.name).collect();
+        assert_eq!(names, ["n4", "n3", "n1", "n2"]);
     }
 
     #[test]
