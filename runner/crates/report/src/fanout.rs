@@ -62,15 +62,15 @@ impl Background {
     }
 
     /// The reader for an operator who watches stderr: a [`Terminal`] if stderr is one, otherwise [`Lines`] with
-    /// timestamps.
+    /// timestamps. The runs of several clusters cannot share a terminal, and get lines.
     ///
     /// `verbose` also shows plugins' debug lines, and notifiers that had nothing to say.
     pub fn for_people(printer: &Printer, verbose: bool) -> Self {
-        let style = printer.stderr.style;
-        if printer.stderr.terminal {
+        let (style, cluster) = (printer.stderr.style, printer.cluster);
+        if printer.stderr.terminal && cluster.is_none() {
             Self::spawn(Terminal::stderr(TerminalOptions { style, verbose }))
         } else {
-            Self::spawn(Lines::stderr(LinesOptions { style, verbose, timestamps: true, ..LinesOptions::default() }))
+            Self::spawn(Lines::stderr(LinesOptions { style, verbose, cluster, timestamps: true, ..LinesOptions::default() }))
         }
     }
 

@@ -11,12 +11,27 @@ use runner_core::event::{Event, EventSink};
 /// watches it. A slow reader blocks [`emit`](EventSink::emit); put a [`Background`](super::Background) in front of it.
 pub struct Json {
     out: Mutex<Option<Box<dyn Write + Send>>>,
+    cluster: Option<&'static str>,
+}
+
+#[derive(serde::Serialize)]
+struct Line {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<&'static str>,
+    #[serde(flatten)]
+    event: Event,
 }
 
 impl Json {
     /// Writes to `out`.
     pub fn new(out: impl Write + Send + 'static) -> Self {
-        Self { out: Mutex::new(Some(Box::new(out))) }
+        Self { out: Mutex::new(Some(Box::new(out))), cluster: None }
+    }
+
+    /// Adds the field `cluster` to every event, if the process serves several.
+    #[must_use]
+    pub fn of_cluster(self, cluster: Option<&'static str>) -> Self {
+        Self { cluster, ..self }
     }
 
     /// Writes to the process's stdout.
@@ -32,7 +47,7 @@ impl Json {
 
 impl EventSink for Json {
     fn emit(&self, event: Event) {
-        let Ok(mut line) = serde_json::to_vec(&event) else { return };
+        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event }) else { return };
         line.push(b'\n');
         let mut out = self.out.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(stream) = out.as_mut() {

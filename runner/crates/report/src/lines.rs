@@ -29,6 +29,8 @@ pub struct LinesOptions {
     /// The shortest time between two lines of progress, or of a repeated message. Every 10 % of progress gets a line in
     /// any case.
     pub interval: Duration,
+    /// The cluster that each line begins with, if the process serves several.
+    pub cluster: Option<&'static str>,
 }
 
 /// Writes events as plain lines. Thins out progress, and collapses repeated messages.
@@ -58,7 +60,7 @@ struct Repeat {
 
 impl Default for LinesOptions {
     fn default() -> Self {
-        Self { style: Style::PLAIN, timestamps: false, verbose: false, interval: Duration::from_secs(10) }
+        Self { style: Style::PLAIN, timestamps: false, verbose: false, interval: Duration::from_secs(10), cluster: None }
     }
 }
 
@@ -277,7 +279,8 @@ impl Inner {
 
     fn line(&mut self, at: Timestamp, text: &str) {
         let Some(out) = self.out.as_mut() else { return };
-        let line = if self.options.timestamps { format!("{at:.3} {text}\n") } else { format!("{text}\n") };
+        let cluster = self.options.cluster.map(|cluster| format!("[{cluster}] ")).unwrap_or_default();
+        let line = if self.options.timestamps { format!("{cluster}{at:.3} {text}\n") } else { format!("{cluster}{text}\n") };
         if out.write_all(line.as_bytes()).and_then(|()| out.flush()).is_err() {
             self.out = None;
         }

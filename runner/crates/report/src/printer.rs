@@ -47,6 +47,8 @@ pub struct Printer {
     pub stdout: Stream,
     /// For messages: progress, errors, hints.
     pub stderr: Stream,
+    /// The cluster that the messages are about, if the process serves several. Each line begins with it.
+    pub cluster: Option<&'static str>,
 }
 
 impl Style {
@@ -128,6 +130,7 @@ impl Printer {
         Self {
             stdout: stream(io::stdout().is_terminal(), &Term::stdout()),
             stderr: stream(io::stderr().is_terminal() && !dumb(&get), &Term::stderr()),
+            cluster: None,
         }
     }
 
@@ -138,7 +141,11 @@ impl Printer {
 
     /// Writes a message and a line break to stderr. Ignores errors, as there is nowhere left to report them.
     pub fn say(&self, text: &str) {
-        let _ = line(&mut io::stderr().lock(), text);
+        let mut stderr = io::stderr().lock();
+        let _ = match self.cluster {
+            Some(cluster) => text.lines().try_for_each(|text| line(&mut stderr, &format!("[{cluster}] {text}"))),
+            None => line(&mut stderr, text),
+        };
     }
 
     /// Writes an error and its hints to stderr, whatever the output format is.
