@@ -5,6 +5,7 @@
 //! defines these requests. This crate opens no connection.
 
 pub mod capabilities;
+pub mod clusters;
 pub mod document;
 pub mod grants;
 pub mod kubeadm;
