@@ -15,6 +15,7 @@ use super::kubernetes_args::{Found, KubernetesArgs, answers, discovered};
 use super::paths::absolute;
 use super::urls::endpoint;
 use crate::cluster::etcd::EtcdCluster;
+use crate::config::clusters::ClusterEntry;
 use crate::kubernetes::KubernetesSettings;
 use crate::pipeline::Failure;
 use crate::pki::{Pki, PkiError};
@@ -123,6 +124,20 @@ pub(super) struct Trust {
 }
 
 impl ClusterArgs {
+    /// Returns the arguments for one cluster of a list. Of these arguments, only `--insecure` applies to it.
+    pub(super) fn of_entry(&self, entry: &ClusterEntry) -> Self {
+        let trust = TrustArgs {
+            pki_dir: entry.pki_dir.clone(),
+            cacert: entry.cacert.clone(),
+            cert: entry.cert.clone(),
+            key: entry.key.clone(),
+            user: entry.user.clone(),
+            password_file: entry.password_file.clone(),
+            insecure: self.trust.insecure,
+        };
+        Self { endpoints: entry.endpoints.clone(), trust, kubernetes: KubernetesArgs::only(entry.kubeconfig.clone()) }
+    }
+
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
     pub(super) async fn found(&self, kubernetes: Option<&KubernetesSettings>) -> Result<Found, Failure> {
         self.trust.check()?;

@@ -30,6 +30,7 @@ pub(super) enum Output {
 }
 
 /// What every subcommand receives: the global options, the printer and the defaults.
+#[derive(Clone)]
 pub(super) struct Context {
     pub(super) global: Global,
     pub(super) printer: Printer,

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::pipeline::Failure;
 
 /// etcdctl's variable for the name, or for `NAME:PASSWORD`.
-const USER: &str = "ETCDCTL_USER";
+pub(super) const USER: &str = "ETCDCTL_USER";
 
 /// etcdctl's variable for the password.
-const PASSWORD: &str = "ETCDCTL_PASSWORD";
+pub(super) const PASSWORD: &str = "ETCDCTL_PASSWORD";
 
 /// One of etcd's users. The journal keeps this: the password's file, but never the password.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use super::run_config::RunConfig;
 use super::signals;
 use super::state_dir::MemberState;
 use crate::event::EventSink;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Purpose, execute};
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, execute};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
 use crate::report::{Fanout, Printer};
@@ -27,6 +27,19 @@ pub(super) async fn execute_run(
     state: &MemberState,
     context: &Context,
 ) -> Result<Outcome, Failure> {
+    execute_until(operation, plan, run_config, journal, state, context, || signals::listen(context.printer)).await
+}
+
+/// Like [`execute_run`], for a caller that interrupts the run itself. `interrupt` is called right before the run begins.
+pub(super) async fn execute_until(
+    operation: Operation,
+    plan: JoinPlan,
+    run_config: &RunConfig,
+    journal: Journal,
+    state: &MemberState,
+    context: &Context,
+    interrupt: impl FnOnce() -> Interrupt,
+) -> Result<Outcome, Failure> {
     let readers = Readers::new(context);
     let printer = context.printer;
     let recording = state.recording_file(&plan.run);
@@ -39,10 +52,7 @@ pub(super) async fn execute_run(
     };
     let program = &context.defaults.distribution;
     let services = run_config.services(&plan, program, sink, to, session.as_ref(), move |text| printer.say(&text))?;
-    let interrupt: Interrupt = match plan.purpose {
-        Purpose::Promotion => signals::listen_for_promotion(printer),
-        Purpose::Voter | Purpose::Standby => signals::listen(printer),
-    };
+    let interrupt = interrupt();
     let run = plan.run.clone();
     let kept = serde_json::to_value(run_config).unwrap_or_default();
     let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;

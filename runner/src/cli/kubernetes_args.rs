@@ -48,6 +48,11 @@ pub(super) struct Found {
 }
 
 impl KubernetesArgs {
+    /// Uses this kubeconfig, or no API at all.
+    pub(super) fn only(kubeconfig: Option<PathBuf>) -> Self {
+        Self { kubernetes: if kubeconfig.is_some() { Use::Auto } else { Use::Off }, kubeconfig, node_name: None }
+    }
+
     /// Returns a client of the API, or `None` if the API is not used or no kubeconfig is found. Sends no request.
     pub(super) fn api(&self, defaults: &Defaults) -> Result<Option<Api>, Failure> {
         // The node's name does not matter for reading.

@@ -31,7 +31,7 @@ impl Readers {
     /// Creates the readers that the command line asks for.
     pub(super) fn new(context: &Context) -> Self {
         let background = Arc::new(match context.global.output {
-            Output::Json => Background::spawn(Json::stdout()),
+            Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());

@@ -46,6 +46,12 @@ pub(super) struct Chosen {
 }
 
 impl PluginArgs {
+    /// Returns the same arguments with this policy in the place of theirs, if one is given.
+    pub(super) fn with_policy(&self, policy: Option<&Path>) -> Self {
+        let kept = self.plugins.iter().filter(|path| policy.is_none() || !is_policy(path));
+        Self { plugins: kept.cloned().chain(policy.map(Path::to_owned)).collect(), ..self.clone() }
+    }
+
     /// Finds the files, reads the policy and the settings. Loads no component.
     pub(super) fn chosen(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
         let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));

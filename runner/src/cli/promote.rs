@@ -5,6 +5,7 @@ use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use super::plan::member;
 use super::promotions::PromotionArgs;
+use super::signals;
 use crate::cluster::{Cluster, Member, View};
 use crate::pipeline::{Failure, Outcome, observe_led, removable, surely_takes_part};
 
@@ -32,7 +33,8 @@ The learner may run on any machine, and may have been added by any tool:
 It becomes a voter once it has caught up, and has applied an entry that runner writes as a test. Until then, or until the voter that it replaces has left, Ctrl-C leaves everything as it is.";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
-    let promotions = args.promotion.prepare(context).await?;
+    let mut promotions = args.promotion.prepare(context)?;
+    promotions.find().await?;
     let cluster = promotions.trust.cluster()?;
     let view = observe_led(&*cluster, &promotions.endpoints).await?;
     let seen = member(&view, &args.member)?;
@@ -53,7 +55,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         Some(old) => Some(agreed(&*cluster, &view, old, &its.label(), args.yes, context).await?),
         None => None,
     };
-    Ok(promotions.promote(seen, lost, context).await?.into())
+    Ok(promotions.promote(seen, lost, signals::listen_for_promotion(context.printer), context).await?.into())
 }
 
 /// Returns the voter that makes way, if it is down and the operator agrees.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::cluster_args::{ClusterArgs, Trust};
 use super::context::Context;
-use super::execution::execute_run;
+use super::execution::execute_until;
 use super::join;
 use super::limit_args::{LimitArgs, RunLimits};
 use super::member_args::Planned;
@@ -12,15 +12,17 @@ use super::plugin_args::PluginArgs;
 use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberState, StateArgs};
 use crate::cluster::{Member, MemberView};
+use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
+use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, JoinPlan, Journal, Operation, Outcome, Purpose, Replaced, Seed};
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Purpose, Replaced, Seed};
 
 /// Arguments about promotions.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(super) struct PromotionArgs {
     #[command(flatten)]
-    cluster: ClusterArgs,
+    pub(super) cluster: ClusterArgs,
     #[command(flatten)]
     plugins: PluginArgs,
     #[command(flatten)]
@@ -32,7 +34,7 @@ pub(super) struct PromotionArgs {
 /// Everything that the promotions of one command have in common.
 pub(super) struct Promotions {
     pub(super) trust: Trust,
-    /// Where the cluster was found.
+    /// Where the cluster was found. Empty before [`Self::find`].
     pub(super) endpoints: Vec<String>,
     pub(super) limits: RunLimits,
     /// The number of voters with which nobody gets a vote any more, or `None` for no limit.
@@ -41,33 +43,66 @@ pub(super) struct Promotions {
     pub(super) watch: Watch,
     /// The folder of the runs' records.
     pub(super) state: MemberState,
+    /// The way to the cluster's Kubernetes API, if there is one.
+    pub(super) kubernetes: Option<KubernetesSettings>,
+    cluster: ClusterArgs,
     run_config: RunConfig,
 }
 
 impl PromotionArgs {
-    /// Checks the arguments and the files that they name, and finds the cluster.
-    pub(super) async fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
+    /// Checks the arguments and the files that they name. Sends no request.
+    pub(super) fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
         let defaults = &context.defaults;
-        let settings = self.cluster.kubernetes.settings(defaults, "", false)?;
+        let kubernetes = self.cluster.kubernetes.settings(defaults, "", false)?;
         let mut chosen = self.plugins.chosen(defaults)?;
         let limits = self.limits.resolve(None, defaults, chosen.policy.as_ref(), true, &mut chosen.overrides)?;
-        let found = self.cluster.found(settings.as_ref()).await?;
+        self.cluster.trust.check()?;
         let trust = self.cluster.trust.trust(defaults);
         let watch = chosen.policy.as_ref().map(|file| file.policy.spec.watch.clone()).unwrap_or_default();
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
-        let run_config = join::run_config(defaults, trust.clone(), launcher, chosen, settings);
-        let run_config = RunConfig { notes: found.notes, kubernetes: None, ..run_config };
-        let state = self.state.resolve(defaults)?.promotions();
-        Ok(Promotions { trust, endpoints: found.endpoints, limits, most_voters: None, watch, state, run_config })
+        let run_config = join::run_config(defaults, trust.clone(), launcher, chosen, kubernetes.clone());
+        let run_config = RunConfig { kubernetes: None, ..run_config };
+        let state = self.state.resolve(defaults)?.promotions(None);
+        let (cluster, endpoints) = (self.cluster.clone(), Vec::new());
+        Ok(Promotions { trust, endpoints, limits, most_voters: None, watch, state, kubernetes, cluster, run_config })
+    }
+
+    /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig.
+    pub(super) fn prepare_entry(&self, entry: &ClusterEntry, context: &Context) -> Result<Promotions, Failure> {
+        let plugins = self.plugins.with_policy(entry.policy.as_deref());
+        let mut promotions = Self { cluster: self.cluster.of_entry(entry), plugins, ..self.clone() }.prepare(context)?;
+        let reads = promotions.run_config.plugins.iter().find(|plugin| !plugin.grants.kubernetes.is_empty());
+        if let Some(plugin) = reads.filter(|_| entry.kubeconfig.is_none()) {
+            let text = format!("the plugin {} reads Kubernetes objects, and this cluster has no `kubeconfig`", plugin.name);
+            return Err(Failure::bad_input(text));
+        }
+        promotions.state = self.state.resolve(&context.defaults)?.promotions(Some(&entry.name.0));
+        if let Some(backup) = &mut promotions.run_config.backup {
+            if !backup.folder.is_dir() {
+                let text = format!("there is no folder {} for backups", backup.folder.display());
+                return Err(Failure::bad_input(text).hint("create it: each cluster of the list gets a folder in it"));
+            }
+            // Backups are told apart by the cluster's id, which is the same for clusters that began with the same flags.
+            backup.folder.push(&entry.name.0);
+        }
+        Ok(promotions)
     }
 }
 
 impl Promotions {
+    /// Finds the cluster's endpoints. Asks Kubernetes for them only if none were given.
+    pub(super) async fn find(&mut self) -> Result<(), Failure> {
+        let found = self.cluster.found(self.kubernetes.as_ref()).await?;
+        (self.endpoints, self.run_config.notes) = (found.endpoints, found.notes);
+        Ok(())
+    }
+
     /// Promotes this learner. `in_place_of` is a voter that is down, and is removed right before.
     pub(super) async fn promote(
         &self,
         learner: &MemberView,
         in_place_of: Option<Member>,
+        interrupt: Interrupt,
         context: &Context,
     ) -> Result<Outcome, Failure> {
         let (its, version) = (learner.member.clone(), learner.status.as_ref().ok().map(|status| status.version.clone()));
@@ -86,6 +121,6 @@ impl Promotions {
         self.state.create()?;
         // A promotion that was interrupted can simply be tried again.
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
-        execute_run(Operation::Join, plan, &run_config, journal, &self.state, context).await
+        execute_until(Operation::Join, plan, &run_config, journal, &self.state, context, || interrupt).await
     }
 }

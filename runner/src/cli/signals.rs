@@ -59,6 +59,11 @@ pub(super) fn listen_for_promotion(printer: Printer) -> Interrupt {
     for_a_run(printer, [first, "interrupted again: leaving everything as it is"])
 }
 
+/// Like [`listen`], for a watcher and all of its promotions.
+pub(super) fn listen_for_watcher(printer: Printer) -> Interrupt {
+    for_a_run(printer, ["stopping", "interrupted again: leaving everything as it is"])
+}
+
 /// Like [`listen`], for the demo, which undoes all of its work.
 pub(super) fn listen_for_demo(printer: Printer) -> Interrupt {
     let first = "interrupted: stopping and removing everything";

@@ -53,8 +53,9 @@ impl StateDir {
     }
 
     /// Returns the folder for the records of promotions. They have no journals, and their members may run elsewhere.
-    pub(super) fn promotions(&self) -> MemberState {
-        self.member("promotions")
+    /// Each cluster of a list has its own.
+    pub(super) fn promotions(&self, cluster: Option<&str>) -> MemberState {
+        self.member(&cluster.map_or_else(|| "promotions".to_owned(), |name| format!("promotions-{name}")))
     }
 
     /// Returns the members that have a journal in the state folder.

@@ -20,7 +20,7 @@ pub use kubeadm::Kubeadm;
 pub use kubelet::{Kubelet, KubeletOptions, OnPod};
 pub use load::{Load, LoadReport, fill};
 pub use member::{RealMember, log_tail};
-pub use metrics::metrics;
+pub use metrics::{http_get, metrics};
 pub use node::Node;
 pub use own_process::in_a_process_of_its_own;
 pub use ports::free_port;

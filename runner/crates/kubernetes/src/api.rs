@@ -67,10 +67,14 @@ impl Api {
 
     /// Returns all objects that match a label selector, or every object if the selector is empty.
     pub async fn list<K: Kind>(&self, namespace: Option<&str>, selector: &str) -> Result<Vec<K>, ApiError> {
-        let what = format!("a list of {}", K::plural(&()));
         // Without a limit the API returns all objects at once.
-        let params = ListParams::default().labels(selector);
-        let request = Request::new(K::url_path(&(), namespace)).list(&params);
+        self.list_by(namespace, &ListParams::default().labels(selector)).await
+    }
+
+    /// Returns the objects that these parameters select.
+    pub(crate) async fn list_by<K: Kind>(&self, namespace: Option<&str>, params: &ListParams) -> Result<Vec<K>, ApiError> {
+        let what = format!("a list of {}", K::plural(&()));
+        let request = Request::new(K::url_path(&(), namespace)).list(params);
         let answer = self.ask(&what, request).await?;
         let list: List<K> = parsed(&answer, &what)?;
         Ok(list.items)

@@ -25,4 +25,6 @@ mod standby;
 mod users;
 mod wal_dir;
 mod watch;
+mod watch_list;
+mod watch_nodes;
 mod ways_on;

@@ -16,18 +16,18 @@ fn watch(node: &Node, cluster: &RealCluster, args: &[&str]) -> Spawned {
     Spawned::start(command)
 }
 
-async fn says(watcher: &Spawned, text: &str) {
+pub(super) async fn says(watcher: &Spawned, text: &str) {
     eventually(text, SOON, async || Some(()).filter(|()| watcher.stderr().contains(text)).ok_or(watcher.stderr())).await;
 }
 
 /// Stops the watcher as systemd does, and returns what it said.
-async fn stop(watcher: Spawned) -> String {
+pub(super) async fn stop(watcher: Spawned) -> String {
     watcher.signal(Signal::TERM);
     watcher.finish(SOON).await.expect_code(0).stderr
 }
 
 /// The names of the voters, by the first member.
-async fn voters(cluster: &RealCluster) -> Vec<String> {
+pub(super) async fn voters(cluster: &RealCluster) -> Vec<String> {
     let list = cluster.client_of(0).await.member_list().await.expect("it answers");
     let voters = list.members().iter().filter(|member| !member.is_learner());
     let mut names: Vec<_> = voters.map(|member| member.name().to_owned()).collect();
@@ -98,7 +98,7 @@ async fn a_standby_learner_replaces_a_removed_voter() {
 }
 
 /// Waits until this member has a vote.
-async fn votes(cluster: &RealCluster, name: &str) {
+pub(super) async fn votes(cluster: &RealCluster, name: &str) {
     let has = async || match voters(cluster).await {
         voters if voters.iter().any(|voter| voter == name) => Ok(()),
         voters => Err(voters.join(", ")),

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::quantity::HumanDuration;
+use runner_core::pipeline::Selector;
 
 /// How long a node may take to start its member.
 const SLOW_START: Duration = Duration::from_secs(10 * 60);
@@ -17,9 +18,16 @@ pub struct Watch {
     /// Whether every learner gets a vote as soon as it is ready. Default: `false`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub all: Option<bool>,
-    /// Members that stay learners, by name, or by id. Default: none.
+    /// The learners that get a vote, if not all do: by name, by id, or by their Nodes as `label:KEY[=VALUE]` or
+    /// `annotation:KEY[=VALUE]`. Default: none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub except: Vec<String>,
+    #[schemars(with = "Vec<String>")]
+    pub members: Vec<Selector>,
+    /// Members that are left alone, written like `members`: a learner gets no vote, and a voter that is down keeps its
+    /// place. Default: none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<String>")]
+    pub except: Vec<Selector>,
     /// The number of voters with which no other learner gets a vote. An odd number survives the most losses for its
     /// size. Default: 3.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,6 +47,12 @@ impl Watch {
         let short = |time: Option<HumanDuration>| time.is_some_and(|time| time.0 < SLOW_START);
         if self.voters == Some(0) {
             return Some(("voters", "there must be at least one voter"));
+        }
+        if !self.members.is_empty() && self.all == Some(true) {
+            return Some(("members", "give either `members` or `all: true`"));
+        }
+        if !self.members.is_empty() && self.remove_unstarted.is_some() {
+            return Some(("removeUnstarted", "this needs all learners to be watched: one that has not started has no name"));
         }
         if short(self.remove_unstarted) {
             return Some(("removeUnstarted", "the time must be at least 10m: a node may have to pull etcd's image first"));

@@ -65,8 +65,12 @@ impl Absent {
                 self.trouble = absent.err().or(self.trouble.take());
             }
         }
-        let long = |member: &&Member| self.silent.get(&member.id).is_some_and(|silent| *silent >= self.after);
-        members.iter().find(long).cloned()
+        members.iter().find(|member| self.for_long(member.id)).cloned()
+    }
+
+    /// Whether this member had been absent for long enough at the last look.
+    pub(super) fn for_long(&self, id: MemberId) -> bool {
+        self.silent.get(&id).is_some_and(|silent| *silent >= self.after)
     }
 
     /// Returns why the cluster did not tell at the last look who is absent, or `None` if it did.

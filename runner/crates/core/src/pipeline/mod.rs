@@ -19,6 +19,8 @@ pub use policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEngine, Sa
 pub use removal::{observe_led, removable, remove, remove_absent, surely_takes_part, takes_part};
 pub use run::Interrupt;
 pub use seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
+pub use selection::{LeftAlone, NodeSource};
+pub use selector::{NodeMetadata, Selector};
 pub use services::Services;
 pub use start::{FromData, start_from_data};
 pub use steps::backup_source;
@@ -56,6 +58,8 @@ mod quiet;
 mod removal;
 mod run;
 mod seeder;
+mod selection;
+mod selector;
 mod services;
 mod start;
 mod step;

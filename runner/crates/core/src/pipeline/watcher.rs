@@ -7,13 +7,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::mem::{Discriminant, discriminant};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
-use super::JoinLock;
 use super::quiet::{self, Quiet};
 use super::removal::makes_way;
+use super::selection::{FRESH, STALE, Selection};
+use super::{Absent, JoinLock, LeftAlone, NodeSource, Selector};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
 use crate::human;
@@ -34,7 +36,7 @@ const THINK: Duration = Duration::from_secs(30);
 /// the queue for the join lock: the join may be waiting for this learner, and makes way for whoever queues.
 const OWN_JOIN: Duration = Duration::from_secs(5);
 
-/// How long a lost voter is known to be lost. [`Absent`](super::Absent) looks every few seconds; after a longer pause, for
+/// How long a lost voter is known to be lost. [`Absent`] looks every few seconds; after a longer pause, for
 /// example because this process was stopped, it must look again.
 const KNOWN: Duration = Duration::from_secs(30);
 
@@ -45,10 +47,10 @@ const STEADY: Duration = Duration::from_secs(5 * 60);
 /// Which learners get a vote, and how many voters there are to be.
 #[derive(Clone, Debug)]
 pub struct Wanted {
-    /// The learners, by name or id. If this is empty, all learners.
-    pub members: Vec<String>,
-    /// Those that are left alone, by name or id: learners get no vote, and voters keep theirs.
-    pub except: Vec<String>,
+    /// The learners. If this is empty, all learners.
+    pub members: Vec<Selector>,
+    /// Those that are left alone: learners get no vote, and voters keep theirs.
+    pub except: Vec<Selector>,
     /// The number of voters with which nobody else gets a vote.
     pub voters: usize,
     /// The most entries that a learner may be behind when its promotion begins.
@@ -80,6 +82,9 @@ pub enum Look {
 /// The search for learners, with what is known from earlier looks.
 pub struct Watcher {
     wanted: Wanted,
+    selection: Selection,
+    /// What was last reported about the members that are left alone because of their Nodes.
+    left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
     /// The endpoints that were given.
     given: Vec<String>,
     /// The endpoints of the voters, the leader's first. Empty until the cluster was read.
@@ -123,21 +128,30 @@ enum Waits {
     Back,
 }
 
-fn among(names: &[String], member: &Member) -> bool {
-    names.iter().any(|name| *name == member.name || name.parse().is_ok_and(|id: MemberId| id == member.id))
-}
-
-impl Wanted {
-    fn includes(&self, member: &Member) -> bool {
-        member.learner && (self.members.is_empty() || among(&self.members, member)) && !among(&self.except, member)
-    }
-}
-
 impl Watcher {
     /// Starts from these endpoints. Sends nothing yet.
     pub fn new(wanted: Wanted, endpoints: Vec<String>) -> Self {
         let (known, learners, list) = (Vec::new(), BTreeMap::new(), MemberList::default());
-        Self { wanted, given: endpoints, known, cluster: None, learners, list, lost: None, silent: None }
+        let (selection, left_alone) = (Selection::new(wanted.members.clone(), wanted.except.clone()), BTreeMap::new());
+        Self {
+            wanted,
+            selection,
+            left_alone,
+            given: endpoints,
+            known,
+            cluster: None,
+            learners,
+            list,
+            lost: None,
+            silent: None,
+        }
+    }
+
+    /// Reads labels and annotations from these Nodes. Without them, no member has a Node.
+    #[must_use]
+    pub fn with_nodes(mut self, nodes: Option<Arc<dyn NodeSource>>) -> Self {
+        self.selection.nodes = nodes;
+        self
     }
 
     /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
@@ -182,9 +196,36 @@ impl Watcher {
         &self.list
     }
 
-    /// Returns the voters that may lose their place while they are down.
+    /// Returns the voters that may lose their place while they are down, unless their Nodes forbid it.
     pub fn replaceable(&self) -> Vec<Member> {
-        self.list.voters().filter(|voter| !among(&self.wanted.except, voter)).cloned().collect()
+        self.list.voters().filter(|voter| !self.selection.excepts(voter)).cloned().collect()
+    }
+
+    /// Looks for a voter that has been absent for too long and may lose its place, and calls [`Self::set_lost`].
+    pub async fn look_for_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
+        let voters = self.replaceable();
+        absent.look(cluster, &self.known, &self.list, &voters).await;
+        for voter in voters {
+            if !absent.for_long(voter.id) {
+                self.left_alone.remove(&voter.id);
+            } else if self.node_allows(&voter, FRESH, tell).await {
+                return self.set_lost(Some(voter), tell);
+            }
+        }
+        self.set_lost(None, tell);
+    }
+
+    /// Waits, during a promotion, until the Node of the learner or of the voter that makes way no longer allows it.
+    /// Returns that member and the reason.
+    pub async fn withdrawn<'a>(&self, learner: &'a Member, in_place_of: Option<&'a Member>) -> (&'a Member, LeftAlone) {
+        loop {
+            for member in std::iter::once(learner).chain(in_place_of) {
+                if let Err(why) = self.selection.node_allows(member, FRESH).await {
+                    return (member, why);
+                }
+            }
+            sleep(SOON).await;
+        }
     }
 
     /// Returns the lost voter that makes way for the next learner, if there is one.
@@ -195,7 +236,8 @@ impl Watcher {
 
     /// Returns the learners that may get a vote and have not published their names, as of the last look.
     pub fn unstarted(&self) -> Vec<Member> {
-        self.list.learners().filter(|member| !member.started() && self.wanted.includes(member)).cloned().collect()
+        let wanted = |member| self.selection.names(member) && !self.selection.excepts(member);
+        self.list.learners().filter(|member| !member.started() && wanted(member)).cloned().collect()
     }
 
     /// Sets the voter that is lost, or `None` if there is none. It does not count as a voter any more, so a learner may
@@ -248,7 +290,7 @@ impl Watcher {
             // Over the years, all of these may be replaced.
             let urls = list.voters().flat_map(|voter| &voter.client_urls).filter(|url| *url != endpoint);
             self.known = std::iter::once(endpoint).chain(urls).cloned().collect();
-            if !self.any(&list, tell) {
+            if !self.any(&list, tell).await {
                 return Ok(None);
             }
         }
@@ -256,7 +298,7 @@ impl Watcher {
         let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
         let view = View::observe_only(cluster, &endpoints, self.cluster).await?;
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
-        if !self.any(&view.list(), tell) {
+        if !self.any(&view.list(), tell).await {
             return Ok(None);
         }
         // Without the leader's own status, nobody knows how far behind a learner is.
@@ -267,8 +309,8 @@ impl Watcher {
             return Ok(None);
         };
         let (mut ready, takes_place) = (None, self.makes_way().is_some());
-        for seen in view.members.iter().filter(|seen| self.wanted.includes(&seen.member)) {
-            let learner = self.learners.entry(seen.member.id).or_default();
+        for seen in &view.members {
+            let Some(learner) = self.learners.get_mut(&seen.member.id) else { continue };
             match waits(seen, committed, self.wanted.max_lag) {
                 Some(why) => {
                     if takes_place && seen.status.is_err() {
@@ -302,25 +344,48 @@ impl Watcher {
         Ok(Some(ready.clone()))
     }
 
-    /// Whether a learner in this list may get a vote. Forgets the learners that are gone.
-    fn any(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
-        let wanted: Vec<_> = list.members.iter().filter(|member| self.wanted.includes(member)).collect();
-        self.learners.retain(|id, _| wanted.iter().any(|member| member.id == *id));
+    /// Whether a learner in this list may get a vote. Forgets the learners that are gone, or are left alone.
+    async fn any(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
         if *list != self.list {
             // What stood in the way of a promotion may be gone.
             self.learners.values_mut().for_each(|learner| learner.failed = None);
+            self.left_alone.retain(|id, _| list.get(*id).is_some());
             self.list = list.clone();
         }
         let voters = list.voters().count();
         self.lost.take_if(|(lost, _)| !list.voters().any(|voter| voter.id == lost.id));
-        if voters - usize::from(self.lost.is_some()) < self.wanted.voters {
-            return !wanted.is_empty();
+        let has_place = voters - usize::from(self.lost.is_some()) < self.wanted.voters;
+        // Nodes are also read while no place is free: a missing permission must not first show when a voter is lost.
+        let max_age = if has_place { FRESH } else { STALE };
+        let mut wanted = Vec::new();
+        for member in list.learners() {
+            // A learner has no name before it has started.
+            if self.selection.may_include(member) && (!member.started() || self.node_allows(member, max_age, tell).await) {
+                wanted.push(member);
+            }
         }
-        // A learner has no name before it has started.
-        for member in wanted.into_iter().filter(|member| member.started()) {
+        self.learners.retain(|id, _| wanted.iter().any(|member| member.id == *id));
+        for member in &wanted {
             let learner = self.learners.entry(member.id).or_default();
-            (learner.progress, learner.stuck) = (None, false);
-            learner.waits(member, Waits::Enough(voters), tell);
+            if !has_place {
+                (learner.progress, learner.stuck) = (None, false);
+                if member.started() {
+                    learner.waits(member, Waits::Enough(voters), tell);
+                }
+            }
+        }
+        has_place && !wanted.is_empty()
+    }
+
+    /// Whether the member's Node allows a change of it. Reports each new reason why it does not.
+    async fn node_allows(&mut self, member: &Member, max_age: Duration, tell: &(dyn Fn(String) + Sync)) -> bool {
+        let Err(why) = self.selection.node_allows(member, max_age).await else {
+            self.left_alone.remove(&member.id);
+            return true;
+        };
+        if self.left_alone.insert(member.id, discriminant(&why)) != Some(discriminant(&why)) {
+            let down = if member.voter() { "a voter that is down, and is " } else { "" };
+            tell(format!("{}: {down}{why}", member.label()));
         }
         false
     }

@@ -15,6 +15,7 @@ use runner_core::pipeline::{Finding, Newcomer, Platform, Severity};
 mod facts;
 mod judge;
 mod mark;
+mod metadata;
 
 /// The nodes of the Kubernetes cluster.
 pub(super) struct Nodes {

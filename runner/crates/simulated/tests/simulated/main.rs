@@ -22,4 +22,5 @@ mod silent;
 mod standby;
 mod suspended;
 mod watch;
+mod watch_nodes;
 mod ways_on;

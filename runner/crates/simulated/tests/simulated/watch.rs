@@ -40,8 +40,12 @@ async fn watch(world: &mut World, wanted: Wanted) -> (Vec<String>, bool) {
 
 /// Like [`watch`], but a voter that has been down for this long makes way for the learner.
 pub(crate) async fn watch_and_replace(world: &mut World, wanted: Wanted, lost: Duration) -> (Vec<String>, bool) {
+    watch_with(Watcher::new(wanted, world.simulation.endpoints()), world, lost).await
+}
+
+/// Like [`watch_and_replace`], with this watcher.
+pub(crate) async fn watch_with(mut watcher: Watcher, world: &mut World, lost: Duration) -> (Vec<String>, bool) {
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
-    let mut watcher = Watcher::new(wanted, world.simulation.endpoints());
     let mut lost = Absent::new(lost);
     let (said, began) = (Mutex::new(Vec::new()), Instant::now());
     let tell = |text: String| said.lock().unwrap().push(text);
@@ -62,10 +66,7 @@ pub(crate) async fn watch_and_replace(world: &mut World, wanted: Wanted, lost: D
                 watcher.doubt_lost();
                 watcher.failed(learner.member.id);
             }
-            Look::Nothing => {
-                let found = lost.look(&*cluster, watcher.endpoints(), watcher.list(), &watcher.replaceable()).await;
-                watcher.set_lost(found, &tell);
-            }
+            Look::Nothing => watcher.look_for_lost(&mut lost, &*cluster, &tell).await,
             Look::Unreachable | Look::OtherCluster(_) => {}
         }
         sleep(watcher.pause()).await;
@@ -145,7 +146,8 @@ fn a_learner_that_was_away_has_a_vote_even_if_nobody_writes() {
 #[test]
 fn a_learner_that_is_connected_late_has_a_vote_soon() {
     let away = Duration::from_secs(25 * 60);
-    for version in VERSIONS {
+    let all_or_by_name = |version| [(version, Vec::new()), (version, vec![NODE.parse().unwrap()])];
+    for (version, members) in VERSIONS.into_iter().flat_map(all_or_by_name) {
         let mut world = World::of(version, 3, Faults::none());
         let simulation = world.simulation.clone();
         simulation.schedule(When::Call(Op::Start, 1), Incident::WriteRate(10_000));
@@ -169,7 +171,7 @@ fn a_learner_that_is_connected_late_has_a_vote_soon() {
         };
         let (said, promoted) = virtually(async {
             tokio::select! {
-                watched = watch(&mut world, wanted(4)) => watched,
+                watched = watch(&mut world, Wanted { members, ..wanted(4) }) => watched,
                 () = connects => unreachable!("it waits for ever"),
             }
         });
@@ -184,8 +186,8 @@ fn a_learner_that_is_connected_late_has_a_vote_soon() {
 fn nobody_gets_a_vote_that_is_not_wanted() {
     for wanted in [
         wanted(3),
-        Wanted { except: vec![NODE.to_owned()], ..wanted(4) },
-        Wanted { members: vec!["another".to_owned()], ..wanted(4) },
+        Wanted { except: vec![NODE.parse().unwrap()], ..wanted(4) },
+        Wanted { members: vec!["another".parse().unwrap()], ..wanted(4) },
     ] {
         let mut world = standing_by(VERSIONS[3]);
         let (said, promoted) = virtually(watch(&mut world, wanted.clone()));

@@ -1,0 +1,112 @@
+//! Decides which members a watcher may touch. A member is left alone while a Node that could forbid it cannot be read.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::selector::{NodeMetadata, Selector};
+use crate::Problem;
+use crate::clock::Moment;
+use crate::cluster::Member;
+
+/// How old an answer about a Node may be when a change depends on it.
+pub(super) const FRESH: Duration = Duration::from_secs(1);
+/// How old it may be when only a report depends on it.
+pub(super) const STALE: Duration = Duration::from_secs(30);
+
+/// The Nodes of the members' machines.
+#[async_trait]
+pub trait NodeSource: Send + Sync {
+    /// Returns the Node of this name, or `None` if there is none. Answers or fails within seconds.
+    async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem>;
+}
+
+/// Why a watcher does not touch a member.
+#[derive(Clone, Debug)]
+pub enum LeftAlone {
+    /// Its Node has none of the labels and annotations that are watched for.
+    NotSelected,
+    /// It is among the exceptions.
+    Excepted(Selector),
+    /// No Node has its name.
+    NoNode,
+    /// Its Node cannot be read.
+    Unknown(Problem),
+}
+
+/// The members that a watcher was told of, and the latest answers about their Nodes.
+pub(super) struct Selection {
+    members: Vec<Selector>,
+    except: Vec<Selector>,
+    pub(super) nodes: Option<Arc<dyn NodeSource>>,
+    answers: Mutex<BTreeMap<String, (Moment, Answer)>>,
+}
+
+type Answer = Result<NodeMetadata, LeftAlone>;
+
+impl Selection {
+    /// Selects these learners, or all if there are none.
+    pub(super) fn new(members: Vec<Selector>, except: Vec<Selector>) -> Self {
+        Self { members, except, nodes: None, answers: Mutex::default() }
+    }
+
+    /// Whether this member is an exception by its name or id.
+    pub(super) fn excepts(&self, member: &Member) -> bool {
+        self.except.iter().any(|selector| selector.names(member))
+    }
+
+    /// Whether this learner is selected whatever its Node says.
+    pub(super) fn names(&self, learner: &Member) -> bool {
+        self.members.is_empty() || self.members.iter().any(|selector| selector.names(learner))
+    }
+
+    /// Whether this learner may get a vote as far as the member list tells. One that has not started may have any name.
+    pub(super) fn may_include(&self, learner: &Member) -> bool {
+        !self.excepts(learner)
+            && (self.names(learner) || !learner.started() || self.members.iter().any(Selector::needs_node))
+    }
+
+    /// Checks that the member's Node lets a learner get a vote, or a voter lose its place. Reads the Node only if the
+    /// result depends on it, and if the last answer is older than `max_age`.
+    pub(super) async fn node_allows(&self, member: &Member, max_age: Duration) -> Result<(), LeftAlone> {
+        let selected = member.voter() || self.names(member);
+        if selected && !self.except.iter().any(Selector::needs_node) {
+            return Ok(());
+        }
+        let node = self.node(&member.name, max_age).await?;
+        match self.except.iter().find(|selector| selector.matches(&node)) {
+            Some(selector) => Err(LeftAlone::Excepted(selector.clone())),
+            None if selected || self.members.iter().any(|selector| selector.matches(&node)) => Ok(()),
+            None => Err(LeftAlone::NotSelected),
+        }
+    }
+
+    async fn node(&self, name: &str, max_age: Duration) -> Answer {
+        let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
+        answers().retain(|_, (at, _)| at.elapsed() < STALE);
+        if let Some((_, answer)) = answers().get(name).filter(|(at, _)| at.elapsed() < max_age) {
+            return answer.clone();
+        }
+        let (nodes, asked) = (self.nodes.as_ref().ok_or(LeftAlone::NoNode)?, Moment::present());
+        let answer = nodes.node(name).await.map_err(LeftAlone::Unknown).and_then(|node| node.ok_or(LeftAlone::NoNode));
+        answers().insert(name.to_owned(), (asked, answer.clone()));
+        answer
+    }
+}
+
+impl fmt::Display for LeftAlone {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotSelected => f.write_str("left alone, as its Node has no label or annotation that is watched for"),
+            Self::Excepted(selector) => write!(f, "left alone, as its Node has {selector}"),
+            Self::NoNode => f.write_str("left alone until Kubernetes has a Node of this name"),
+            Self::Unknown(problem) => {
+                write!(f, "left alone until its Node can be read: {}", problem.message)?;
+                problem.hints.iter().try_for_each(|hint| write!(f, "; {hint}"))
+            }
+        }
+    }
+}

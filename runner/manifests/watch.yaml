@@ -1,0 +1,118 @@
+# `runner watch` for a kubeadm cluster whose etcd runs on the control-plane nodes. Set `image` and the arguments, then
+# `kubectl apply -f watch.yaml`.
+#
+# The pods get their node's client certificate for etcd. It allows to read and write all data, every Secret included:
+# whoever can change this Deployment or its image, or run a command in its pods, is root of the cluster.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: runner-watch
+  namespace: kube-system
+---
+# Finding etcd by its pods. Not needed with --endpoints.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: runner-watch
+  namespace: kube-system
+rules:
+  - apiGroups: [""]
+    resources: ["pods"]
+    verbs: ["list"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: runner-watch
+  namespace: kube-system
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: runner-watch}
+subjects:
+  - {kind: ServiceAccount, name: runner-watch, namespace: kube-system}
+---
+# Only needed for `label:` and `annotation:`.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: runner-watch
+rules:
+  - apiGroups: [""]
+    resources: ["nodes"]
+    verbs: ["list"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: runner-watch
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: runner-watch}
+subjects:
+  - {kind: ServiceAccount, name: runner-watch, namespace: kube-system}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: runner-watch
+  namespace: kube-system
+spec:
+  # The node that is lost may be a watcher's. The probes' port keeps the two on different nodes, so with a single
+  # control-plane node the second stays Pending.
+  replicas: 2
+  # An update needs no further node, and does not wait for a pod on a node that is lost.
+  strategy:
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 100%}
+  selector:
+    matchLabels: {app.kubernetes.io/name: runner-watch}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: runner-watch}
+    spec:
+      serviceAccountName: runner-watch
+      priorityClassName: system-cluster-critical
+      # Reaches the members' client and peer ports as they reach each other, whatever the network plugin does.
+      hostNetwork: true
+      nodeSelector: {node-role.kubernetes.io/control-plane: ""}
+      tolerations:
+        - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
+        - {key: node.kubernetes.io/not-ready, operator: Exists}
+      # A learner whose predecessor has already left still gets its vote.
+      terminationGracePeriodSeconds: 120
+      containers:
+        - name: watch
+          # Your own image, with runner as its entry point. This name cannot be pulled from anywhere.
+          image: image.invalid/runner:0.1.0
+          args:
+            - watch
+            - --all
+            - --voters=3
+            - --health-address=127.0.0.1:2383
+          env:
+            - {name: RUNNER_STATE_DIR, value: /var/lib/runner/state}
+            - {name: RUNNER_CACHE_DIR, value: /var/lib/runner/cache}
+          ports:
+            - {name: health, containerPort: 2383}
+          livenessProbe:
+            httpGet: {host: 127.0.0.1, port: health, path: /livez}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {host: 127.0.0.1, port: health, path: /readyz}
+            timeoutSeconds: 5
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+          securityContext:
+            # Only root may read kubeadm's keys.
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
+          volumeMounts:
+            - {name: state, mountPath: /var/lib/runner}
+            - {name: ca, mountPath: /etc/kubernetes/pki/etcd/ca.crt, readOnly: true}
+            - {name: cert, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.crt, readOnly: true}
+            - {name: key, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.key, readOnly: true}
+      # Single files, because their folder also holds the CA's key.
+      volumes:
+        - {name: state, emptyDir: {}}
+        - {name: ca, hostPath: {path: /etc/kubernetes/pki/etcd/ca.crt, type: File}}
+        - {name: cert, hostPath: {path: /etc/kubernetes/pki/etcd/healthcheck-client.crt, type: File}}
+        - {name: key, hostPath: {path: /etc/kubernetes/pki/etcd/healthcheck-client.key, type: File}}

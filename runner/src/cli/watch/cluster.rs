@@ -1,0 +1,236 @@
+//! Watches one cluster: looks, promotes, removes, and waits.
+
+use std::fmt::Write as _;
+use std::future::pending;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::Args;
+use super::health::{Health, State};
+use crate::cli::context::Context;
+use crate::cli::promotions::Promotions;
+use crate::cluster::etcd::{EtcdCluster, EtcdLock};
+use crate::cluster::{Member, MemberView};
+use crate::kubernetes::Api;
+use crate::pipeline::{Absent, Failure, Interrupt, Look, NodeSource, Outcome, Wanted, Watcher, remove_absent};
+use crate::report::{Printer, human};
+
+/// How many records of promotions are kept. A learner that a plugin refuses for months makes one every ten minutes.
+const RECORDS: usize = 100;
+
+/// The usual number of voters.
+const VOTERS: u16 = 3;
+
+/// How often the certificates are read again. Connections outlive them, and a new learner needs a new one.
+const RENEW: Duration = Duration::from_secs(10 * 60);
+
+/// The same while the cluster cannot be read, and how often a cluster is searched for that cannot be found.
+const RETRY: Duration = Duration::from_secs(2);
+
+/// How often to ask for lost voters during a promotion.
+const SECOND: Duration = Duration::from_secs(1);
+
+/// A cluster, and what is to be done for it.
+pub(super) struct Watched {
+    context: Context,
+    promotions: Promotions,
+    wanted: Wanted,
+    /// The first message: what is watched for.
+    begins: String,
+    unstarted: Option<Absent>,
+    lost: Option<Absent>,
+    /// Whether it was reported that the leader does not tell who is down.
+    in_the_dark: bool,
+    health: Arc<Health>,
+}
+
+impl Watched {
+    /// Combines the arguments with the cluster's policy. Sends no request.
+    pub(super) fn new(args: &Args, mut promotions: Promotions, context: Context) -> Result<Self, Failure> {
+        let wished = args.over(std::mem::take(&mut promotions.watch))?;
+        let by_node = wished.members.iter().chain(&wished.except).find(|selector| selector.needs_node());
+        if let Some(selector) = by_node.filter(|_| promotions.kubernetes.is_none()) {
+            return Err(Failure::bad_input(format!("{selector} needs the Kubernetes API"))
+                .hint("give this cluster's kubeconfig, or use the members' names"));
+        }
+        let voters = usize::from(wished.voters.unwrap_or(VOTERS));
+        promotions.most_voters = Some(voters);
+        let names: Vec<_> = wished.members.iter().map(ToString::to_string).collect();
+        let who = if names.is_empty() { "every learner".to_owned() } else { names.join(", ") };
+        let mut begins = format!("watching for {who}, until there are {voters} voters");
+        let mut absent = |time: Duration, does: &str| {
+            write!(begins, ", {does} {}", human::duration(time)).expect("a string has room");
+            Absent::new(time)
+        };
+        let unstarted = wished.remove_unstarted.map(|time| absent(time.0, "removing learners that nobody starts for"));
+        let lost = wished.replace_lost.map(|time| absent(time.0, "replacing voters that are down for"));
+        let (max_lag, stall) = (promotions.limits.gate.max_lag, promotions.limits.timeouts.stall);
+        let wanted = Wanted { members: wished.members, except: wished.except, voters, max_lag, stall };
+        let health = Arc::new(Health::new(context.printer.cluster));
+        Ok(Self { context, promotions, wanted, begins, unstarted, lost, in_the_dark: false, health })
+    }
+
+    /// Returns what the probes see of this cluster.
+    pub(super) fn health(&self) -> Arc<Health> {
+        Arc::clone(&self.health)
+    }
+
+    /// Returns the printer of this cluster's messages.
+    pub(super) fn printer(&self) -> Printer {
+        self.context.printer
+    }
+
+    /// Watches until it is stopped.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the arguments cannot be used, or if another cluster answers in the place of this one.
+    pub(super) async fn watch(mut self, stop: Interrupt) -> Result<(), Failure> {
+        // The large futures are boxed, so that a cluster takes their memory only while they run.
+        let Some(cluster) = stop.undo.run_until_cancelled(Box::pin(self.find())).await else { return Ok(()) };
+        let (mut cluster, mut read) = (cluster?, Instant::now());
+        let say = sayer(self.printer());
+        say(std::mem::take(&mut self.begins));
+        let api = self.promotions.kubernetes.as_ref().map(|settings| Api::new(settings.kubeconfig.clone()));
+        let nodes = api.map(|api| Arc::new(api) as Arc<dyn NodeSource>);
+        let mut watcher = Watcher::new(self.wanted.clone(), self.promotions.endpoints.clone()).with_nodes(nodes);
+        let approval = self.promotions.limits.timeouts.approval;
+        loop {
+            // Only asked whether somebody holds the lock.
+            let lock = EtcdLock::new(Arc::clone(&cluster), String::new(), String::new())
+                .with_prefix(self.context.defaults.lock_prefix.clone());
+            let Some(look) = stop.undo.run_until_cancelled(watcher.look(&*cluster, &lock, &say)).await else {
+                return Ok(());
+            };
+            let unreachable = matches!(look, Look::Unreachable);
+            self.health.set(if unreachable { State::Unreachable } else { State::Watching });
+            match look {
+                Look::Ready { learner, think, in_place_of } => {
+                    self.promotions.limits.timeouts.approval = approval.min(think);
+                    Box::pin(self.promote(&mut watcher, &cluster, &learner, in_place_of, &stop)).await;
+                }
+                Look::OtherCluster(error) => {
+                    return Err(Failure::cluster("the cluster was replaced by another one", &error));
+                }
+                Look::Nothing => {
+                    stop.undo.run_until_cancelled(Box::pin(self.look_for_absent(&mut watcher, &cluster))).await;
+                }
+                Look::Unreachable => {}
+            }
+            if read.elapsed() >= if unreachable { RETRY } else { RENEW } {
+                (cluster, read) = (self.promotions.trust.cluster().unwrap_or(cluster), Instant::now());
+            }
+            stop.undo.run_until_cancelled(sleep(watcher.pause())).await;
+        }
+    }
+
+    /// Finds the cluster and creates its client. Waits for an API server that is away. For a cluster of a list it also
+    /// waits for usable certificates: one that has expired must not keep the watcher from all the other clusters.
+    async fn find(&mut self) -> Result<Arc<EtcdCluster>, Failure> {
+        let (printer, mut told) = (self.printer(), None);
+        loop {
+            let failure = match self.promotions.find().await.and_then(|()| self.promotions.trust.cluster()) {
+                Err(failure) if failure.outcome == Outcome::Unreachable || printer.cluster.is_some() => failure,
+                found => return found,
+            };
+            self.health.set(State::Unreachable);
+            if told.as_ref() != Some(&failure.message) {
+                // The hints name flags, which a list does not have.
+                let hints = if printer.cluster.is_some() { &[] } else { failure.hints.as_slice() };
+                printer.print_error(&format!("{}; trying again", failure.message), hints);
+                told = Some(failure.problem.message);
+            }
+            sleep(RETRY).await;
+        }
+    }
+
+    /// Tries one promotion. It is interrupted if a Node no longer allows it.
+    async fn promote(
+        &mut self,
+        watcher: &mut Watcher,
+        cluster: &EtcdCluster,
+        learner: &MemberView,
+        in_place_of: Option<Member>,
+        stop: &Interrupt,
+    ) {
+        let say = sayer(self.printer());
+        self.promotions.endpoints = watcher.endpoints().to_vec();
+        let interrupt = Interrupt { undo: stop.undo.child_token(), leave: stop.leave.child_token() };
+        let withdraws = async {
+            let (member, why) = watcher.withdrawn(&learner.member, in_place_of.as_ref()).await;
+            interrupt.undo.cancel();
+            say(format!("interrupting the promotion: {} is {why}", member.label()));
+            pending().await
+        };
+        // A voter that comes back meanwhile is no longer lost, also for the next try.
+        let looks = async {
+            loop {
+                if let Some(lost) = &mut self.lost {
+                    found(lost, cluster, watcher, watcher.replaceable()).await;
+                }
+                self.health.set(State::Watching);
+                sleep(SECOND).await;
+            }
+        };
+        let ended = tokio::select! {
+            biased;
+            ended = withdraws => ended,
+            ended = looks => ended,
+            ended = self.promotions.promote(learner, in_place_of.clone(), interrupt.clone(), &self.context) => ended,
+        };
+        // Whether that voter is still lost is looked at before the next try.
+        watcher.doubt_lost();
+        self.promotions.state.keep_records(RECORDS);
+        if let Err(failure) = &ended {
+            self.printer().print_error(&failure.message, &failure.hints);
+        }
+        if ended != Ok(Outcome::Joined) && !interrupt.undo.is_cancelled() {
+            let pause = watcher.failed(learner.member.id);
+            say(format!("trying {} again in {}", learner.member.label(), human::duration(pause)));
+        }
+    }
+
+    /// Looks for members that nobody runs, as far as that was asked for.
+    async fn look_for_absent(&mut self, watcher: &mut Watcher, cluster: &Arc<EtcdCluster>) {
+        let say = sayer(self.printer());
+        if let Some(unstarted) = &mut self.unstarted
+            && let Some(member) = found(unstarted, cluster, watcher, watcher.unstarted()).await
+        {
+            // If it cannot be removed, it gets its time again.
+            unstarted.forgive(member.id);
+            say(removed(cluster, watcher.endpoints(), &member, &self.context.defaults.lock_prefix).await);
+        }
+        if let Some(lost) = &mut self.lost {
+            watcher.look_for_lost(lost, &**cluster, &say).await;
+        }
+        let trouble = [&self.unstarted, &self.lost].into_iter().flatten().find_map(Absent::trouble);
+        if let Some(error) = trouble.filter(|_| !self.in_the_dark) {
+            say(format!("cannot tell which members are down, and removes none until the leader tells: {error}"));
+        }
+        self.in_the_dark = trouble.is_some();
+    }
+}
+
+/// Returns a function that prints one line. Names and errors in it come from the cluster.
+fn sayer(printer: Printer) -> impl Fn(String) + Sync {
+    move |text| printer.say(&printer.stderr.style.clean(&text))
+}
+
+/// Returns one of these members that nobody has run for too long, if there is one.
+async fn found(absent: &mut Absent, cluster: &EtcdCluster, watcher: &Watcher, members: Vec<Member>) -> Option<Member> {
+    absent.look(cluster, watcher.endpoints(), watcher.list(), &members).await
+}
+
+/// Removes a learner that nobody has started, and says how that went.
+async fn removed(cluster: &Arc<EtcdCluster>, endpoints: &[String], learner: &Member, lock_prefix: &str) -> String {
+    let run = uuid::Uuid::now_v7().to_string();
+    let lock = EtcdLock::new(Arc::clone(cluster), run, "`runner watch`".to_owned()).with_prefix(lock_prefix.to_owned());
+    match remove_absent(&**cluster, &lock, endpoints, learner).await {
+        Ok(()) => format!("removed the learner {}, which nobody has started", learner.label()),
+        // Another watcher was quicker.
+        Err(failure) if failure.outcome == Outcome::Overtaken => failure.problem.message,
+        Err(failure) => format!("the learner {} was not removed: {}", learner.label(), failure.message),
+    }
+}

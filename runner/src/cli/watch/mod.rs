@@ -1,0 +1,131 @@
+//! `runner watch`
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use self::cluster::Watched;
+use super::context::{CommandResult, Context};
+use super::exit_status::ExitStatus;
+use super::promotions::PromotionArgs;
+use super::signals;
+use crate::config::policy::{HumanDuration, Watch};
+use crate::pipeline::{Failure, Selector};
+
+mod cluster;
+mod health;
+mod list;
+
+/// Arguments of `runner watch`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(super) struct Args {
+    /// The learners, by name or id, or by their Nodes as `label:KEY[=VALUE]` or `annotation:KEY[=VALUE]`; they need not exist
+    /// yet
+    #[arg(value_name = "MEMBER")]
+    members: Vec<Selector>,
+    /// Promote every learner
+    #[arg(long, conflicts_with = "members")]
+    all: bool,
+    /// A member that is left alone, named likewise (until it has started, only by id): a learner gets no vote, and a voter that
+    /// is down keeps its place; may be given several times
+    #[arg(long, value_name = "MEMBER")]
+    except: Vec<Selector>,
+    /// Promote nobody while the cluster has this many voters; an odd number survives the most losses for its size
+    /// [default: 3]
+    #[arg(long, value_name = "NUMBER")]
+    voters: Option<u16>,
+    /// Remove a learner that has been added and not started for this long, at least 10m; runner must reach the members'
+    /// peer ports [default: never]
+    #[arg(long, value_name = "TIME", conflicts_with = "members")]
+    remove_unstarted: Option<HumanDuration>,
+    /// Remove a voter that has been down for this long, at least 10m, once a learner is ready to take its place; runner must
+    /// reach the members' peer ports [default: never]
+    #[arg(long, value_name = "TIME")]
+    replace_lost: Option<HumanDuration>,
+    /// Watch all clusters in this file, each with its own endpoints, certificates and policy; no ETCDCTL_ variable for those
+    /// may be set
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with_all = ["pki_dir", "user", "password_file", "kubeconfig", "kubernetes", "node_name"]
+    )]
+    clusters: Option<PathBuf>,
+    /// Answer /livez and /readyz at this address, for example 127.0.0.1:2383; anybody who reaches it sees the clusters' names
+    #[arg(long, value_name = "IP:PORT")]
+    health_address: Option<SocketAddr>,
+    #[command(flatten)]
+    promotion: PromotionArgs,
+}
+
+const EXAMPLES: &str = "\
+Examples:
+  runner watch cp-4                    promote cp-4 as soon as it has caught up
+  runner watch --all                   keep 3 voters: a standby learner takes the place of a voter that is removed
+  runner watch --all --voters 5 --except backup
+  runner watch --all --remove-unstarted 1h --replace-lost 1h
+  runner watch label:example.com/etcd=voter --except annotation:example.com/maintenance
+  runner watch --all --clusters clusters.yaml
+
+It runs until Ctrl-C or SIGTERM. Each promotion is like that of `runner promote`, and waits for joins by runner that are in progress. \
+It may run on several machines at the same time.";
+
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+    let stop = signals::listen_for_watcher(context.printer);
+    if let Some(file) = &args.clusters {
+        let clusters = list::read(file, &args, context)?;
+        let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect()).await?;
+        list::watch(clusters, &stop).await?;
+    } else {
+        let cluster = Watched::new(&args, args.promotion.prepare(context)?, context.clone())?;
+        let _probes = health::serve(args.health_address, vec![cluster.health()]).await?;
+        cluster.watch(stop).await?;
+    }
+    context.printer.say("stopped");
+    Ok(ExitStatus::Success)
+}
+
+impl Args {
+    /// Returns what the policy says, overridden by the arguments.
+    ///
+    /// # Errors
+    ///
+    /// Fails if they name no learners, or if a value is out of range.
+    fn over(&self, policy: Watch) -> Result<Watch, Failure> {
+        let policy = if self.all {
+            Watch { all: Some(true), members: Vec::new(), ..policy }
+        } else if self.members.is_empty() {
+            policy
+        } else {
+            // The policy removes nobody for these learners, and a name on the command line beats the same among its
+            // exceptions.
+            let beaten =
+                |except: &Selector| self.replace_lost.is_none() && !except.needs_node() && self.members.contains(except);
+            let except = policy.except.into_iter().filter(|except| !beaten(except)).collect();
+            Watch { members: self.members.clone(), except, voters: policy.voters, ..Watch::default() }
+        };
+        if policy.all != Some(true) && policy.members.is_empty() {
+            return Err(Failure::bad_input("which learners are to be promoted?")
+                .hint("name them, or give --all, or write `watch: {all: true}` into the policy's spec"));
+        }
+        Self::valid(Watch {
+            except: [policy.except, self.except.clone()].concat(),
+            voters: self.voters.or(policy.voters),
+            remove_unstarted: self.remove_unstarted.or(policy.remove_unstarted),
+            replace_lost: self.replace_lost.or(policy.replace_lost),
+            ..policy
+        })
+    }
+
+    /// The policy's own values were checked when it was read, so an invalid one is an argument's.
+    fn valid(watch: Watch) -> Result<Watch, Failure> {
+        let flag = |key| match key {
+            "removeUnstarted" => "--remove-unstarted",
+            "replaceLost" => "--replace-lost",
+            _ => "--voters",
+        };
+        match watch.trouble() {
+            Some((key, what)) => Err(Failure::bad_input(format!("{}: {what}", flag(key)))),
+            None => Ok(watch),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Tests of one `runner watch` for several real clusters, each with its own CA.
+
+use std::process::Command;
+
+use runner_harness::{Node, RealCluster, SOON, Scratch, Spawned, Tls, eventually, free_port, http_get, newest};
+use serde_json::{Value, json};
+
+use super::watch::{says, stop, voters, votes};
+
+fn entry(name: &str, cluster: &RealCluster) -> Value {
+    json!({ "name": name, "endpoints": cluster.endpoints(), "pkiDir": cluster.scratch.join("pki") })
+}
+
+fn watch(scratch: &Scratch, clusters: &[Value]) -> Command {
+    let list = json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "ClusterList", "clusters": clusters });
+    std::fs::write(scratch.join("list.yaml"), list.to_string()).expect("there is room");
+    let mut command = Node::plan(scratch, "watcher", &newest(), Tls::On).command("watch");
+    command.args(["--all", "--output", "json", "--clusters"]).arg(scratch.join("list.yaml"));
+    command
+}
+
+fn policy(scratch: &Scratch, name: &str, spec: &Value) -> Value {
+    let policy =
+        json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "JoinPolicy", "metadata": { "name": name }, "spec": spec });
+    std::fs::write(scratch.join(name), policy.to_string()).expect("there is room");
+    name.into()
+}
+
+/// A hundred clusters hang, one has no certificates, and one is in a long promotion. If the watcher waited for each that
+/// hangs, the last cluster would have its first turn after minutes.
+#[tokio::test]
+async fn no_cluster_holds_up_another() {
+    let (scratch, etcd) = (Scratch::new(), newest());
+    let (slow, quick) = tokio::join!(RealCluster::start(1, &etcd, Tls::On), RealCluster::start(1, &etcd, Tls::On));
+    let hanging: Vec<_> = (0..100).map(|_| std::net::TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
+    let mut clusters = Vec::new();
+    for (number, listener) in hanging.iter().enumerate() {
+        clusters.push(entry(&format!("hangs-{number}"), &slow));
+        clusters[number]["endpoints"] = json!([listener.local_addr().expect("it has one")]);
+    }
+    clusters[0]["pkiDir"] = "nowhere".into();
+    clusters.extend([entry("slow", &slow), entry("quick", &quick)]);
+    clusters[100]["policy"] = policy(&scratch, "slow.yaml", &json!({ "gate": { "stability": "5m" } }));
+    clusters[101]["policy"] = policy(&scratch, "quick.yaml", &json!({ "backup": { "folder": scratch.path() } }));
+    let (mut command, probes) = (watch(&scratch, &clusters), format!("127.0.0.1:{}", free_port()));
+    command.args(["--health-address", &probes]);
+    let mut watcher = Spawned::start(command);
+
+    let (mut waits, _) = slow.add_by_hand("waits").await;
+    waits.start();
+    assert_eq!(watcher.event("step-finished", "lock", SOON).await["cluster"], "slow");
+    let (mut learner, _) = quick.add_by_hand("by-hand").await;
+    learner.start();
+    votes(&quick, "by-hand").await;
+    assert!(scratch.join("quick").read_dir().expect("it has a folder for backups").next().is_some());
+
+    says(&watcher, "[hangs-0] error: ").await;
+    says(&watcher, "[hangs-99] cannot read the cluster").await;
+    for (path, status) in [("/livez", 200), ("/readyz", 200), ("/readyz/slow", 200), ("/readyz/hangs-1", 503)] {
+        let answers = async || match http_get(&probes, path).await {
+            Ok((is, _)) if is == status => Ok(()),
+            other => Err(format!("{other:?}")),
+        };
+        eventually(path, SOON, answers).await;
+    }
+    stop(watcher).await;
+    assert_eq!(voters(&slow).await, ["m1"]);
+}
+
+#[tokio::test]
+async fn a_list_that_could_mix_up_clusters_is_refused() {
+    let scratch = Scratch::new();
+    let at = |name: &str, url: &str| json!({ "name": name, "endpoints": [url], "pkiDir": name });
+    let refused = async |command: Command, text: &str| {
+        let ended = Spawned::start(command).finish(SOON).await.expect_code(2);
+        assert!(ended.stderr.contains(text), "{}", ended.stderr);
+    };
+    refused(watch(&scratch, &[at("a", "a:2379"), at("b", "https://a:2379/")]), "is already an endpoint of a").await;
+    refused(watch(&scratch, &[at("a", "a")]), "clusters[0].endpoints: \"https://a\" has no port").await;
+    refused(watch(&scratch, &[json!({ "name": "a", "endpoints": ["a:2379"] })]), "give `pkiDir`").await;
+    let mut command = watch(&scratch, &[at("a", "a:2379")]);
+    command.env("ETCDCTL_USER", "root:secret");
+    refused(command, "--clusters cannot be used with ETCDCTL_USER").await;
+    // This machine's own Kubernetes is another cluster's.
+    let mut command = watch(&scratch, &[at("a", "a:2379")]);
+    command.args(["--except", "label:standby"]).env("KUBECONFIG", scratch.join("list.yaml"));
+    refused(command, "the cluster a: label:standby needs the Kubernetes API").await;
+}
