@@ -10,7 +10,8 @@ use super::run_config::RunConfig;
 use super::signals;
 use super::state_dir::MemberState;
 use crate::event::EventSink;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, execute};
+use crate::launch::blocking;
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services, execute};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
 use crate::report::{Fanout, Printer};
@@ -27,10 +28,11 @@ pub(super) async fn execute_run(
     state: &MemberState,
     context: &Context,
 ) -> Result<Outcome, Failure> {
-    execute_until(operation, plan, run_config, journal, state, context, || signals::listen(context.printer)).await
+    execute_until(operation, plan, run_config, journal, state, context, |_| signals::listen(context.printer)).await
 }
 
-/// Like [`execute_run`], for a caller that interrupts the run itself. `interrupt` is called right before the run begins.
+/// Like [`execute_run`], for a caller that interrupts the run itself. `begins` is called right before the run, and
+/// may add to its services.
 pub(super) async fn execute_until(
     operation: Operation,
     plan: JoinPlan,
@@ -38,7 +40,7 @@ pub(super) async fn execute_until(
     journal: Journal,
     state: &MemberState,
     context: &Context,
-    interrupt: impl FnOnce() -> Interrupt,
+    begins: impl FnOnce(&mut Services) -> Interrupt,
 ) -> Result<Outcome, Failure> {
     let readers = Readers::new(context);
     let printer = context.printer;
@@ -51,8 +53,8 @@ pub(super) async fn execute_until(
         None => readers.sink.clone(),
     };
     let program = &context.defaults.distribution;
-    let services = run_config.services(&plan, program, sink, to, session.as_ref(), move |text| printer.say(&text))?;
-    let interrupt = interrupt();
+    let mut services = run_config.services(&plan, program, sink, to, session.as_ref(), move |text| printer.say(&text))?;
+    let interrupt = begins(&mut services);
     let run = plan.run.clone();
     let kept = serde_json::to_value(run_config).unwrap_or_default();
     let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;
@@ -61,12 +63,17 @@ pub(super) async fn execute_until(
         session.close(state.journal().map_or(true, |journal| journal.state().unfinished())).await;
     }
     let record = state.record_file(&run);
-    if let Err(error) = readers.close(&record) {
-        printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
-    }
-    if let Some(why) = recorder.and_then(|recorder| recorder.finish(PATIENCE)) {
-        printer.print_warning(&format!("{} is incomplete: {why}; the run cannot be replayed from it", recording.display()));
-    }
+    // A slow disk must not hold up the runs of other clusters.
+    blocking(move || {
+        if let Err(error) = readers.close(&record) {
+            printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
+        }
+        if let Some(why) = recorder.and_then(|recorder| recorder.finish(PATIENCE)) {
+            printer
+                .print_warning(&format!("{} is incomplete: {why}; the run cannot be replayed from it", recording.display()));
+        }
+    })
+    .await;
     Ok(conclusion.outcome)
 }
 

@@ -256,7 +256,7 @@ impl Command {
 }
 
 fn trace(verbose: u8) {
-    let level = if verbose >= 2 { "runner=debug" } else { "warn,etcd_client=error" };
+    let level = if verbose >= 2 { "runner=debug" } else { "warn,etcd_client=error,kube_client::client::builder=off" };
     let filter = EnvFilter::try_from_env("RUNNER_LOG").unwrap_or_else(|_| EnvFilter::new(level));
     let _ = tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -55,7 +55,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         Some(old) => Some(agreed(&*cluster, &view, old, &its.label(), args.yes, context).await?),
         None => None,
     };
-    Ok(promotions.promote(seen, lost, signals::listen_for_promotion(context.printer), context).await?.into())
+    Ok(promotions.promote(seen, lost, |_| signals::listen_for_promotion(context.printer), context).await?.into())
 }
 
 /// Returns the voter that makes way, if it is down and the operator agrees.

@@ -16,7 +16,7 @@ use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
 use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Purpose, Replaced, Seed};
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Purpose, Replaced, Seed, Services};
 
 /// Arguments about promotions.
 #[derive(Clone, Debug, clap::Args)]
@@ -97,12 +97,13 @@ impl Promotions {
         Ok(())
     }
 
-    /// Promotes this learner. `in_place_of` is a voter that is down, and is removed right before.
+    /// Promotes this learner. `in_place_of` is a voter that is down, and is removed right before. For `begins`, see
+    /// [`execute_until`].
     pub(super) async fn promote(
         &self,
         learner: &MemberView,
         in_place_of: Option<Member>,
-        interrupt: Interrupt,
+        begins: impl FnOnce(&mut Services) -> Interrupt,
         context: &Context,
     ) -> Result<Outcome, Failure> {
         let (its, version) = (learner.member.clone(), learner.status.as_ref().ok().map(|status| status.version.clone()));
@@ -121,6 +122,6 @@ impl Promotions {
         self.state.create()?;
         // A promotion that was interrupted can simply be tried again.
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
-        execute_until(Operation::Join, plan, &run_config, journal, &self.state, context, || interrupt).await
+        execute_until(Operation::Join, plan, &run_config, journal, &self.state, context, begins).await
     }
 }

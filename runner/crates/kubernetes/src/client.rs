@@ -2,6 +2,7 @@
 
 use std::env;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
@@ -17,6 +18,15 @@ const CONNECT: Duration = Duration::from_secs(5);
 
 /// How long a connection may be silent while a read or a write waits.
 const SILENCE: Duration = Duration::from_secs(15);
+
+/// See [`forbid_programs`].
+static NO_PROGRAMS: AtomicBool = AtomicBool::new(false);
+
+/// Refuses, in this process, kubeconfigs that get their credentials from a program. In a process that serves many clusters,
+/// such a program could read the keys of all, and hold up all.
+pub fn forbid_programs() {
+    NO_PROGRAMS.store(true, Ordering::Relaxed);
+}
 
 /// Returns a client for the Kubernetes API. Uses the first of these that exists: the given kubeconfig, the files in
 /// `KUBECONFIG`, kubeadm's admin.conf, the service account of the pod that runner runs in. Never uses `~/.kube/config`,
@@ -55,7 +65,17 @@ pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
         config.root_cert.get_or_insert_default();
     }
     runner_tls::name_provider();
-    Client::try_from(config).map_err(|e| unusable(&source, &e))
+    let client = if config.auth_info.exec.is_none() && config.auth_info.auth_provider.is_none() {
+        Client::try_from(config)
+    } else if NO_PROGRAMS.load(Ordering::Relaxed) {
+        let why =
+            "it runs a program for its credentials, which a list of clusters does not allow: use a certificate or a token";
+        return Err(unusable(&source, &why));
+    } else {
+        // kube waits for the program on the calling thread.
+        tokio::task::spawn_blocking(|| Client::try_from(config)).await.map_err(|e| unusable(&source, &e))?
+    };
+    client.map_err(|e| unusable(&source, &e))
 }
 
 /// Whether a kubeconfig or a pod's service account leads to the API. Does not read them. `admin` is the path of the

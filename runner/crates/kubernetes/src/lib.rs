@@ -12,6 +12,7 @@ pub use kubeadm_config::cluster_configuration;
 pub use lease::Holder;
 pub use locks::Locks;
 pub use names::{CONTROL_PLANE, CONTROLLER, KUBE_SYSTEM, Names};
+pub use nodes::NodeReader;
 pub use progress::ProgressEntry;
 pub use request::{TransportError, send_request, status_message};
 pub use session::{KubernetesSession, KubernetesSettings};

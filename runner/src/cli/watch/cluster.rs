@@ -13,8 +13,10 @@ use crate::cli::context::Context;
 use crate::cli::promotions::Promotions;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::cluster::{Member, MemberView};
-use crate::kubernetes::Api;
-use crate::pipeline::{Absent, Failure, Interrupt, Look, NodeSource, Outcome, Wanted, Watcher, remove_absent};
+use crate::kubernetes::NodeReader;
+use crate::pipeline::{
+    Absent, Failure, Interrupt, Look, NodeSource, Outcome, Selector, Services, Wanted, Watcher, remove_absent,
+};
 use crate::report::{Printer, human};
 
 /// How many records of promotions are kept. A learner that a plugin refuses for months makes one every ten minutes.
@@ -47,9 +49,10 @@ pub(super) struct Watched {
 }
 
 impl Watched {
-    /// Combines the arguments with the cluster's policy. Sends no request.
-    pub(super) fn new(args: &Args, mut promotions: Promotions, context: Context) -> Result<Self, Failure> {
-        let wished = args.over(std::mem::take(&mut promotions.watch))?;
+    /// Combines the arguments with the cluster's policy, which wins if it is the cluster's `own` in a list. Sends no
+    /// request.
+    pub(super) fn new(args: &Args, mut promotions: Promotions, own: bool, context: Context) -> Result<Self, Failure> {
+        let wished = args.over(std::mem::take(&mut promotions.watch), own)?;
         let by_node = wished.members.iter().chain(&wished.except).find(|selector| selector.needs_node());
         if let Some(selector) = by_node.filter(|_| promotions.kubernetes.is_none()) {
             return Err(Failure::bad_input(format!("{selector} needs the Kubernetes API"))
@@ -57,8 +60,11 @@ impl Watched {
         }
         let voters = usize::from(wished.voters.unwrap_or(VOTERS));
         promotions.most_voters = Some(voters);
-        let names: Vec<_> = wished.members.iter().map(ToString::to_string).collect();
-        let who = if names.is_empty() { "every learner".to_owned() } else { names.join(", ") };
+        let names = |selectors: &[Selector]| selectors.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let mut who = if wished.members.is_empty() { "every learner".to_owned() } else { names(&wished.members) };
+        if !wished.except.is_empty() {
+            who = format!("{who} except {}", names(&wished.except));
+        }
         let mut begins = format!("watching for {who}, until there are {voters} voters");
         let mut absent = |time: Duration, does: &str| {
             write!(begins, ", {does} {}", human::duration(time)).expect("a string has room");
@@ -93,8 +99,8 @@ impl Watched {
         let (mut cluster, mut read) = (cluster?, Instant::now());
         let say = sayer(self.printer());
         say(std::mem::take(&mut self.begins));
-        let api = self.promotions.kubernetes.as_ref().map(|settings| Api::new(settings.kubeconfig.clone()));
-        let nodes = api.map(|api| Arc::new(api) as Arc<dyn NodeSource>);
+        let reader = self.promotions.kubernetes.as_ref().map(|settings| NodeReader::new(settings.kubeconfig.clone()));
+        let nodes = reader.map(|reader| Arc::new(reader) as Arc<dyn NodeSource>);
         let mut watcher = Watcher::new(self.wanted.clone(), self.promotions.endpoints.clone()).with_nodes(nodes);
         let approval = self.promotions.limits.timeouts.approval;
         loop {
@@ -158,10 +164,15 @@ impl Watched {
         let say = sayer(self.printer());
         self.promotions.endpoints = watcher.endpoints().to_vec();
         let interrupt = Interrupt { undo: stop.undo.child_token(), leave: stop.leave.child_token() };
+        let consent = Arc::new(watcher.consent(&learner.member, in_place_of.as_ref()));
+        let begins = |services: &mut Services| {
+            services.platform = Some(consent.clone());
+            interrupt.clone()
+        };
         let withdraws = async {
-            let (member, why) = watcher.withdrawn(&learner.member, in_place_of.as_ref()).await;
+            let why = consent.withdrawn().await;
             interrupt.undo.cancel();
-            say(format!("interrupting the promotion: {} is {why}", member.label()));
+            say(format!("interrupting the promotion: {why}"));
             pending().await
         };
         // A voter that comes back meanwhile is no longer lost, also for the next try.
@@ -178,7 +189,7 @@ impl Watched {
             biased;
             ended = withdraws => ended,
             ended = looks => ended,
-            ended = self.promotions.promote(learner, in_place_of.clone(), interrupt.clone(), &self.context) => ended,
+            ended = self.promotions.promote(learner, in_place_of, begins, &self.context) => ended,
         };
         // Whether that voter is still lost is looked at before the next try.
         watcher.doubt_lost();
@@ -187,6 +198,12 @@ impl Watched {
             self.printer().print_error(&failure.message, &failure.hints);
         }
         if ended != Ok(Outcome::Joined) && !interrupt.undo.is_cancelled() {
+            if self.printer().cluster.is_some() {
+                say(format!(
+                    "any command for this cluster needs its certificates and --endpoints {}",
+                    watcher.endpoints().join(",")
+                ));
+            }
             let pause = watcher.failed(learner.member.id);
             say(format!("trying {} again in {}", learner.member.label(), human::duration(pause)));
         }

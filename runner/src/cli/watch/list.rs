@@ -30,6 +30,7 @@ const FILES_BESIDES: u64 = 128;
 /// Reads the list and every cluster's policy. Sends no request.
 pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Watched>, Failure> {
     refuse_shared(args)?;
+    crate::kubernetes::client::forbid_programs();
     let list = ClusterList::read(&absolute(file.to_owned())).map_err(Failure::bad_input)?;
     let insecure = args.promotion.cluster.trust.plain().clients;
     let (mut clusters, mut urls) = (Vec::new(), BTreeMap::new());
@@ -52,8 +53,9 @@ pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Wa
         // The list is read once, and its names are needed until the program ends.
         let printer = Printer { cluster: Some(name.clone().leak()), ..context.printer };
         let promotions = args.promotion.prepare_entry(entry, context);
-        let watched =
-            promotions.and_then(|promotions| Watched::new(args, promotions, Context { printer, ..context.clone() }));
+        let watched = promotions.and_then(|promotions| {
+            Watched::new(args, promotions, entry.policy.is_some(), Context { printer, ..context.clone() })
+        });
         clusters.push(watched.map_err(|mut failure| {
             failure.message = format!("the cluster {name}: {}", failure.message);
             failure
@@ -72,11 +74,11 @@ pub(super) async fn watch(clusters: Vec<Watched>, stop: &Interrupt) -> Result<()
     let each = clusters.into_iter().zip(0..).map(|(cluster, number)| async move {
         let (printer, health) = (cluster.printer(), cluster.health());
         stop.undo.run_until_cancelled(sleep(STAGGER * number)).await;
-        let (state, why) = match tokio::spawn(cluster.watch(stop.clone())).await {
-            Ok(ended) => (State::Ended, ended.err()?.problem.message),
-            Err(panic) => (State::Hangs, format!("a bug in runner (please report it): {panic}")),
+        let why = match tokio::spawn(cluster.watch(stop.clone())).await {
+            Ok(ended) => ended.err()?.problem.message,
+            Err(panic) => format!("a bug in runner (please report it): {panic}"),
         };
-        health.set(state);
+        health.set(State::Ended);
         printer
             .print_error(&why, &["this cluster is no longer watched: check its entry, and restart the watcher".to_owned()]);
         printer.cluster
@@ -109,6 +111,9 @@ fn refuse_shared(args: &Args) -> Result<(), Failure> {
 fn trouble(entry: &ClusterEntry, insecure: bool, context: &Context) -> Option<(&'static str, String)> {
     if !insecure && entry.pki_dir.is_none() && (entry.cacert.is_none() || entry.cert.is_none()) {
         return Some(("pkiDir", "give `pkiDir`, or `cacert`, `cert` and `key`".to_owned()));
+    }
+    if insecure && entry.pki_dir.is_some() {
+        return Some(("pkiDir", "--insecure turns TLS off for every cluster of the list".to_owned()));
     }
     if entry.policy.as_deref().is_some_and(|path| !is_policy(path)) {
         return Some(("policy", "a policy is a file whose name ends in .yaml or .yml".to_owned()));

@@ -76,7 +76,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect()).await?;
         list::watch(clusters, &stop).await?;
     } else {
-        let cluster = Watched::new(&args, args.promotion.prepare(context)?, context.clone())?;
+        let cluster = Watched::new(&args, args.promotion.prepare(context)?, false, context.clone())?;
         let _probes = health::serve(args.health_address, vec![cluster.health()]).await?;
         cluster.watch(stop).await?;
     }
@@ -85,13 +85,21 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 impl Args {
-    /// Returns what the policy says, overridden by the arguments.
+    /// Returns what the policy says, overridden by the arguments. If it is a listed cluster's `own` policy, the arguments
+    /// only fill its gaps: they were given for all clusters.
     ///
     /// # Errors
     ///
     /// Fails if they name no learners, or if a value is out of range.
-    fn over(&self, policy: Watch) -> Result<Watch, Failure> {
-        let policy = if self.all {
+    fn over(&self, policy: Watch, own: bool) -> Result<Watch, Failure> {
+        fn first<T>(own: bool, policy: Option<T>, argument: Option<T>) -> Option<T> {
+            if own { policy.or(argument) } else { argument.or(policy) }
+        }
+        let policy = if own && (policy.all.is_some() || !policy.members.is_empty()) {
+            policy
+        } else if own {
+            Watch { all: Some(self.all), members: self.members.clone(), ..policy }
+        } else if self.all {
             Watch { all: Some(true), members: Vec::new(), ..policy }
         } else if self.members.is_empty() {
             policy
@@ -109,9 +117,9 @@ impl Args {
         }
         Self::valid(Watch {
             except: [policy.except, self.except.clone()].concat(),
-            voters: self.voters.or(policy.voters),
-            remove_unstarted: self.remove_unstarted.or(policy.remove_unstarted),
-            replace_lost: self.replace_lost.or(policy.replace_lost),
+            voters: first(own, policy.voters, self.voters),
+            remove_unstarted: first(own, policy.remove_unstarted, self.remove_unstarted),
+            replace_lost: first(own, policy.replace_lost, self.replace_lost),
             ..policy
         })
     }

@@ -174,7 +174,7 @@ async fn the_policy_says_who_gets_a_vote() {
     std::fs::write(&policy, text).expect("there is room");
     let policy = policy.to_str().expect("it is text");
     let watcher = watch(&stage.node, &stage.cluster, &["--plugins", policy]);
-    says(&watcher, "watching for every learner, until there are 2 voters").await;
+    says(&watcher, "watching for every learner except by-hand, until there are 2 voters").await;
     let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
     learner.start();
     let by_name = watch(&stage.another("second"), &stage.cluster, &["by-hand", "--voters", "1", "--plugins", policy]);
@@ -188,7 +188,7 @@ async fn the_policy_says_who_gets_a_vote() {
     })
     .await;
     stop(by_name).await;
-    assert!(!stop(watcher).await.contains("by-hand"));
+    assert!(!stop(watcher).await.contains("by-hand:"));
 }
 
 /// The watcher waits for a cluster that is away, also at its own start.

@@ -86,3 +86,30 @@ async fn a_list_that_could_mix_up_clusters_is_refused() {
     command.args(["--except", "label:standby"]).env("KUBECONFIG", scratch.join("list.yaml"));
     refused(command, "the cluster a: label:standby needs the Kubernetes API").await;
 }
+
+/// `--all` does not beat what a cluster's own policy says, and its kubeconfig runs no program beside all clusters' keys.
+#[tokio::test]
+async fn a_cluster_has_its_own_rules_and_runs_no_program() {
+    let (scratch, cluster) = (Scratch::new(), RealCluster::start(1, &newest(), Tls::On).await);
+    let exec = json!({ "apiVersion": "client.authentication.k8s.io/v1", "command": "touch", "args": [scratch.join("ran")] });
+    let kubeconfig = json!({
+        "apiVersion": "v1", "kind": "Config", "current-context": "c", "users": [{ "name": "u", "user": { "exec": exec } }],
+        "contexts": [{ "name": "c", "context": { "cluster": "c", "user": "u" } }],
+        "clusters": [{ "name": "c", "cluster": { "server": "http://127.0.0.1:1" } }],
+    });
+    std::fs::write(scratch.join("kubeconfig"), kubeconfig.to_string()).expect("there is room");
+    let mut own = entry("own", &cluster);
+    let rules = json!({ "watch": { "members": ["label:voter"], "except": ["hold"], "voters": 5 } });
+    (own["kubeconfig"], own["policy"]) = ("kubeconfig".into(), policy(&scratch, "own.yaml", &rules));
+    let mut command = watch(&scratch, &[own]);
+    command.arg("--voters=3");
+    let watcher = Spawned::start(command);
+    says(&watcher, "[own] watching for label:voter except hold, until there are 5 voters").await;
+    says(&watcher, "[own] the exception hold is no member's name or id yet").await;
+    let (mut learner, _) = cluster.add_by_hand("by-hand").await;
+    learner.start();
+    says(&watcher, "it runs a program for its credentials").await;
+    stop(watcher).await;
+    assert!(!scratch.join("ran").exists());
+    assert_eq!(voters(&cluster).await, ["m1"]);
+}

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::watch::{says, stop, voters, votes};
 
 const MANIFESTS: &str = include_str!("../../../../runner/manifests/watch.yaml");
+const USER: &str = "system:serviceaccount:kube-system:runner-watch";
 
 /// A cluster of one voter, and an API server that knows its pod.
 async fn set() -> (Stage, KubeApi) {
@@ -25,7 +26,7 @@ async fn set() -> (Stage, KubeApi) {
 fn watch(stage: &Stage, api: &KubeApi, args: &[&str]) -> Spawned {
     let mut command = stage.node.command("watch");
     command.args(args).args(["--output", "json", "--pki-dir"]).arg(stage.cluster.scratch.join("pki"));
-    command.arg("--kubeconfig").arg(api.user("system:serviceaccount:kube-system:runner-watch"));
+    command.arg("--kubeconfig").arg(api.user(USER));
     Spawned::start(command)
 }
 
@@ -66,7 +67,9 @@ async fn a_label_ends_a_promotion_that_is_under_way() {
     let _learner = learner(&stage).await;
     watcher.event("step-finished", "lock", SOON).await;
     api.put(node(&json!({ "standby": "" }), &json!({})));
-    assert_eq!(watcher.event("run-finished", "", SOON).await["outcome"], "interrupted");
+    let ended = watcher.event("run-finished", "", SOON).await;
+    assert!(ended["outcome"] == "interrupted" && !ended.to_string().contains("runner promote"), "{ended}");
+    says(&watcher, "interrupting the promotion: by-hand is left alone, as its Node has label:standby").await;
     says(&watcher, "by-hand: left alone, as its Node has label:standby").await;
     assert_eq!(voters(&stage.cluster).await, ["m1"]);
     stop(watcher).await;
@@ -83,6 +86,20 @@ async fn the_api_server_is_needed_only_to_find_etcd() {
     says(&watcher, "watching for every learner").await;
     api.stop().await;
     let _learner = learner(&stage).await;
+    votes(&stage.cluster, "by-hand").await;
+    stop(watcher).await;
+}
+
+#[tokio::test]
+async fn a_renewed_kubeconfig_is_read() {
+    let (stage, api) = set().await;
+    api.put(node(&json!({ "voter": "" }), &json!({})));
+    let (kubeconfig, mut command) = (api.strangers_kubeconfig(), stage.node.command("watch"));
+    command.args(["label:voter", "--endpoints", &stage.cluster.endpoints()[0], "--kubeconfig"]).arg(&kubeconfig);
+    command.arg("--pki-dir").arg(stage.cluster.scratch.join("pki"));
+    let (watcher, _learner) = (Spawned::start(command), learner(&stage).await);
+    says(&watcher, "denies runner access").await;
+    std::fs::rename(api.user(USER), kubeconfig).expect("it is the test's");
     votes(&stage.cluster, "by-hand").await;
     stop(watcher).await;
 }

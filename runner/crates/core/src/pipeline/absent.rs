@@ -68,6 +68,11 @@ impl Absent {
         members.iter().find(|member| self.for_long(member.id)).cloned()
     }
 
+    /// Whether this member was absent at the last look.
+    pub(super) fn has(&self, id: MemberId) -> bool {
+        self.silent.contains_key(&id)
+    }
+
     /// Whether this member had been absent for long enough at the last look.
     pub(super) fn for_long(&self, id: MemberId) -> bool {
         self.silent.get(&id).is_some_and(|silent| *silent >= self.after)
@@ -80,7 +85,7 @@ impl Absent {
 
     /// Gives this member its time again.
     pub fn forgive(&mut self, id: MemberId) {
-        self.silent.remove(&id);
+        self.silent.entry(id).and_modify(|silent| *silent = Duration::ZERO);
     }
 }
 

@@ -57,8 +57,9 @@ impl Ended {
         let of_joins = ["runner resume", "runner rollback", "runner start"];
         let mut hints = failure.hints.clone();
         hints.retain(|hint| !of_joins.iter().any(|command| hint.contains(command)));
-        // What a check refuses is not to be tried again as it is.
-        if failure.outcome != Outcome::CheckRefused {
+        // What a check refuses is not to be tried again as it is. A watcher tries again by itself, within limits and
+        // exceptions that the command would not know.
+        if failure.outcome != Outcome::CheckRefused && self.run.plan.most_voters.is_none() {
             hints.push(format!("`runner promote {name}{replaces}` tries again"));
         }
         Conclusion { outcome: failure.outcome, problem: Problem { message: format!("{}{text}", failure.message), hints } }

@@ -7,6 +7,7 @@
 
 pub use absent::Absent;
 pub use backups::{Backup, Backups};
+pub use consent::Consent;
 pub use execute::{Operation, check_for_worker, check_only, execute};
 pub use gate::{GateDecision, Window};
 pub use journal::{Journal, JournalError, JournalState, Peeked, Record};
@@ -19,7 +20,7 @@ pub use policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEngine, Sa
 pub use removal::{observe_led, removable, remove, remove_absent, surely_takes_part, takes_part};
 pub use run::Interrupt;
 pub use seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
-pub use selection::{LeftAlone, NodeSource};
+pub use selection::NodeSource;
 pub use selector::{NodeMetadata, Selector};
 pub use services::Services;
 pub use start::{FromData, start_from_data};
@@ -38,6 +39,7 @@ mod absent;
 mod backoff;
 mod backups;
 mod claim;
+mod consent;
 mod ended;
 mod execute;
 mod findings;

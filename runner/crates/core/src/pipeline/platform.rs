@@ -6,13 +6,19 @@ use super::{Finding, Newcomer};
 use crate::cluster::View;
 
 /// The platform that the members run on. Its calls never fail: whatever goes wrong becomes a finding. Every answer
-/// comes within seconds. So only a finding that is an error can refuse a join, and a rollback never depends on the
-/// platform.
+/// comes within seconds. So only a finding that is an error, or an objection, can refuse a join, and a rollback never
+/// depends on the platform.
 #[async_trait]
 pub trait Platform: Send + Sync {
     /// Checks the machines of the members and of the new member. Changes nothing. If they cannot be checked, that is a
     /// finding, too.
     async fn check(&self, view: &View, newcomer: &Newcomer) -> Vec<Finding>;
+
+    /// Returns why the learner must not get its vote now, or `None` if it may. Asked right before the first change that
+    /// cannot be undone: the promotion, or the removal of the voter that makes way for it.
+    async fn objection(&self) -> Option<String> {
+        None
+    }
 
     /// Does what the platform was asked to do after the join, once the new member is a verified voter. May be called
     /// again for the same voter.

@@ -12,7 +12,7 @@ use crate::Problem;
 use crate::clock::Moment;
 use crate::cluster::Member;
 
-/// How old an answer about a Node may be when a change depends on it.
+/// How old an answer about a Node may be when a promotion begins.
 pub(super) const FRESH: Duration = Duration::from_secs(1);
 /// How old it may be when only a report depends on it.
 pub(super) const STALE: Duration = Duration::from_secs(30);
@@ -26,7 +26,7 @@ pub trait NodeSource: Send + Sync {
 
 /// Why a watcher does not touch a member.
 #[derive(Clone, Debug)]
-pub enum LeftAlone {
+pub(super) enum LeftAlone {
     /// Its Node has none of the labels and annotations that are watched for.
     NotSelected,
     /// It is among the exceptions.
@@ -41,7 +41,7 @@ pub enum LeftAlone {
 pub(super) struct Selection {
     members: Vec<Selector>,
     except: Vec<Selector>,
-    pub(super) nodes: Option<Arc<dyn NodeSource>>,
+    nodes: Option<Arc<dyn NodeSource>>,
     answers: Mutex<BTreeMap<String, (Moment, Answer)>>,
 }
 
@@ -49,8 +49,8 @@ type Answer = Result<NodeMetadata, LeftAlone>;
 
 impl Selection {
     /// Selects these learners, or all if there are none.
-    pub(super) fn new(members: Vec<Selector>, except: Vec<Selector>) -> Self {
-        Self { members, except, nodes: None, answers: Mutex::default() }
+    pub(super) fn new(members: Vec<Selector>, except: Vec<Selector>, nodes: Option<Arc<dyn NodeSource>>) -> Self {
+        Self { members, except, nodes, answers: Mutex::default() }
     }
 
     /// Whether this member is an exception by its name or id.
@@ -90,9 +90,9 @@ impl Selection {
         if let Some((_, answer)) = answers().get(name).filter(|(at, _)| at.elapsed() < max_age) {
             return answer.clone();
         }
-        let (nodes, asked) = (self.nodes.as_ref().ok_or(LeftAlone::NoNode)?, Moment::present());
+        let nodes = self.nodes.as_ref().ok_or(LeftAlone::NoNode)?;
         let answer = nodes.node(name).await.map_err(LeftAlone::Unknown).and_then(|node| node.ok_or(LeftAlone::NoNode));
-        answers().insert(name.to_owned(), (asked, answer.clone()));
+        answers().insert(name.to_owned(), (Moment::present(), answer.clone()));
         answer
     }
 }

@@ -65,9 +65,12 @@ impl FromStr for Selector {
         };
         let (key, value) = pair.split_once('=').map_or((pair, None), |(key, value)| (key, Some(value.to_owned())));
         let valid = key.splitn(2, '/').all(|part| !part.is_empty() && plain(part));
+        let several = pair.contains(",label:") || pair.contains(",annotation:");
         match kind {
             "label" if valid && value.as_deref().is_none_or(plain) => Ok(Self::Label(key.to_owned(), value)),
-            "annotation" if valid && !pair.contains(&format!("{key}==")) => Ok(Self::Annotation(key.to_owned(), value)),
+            "annotation" if valid && !several && !pair.contains(&format!("{key}==")) => {
+                Ok(Self::Annotation(key.to_owned(), value))
+            }
             _ => Err(format!(
                 "give one {kind} as {kind}:KEY or {kind}:KEY=VALUE, for example {kind}:example.com/etcd=standby"
             )),
@@ -126,7 +129,9 @@ mod tests {
     #[test]
     fn a_mistake_is_not_taken_for_a_name() {
         let of_kubectl = ["a=b", "a.io/b", "label:a!=b", "label:!a", "label:a==b", "annotation:a==b", "label:a=b,c=d"];
-        for text in ["", "lable:a", "label:", "label:a/b/c", "cp-1,cp-2"].into_iter().chain(of_kubectl) {
+        for text in
+            ["", "lable:a", "label:", "label:a/b/c", "cp-1,cp-2", "annotation:a=b,label:c"].into_iter().chain(of_kubectl)
+        {
             assert!(text.parse::<Selector>().is_err(), "{text}");
         }
     }

@@ -10,12 +10,12 @@ use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::quiet::{self, Quiet};
 use super::removal::makes_way;
-use super::selection::{FRESH, STALE, Selection};
-use super::{Absent, JoinLock, LeftAlone, NodeSource, Selector};
+use super::selection::{FRESH, LeftAlone, STALE, Selection};
+use super::{Absent, Consent, JoinLock, NodeSource, Selector};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
 use crate::human;
@@ -82,7 +82,7 @@ pub enum Look {
 /// The search for learners, with what is known from earlier looks.
 pub struct Watcher {
     wanted: Wanted,
-    selection: Selection,
+    selection: Arc<Selection>,
     /// What was last reported about the members that are left alone because of their Nodes.
     left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
     /// The endpoints that were given.
@@ -132,7 +132,8 @@ impl Watcher {
     /// Starts from these endpoints. Sends nothing yet.
     pub fn new(wanted: Wanted, endpoints: Vec<String>) -> Self {
         let (known, learners, list) = (Vec::new(), BTreeMap::new(), MemberList::default());
-        let (selection, left_alone) = (Selection::new(wanted.members.clone(), wanted.except.clone()), BTreeMap::new());
+        let (selection, left_alone) =
+            (Arc::new(Selection::new(wanted.members.clone(), wanted.except.clone(), None)), BTreeMap::new());
         Self {
             wanted,
             selection,
@@ -150,7 +151,7 @@ impl Watcher {
     /// Reads labels and annotations from these Nodes. Without them, no member has a Node.
     #[must_use]
     pub fn with_nodes(mut self, nodes: Option<Arc<dyn NodeSource>>) -> Self {
-        self.selection.nodes = nodes;
+        self.selection = Arc::new(Selection::new(self.wanted.members.clone(), self.wanted.except.clone(), nodes));
         self
     }
 
@@ -205,26 +206,28 @@ impl Watcher {
     pub async fn look_for_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
         let voters = self.replaceable();
         absent.look(cluster, &self.known, &self.list, &voters).await;
+        let mut lost = None;
         for voter in voters {
-            if !absent.for_long(voter.id) {
+            if !absent.has(voter.id) {
                 self.left_alone.remove(&voter.id);
-            } else if self.node_allows(&voter, FRESH, tell).await {
-                return self.set_lost(Some(voter), tell);
+                continue;
+            }
+            let due = absent.for_long(voter.id);
+            match self.node_allows(&voter, if due { FRESH } else { STALE }, tell).await {
+                Ok(()) if due => lost = lost.or(Some(voter)),
+                // Whoever ends a maintenance may remove the label while the machine still boots.
+                Err(LeftAlone::Excepted(_)) => absent.forgive(voter.id),
+                _ => {}
             }
         }
-        self.set_lost(None, tell);
+        self.set_lost(lost, tell);
     }
 
-    /// Waits, during a promotion, until the Node of the learner or of the voter that makes way no longer allows it.
-    /// Returns that member and the reason.
-    pub async fn withdrawn<'a>(&self, learner: &'a Member, in_place_of: Option<&'a Member>) -> (&'a Member, LeftAlone) {
-        loop {
-            for member in std::iter::once(learner).chain(in_place_of) {
-                if let Err(why) = self.selection.node_allows(member, FRESH).await {
-                    return (member, why);
-                }
-            }
-            sleep(SOON).await;
+    /// Returns the consent that the promotion of this learner needs.
+    pub fn consent(&self, learner: &Member, in_place_of: Option<&Member>) -> Consent {
+        Consent {
+            selection: Arc::clone(&self.selection),
+            members: std::iter::once(learner).chain(in_place_of).cloned().collect(),
         }
     }
 
@@ -346,6 +349,15 @@ impl Watcher {
 
     /// Whether a learner in this list may get a vote. Forgets the learners that are gone, or are left alone.
     async fn any(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
+        if self.list.members.is_empty() {
+            let unknown =
+                |except: &&Selector| !except.needs_node() && !list.members.iter().any(|member| except.names(member));
+            for except in self.wanted.except.iter().filter(unknown) {
+                tell(format!(
+                    "the exception {except} is no member's name or id yet; a Node's label is given as label:{except}"
+                ));
+            }
+        }
         if *list != self.list {
             // What stood in the way of a promotion may be gone.
             self.learners.values_mut().for_each(|learner| learner.failed = None);
@@ -360,7 +372,9 @@ impl Watcher {
         let mut wanted = Vec::new();
         for member in list.learners() {
             // A learner has no name before it has started.
-            if self.selection.may_include(member) && (!member.started() || self.node_allows(member, max_age, tell).await) {
+            if self.selection.may_include(member)
+                && (!member.started() || self.node_allows(member, max_age, tell).await.is_ok())
+            {
                 wanted.push(member);
             }
         }
@@ -377,17 +391,22 @@ impl Watcher {
         has_place && !wanted.is_empty()
     }
 
-    /// Whether the member's Node allows a change of it. Reports each new reason why it does not.
-    async fn node_allows(&mut self, member: &Member, max_age: Duration, tell: &(dyn Fn(String) + Sync)) -> bool {
+    /// Checks that the member's Node allows a change of it. Reports each new reason why it does not.
+    async fn node_allows(
+        &mut self,
+        member: &Member,
+        max_age: Duration,
+        tell: &(dyn Fn(String) + Sync),
+    ) -> std::result::Result<(), LeftAlone> {
         let Err(why) = self.selection.node_allows(member, max_age).await else {
             self.left_alone.remove(&member.id);
-            return true;
+            return Ok(());
         };
         if self.left_alone.insert(member.id, discriminant(&why)) != Some(discriminant(&why)) {
             let down = if member.voter() { "a voter that is down, and is " } else { "" };
             tell(format!("{}: {down}{why}", member.label()));
         }
-        false
+        Err(why)
     }
 }
 

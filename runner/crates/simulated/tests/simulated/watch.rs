@@ -1,7 +1,7 @@
 //! `runner watch`: a learner gets its vote whatever happens on the way, and only if a vote is wanted.
 
 use std::cell::Cell;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rand::rngs::SmallRng;
@@ -57,6 +57,7 @@ pub(crate) async fn watch_with(mut watcher: Watcher, world: &mut World, lost: Du
         match watcher.look(&*cluster, &*lock, &tell).await {
             Look::Ready { learner, in_place_of, .. } => {
                 world.forget_the_run();
+                world.with_platform(Arc::new(watcher.consent(&learner.member, in_place_of.as_ref())));
                 world.plan_mut().replaces = in_place_of.map(|member| Replaced { member, first: true });
                 world.plan_mut().run = format!("run-{run}");
                 if world.run(Operation::Join).await.outcome == Outcome::Joined {

@@ -1,14 +1,15 @@
 //! `runner watch` with labels: who gets a vote, and who loses one, by what the Nodes say.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Wanted, Watcher};
-use runner_simulated::Incident;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
+use runner_simulated::{Incident, MutationKind};
+use tokio::time::Instant;
 
 use crate::watch::{standing_by, wanted, watch_with};
 
@@ -18,25 +19,33 @@ enum Says {
     Labels(&'static [&'static str]),
     NoNode,
     Nothing,
+    /// The first for this many seconds from the first request for any Node, and then the second.
+    Changes(&'static Says, u64, &'static Says),
 }
 
 struct Nodes {
     learner: Says,
     voters: Says,
     requests: AtomicUsize,
+    began: OnceLock<Instant>,
 }
 
 #[async_trait]
 impl NodeSource for Nodes {
     async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem> {
         self.requests.fetch_add(1, Ordering::Relaxed);
-        match if name == NODE { self.learner } else { self.voters } {
+        let seconds = self.began.get_or_init(Instant::now).elapsed().as_secs();
+        let says = match if name == NODE { self.learner } else { self.voters } {
+            Says::Changes(first, at, then) => *if seconds < at { first } else { then },
+            says => says,
+        };
+        match says {
             Says::Labels(keys) => {
                 let labels = keys.iter().map(|key| ((*key).to_owned(), String::new())).collect();
                 Ok(Some(NodeMetadata { labels, ..NodeMetadata::default() }))
             }
             Says::NoNode => Ok(None),
-            Says::Nothing => Err(Problem::new("no answer")),
+            Says::Nothing | Says::Changes(..) => Err(Problem::new("no answer")),
         }
     }
 }
@@ -46,7 +55,7 @@ impl NodeSource for Nodes {
 fn watch(world: &mut World, wanted: Wanted, learner: Says, voters: Says) -> (Vec<String>, bool, usize) {
     let wanted =
         Wanted { members: vec!["label:vote".parse().unwrap()], except: vec!["label:hold".parse().unwrap()], ..wanted };
-    let nodes = Arc::new(Nodes { learner, voters, requests: AtomicUsize::new(0) });
+    let nodes = Arc::new(Nodes { learner, voters, requests: AtomicUsize::new(0), began: OnceLock::new() });
     let watcher = Watcher::new(wanted, world.simulation.endpoints()).with_nodes(Some(nodes.clone()));
     let (said, promoted) = virtually(watch_with(watcher, world, Duration::from_secs(600)));
     (said, promoted, nodes.requests.load(Ordering::Relaxed))
@@ -85,4 +94,33 @@ fn a_standby_learner_costs_two_requests_a_minute_and_their_failure_is_told_early
     let (said, _, requests) = watch(&mut standing_by(VERSIONS[3]), wanted(3), Says::Nothing, Says::Nothing);
     assert_eq!(said, ["newcomer: left alone until its Node can be read: no answer"]);
     assert!((55..=65).contains(&requests), "{requests} in half an hour");
+}
+
+/// The gate takes a minute, and the Node changes meanwhile. Nobody interrupts the run.
+#[test]
+fn the_nodes_are_read_again_right_before_the_members_change() {
+    const VOTE: Says = Says::Labels(&["vote"]);
+    for then in [&Says::Labels(&["vote", "hold"]), &Says::Nothing] {
+        for (voters, of_learner, of_voters) in
+            [(4, Says::Changes(&VOTE, 30, then), VOTE), (3, VOTE, Says::Changes(&VOTE, 645, then))]
+        {
+            let mut world = standing_by(VERSIONS[3]);
+            world.plan_mut().gate.stability = Duration::from_secs(60);
+            if voters == 3 {
+                world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
+            }
+            let (said, promoted, _) = watch(&mut world, wanted(voters), of_learner, of_voters);
+            assert!(!promoted && world.simulation.removed().is_empty(), "{voters}, {then:?}: {said:?}");
+        }
+    }
+}
+
+#[test]
+fn a_voter_gets_its_whole_time_after_a_maintenance() {
+    let mut world = standing_by(VERSIONS[3]);
+    world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
+    let (began, held) = (world.simulation.elapsed(), Says::Changes(&Says::Labels(&["hold"]), 900, &Says::Labels(&[])));
+    let (said, promoted, _) = watch(&mut world, wanted(3), Says::Labels(&["vote"]), held);
+    let left = world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Removed);
+    assert!(promoted && left.is_some_and(|left| left.at - began > Duration::from_secs(900 + 590)), "{said:?}");
 }

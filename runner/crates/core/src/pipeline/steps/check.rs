@@ -152,6 +152,13 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     Ok(findings)
 }
 
+/// Fails if the platform objects to the promotion.
+pub(super) async fn no_objection(run: &mut Run) -> Result<(), Failure> {
+    let Some(platform) = run.services.platform.clone() else { return Ok(()) };
+    let objection = run.unless_interrupted(platform.objection()).await?;
+    objection.map_or(Ok(()), |why| Err(Failure::new(Outcome::CheckRefused, why)))
+}
+
 /// Lets the platform do its part once the new member is a verified voter. Its findings do not change how the run ends.
 pub(in crate::pipeline) async fn joined(run: &mut Run) {
     let Some(platform) = run.services.platform.clone() else { return };

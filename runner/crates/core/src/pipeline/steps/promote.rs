@@ -29,6 +29,10 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
     };
     loop {
         run.check_interrupt()?;
+        // Once a voter has left for it, the cluster needs its vote.
+        if !run.promotion_sent && !run.journal.state().replace_intended {
+            check::no_objection(run).await?;
+        }
         match is_voter(run, id).await {
             Ok(true) => return done(run, id),
             Ok(false) => {}

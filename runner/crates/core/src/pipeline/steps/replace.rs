@@ -60,6 +60,9 @@ impl Reversible for Replace {
                 RightBefore::Promotion => approved_again(run).await?,
             }
         }
+        if self.0 == RightBefore::Promotion {
+            check::no_objection(run).await?;
+        }
         let view = observed(run, Step::Replace).await?;
         let Some(seen) = view.get(member.id) else {
             // An earlier process of this run may have removed it.

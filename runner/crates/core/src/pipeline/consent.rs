@@ -1,0 +1,55 @@
+//! Whether the Nodes still allow a promotion that a watcher has begun.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::time::sleep;
+
+use super::selection::{FRESH, LeftAlone, Selection};
+use super::{Finding, Newcomer, Platform};
+use crate::cluster::{Member, View};
+
+/// The consent of the learner's Node, and of that of the voter that makes way. As a run's [`Platform`], it reads them once
+/// more right before the members change.
+pub struct Consent {
+    pub(super) selection: Arc<Selection>,
+    pub(super) members: Vec<Member>,
+}
+
+impl Consent {
+    /// Waits until a Node says no, and returns why. A Node that cannot be read says nothing: an API server often fails some
+    /// requests just when a control-plane node is lost.
+    pub async fn withdrawn(&self) -> String {
+        loop {
+            sleep(FRESH).await;
+            if let Some(why) = self.refusal(|why| !matches!(why, LeftAlone::Unknown(_))).await {
+                return why;
+            }
+        }
+    }
+
+    async fn refusal(&self, counts: fn(&LeftAlone) -> bool) -> Option<String> {
+        for member in &self.members {
+            if let Some(why) = self.selection.node_allows(member, Duration::ZERO).await.err().filter(counts) {
+                return Some(format!("{} is {why}", member.label()));
+            }
+        }
+        None
+    }
+}
+
+#[async_trait]
+impl Platform for Consent {
+    async fn check(&self, _: &View, _: &Newcomer) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    async fn objection(&self) -> Option<String> {
+        self.refusal(|_| true).await
+    }
+
+    async fn joined(&self) -> Vec<Finding> {
+        Vec::new()
+    }
+}
