@@ -27,6 +27,7 @@ mod starts;
 mod startup;
 mod stats;
 mod table;
+mod watcher;
 
 /// Measure joins and plugin calls.
 #[derive(Parser)]
@@ -56,6 +57,9 @@ struct Arguments {
     /// Measure plugins only, no joins
     #[arg(long)]
     no_joins: bool,
+    /// Measure only `runner watch`, for 1 to 1000 clusters
+    #[arg(long, conflicts_with_all = ["short", "results", "json"])]
+    watcher: bool,
     /// Megabytes in the database besides 400 small keys, in values of 1 KiB; may be given several times
     #[arg(long, value_name = "N", default_values_t = [0])]
     megabytes: Vec<usize>,
@@ -99,6 +103,10 @@ async fn main() -> Result<()> {
     let rounds = [arguments.rounds, arguments.stalling_rounds, arguments.decisions, arguments.crowd_rounds];
     ensure!(rounds.iter().all(|n| *n > 0), "at least one round of each");
     let machine = Machine::here();
+    if arguments.watcher {
+        println!("{}\n", machine.line(&[runner_harness::newest().version]));
+        return watcher::measure(&arguments.runner).await;
+    }
     let scratch = Scratch::new();
     let binaries = if arguments.no_joins { Vec::new() } else { chosen(&arguments.etcd)? };
     let bench = Bench {

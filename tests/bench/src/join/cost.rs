@@ -81,7 +81,7 @@ impl Costs {
 
 /// Returns the processor time of all threads of a process, in user space and in the kernel: fields 14 and 15 of
 /// proc_pid_stat(5). The second field is a name in parentheses.
-pub(super) fn cpu_ms(process: u32) -> Result<f64> {
+pub(crate) fn cpu_ms(process: u32) -> Result<f64> {
     let line = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
     let (_, fields) = line.rsplit_once(") ").context("a name in parentheses")?;
     let ticks = fields.split(' ').skip(11).take(2).map(str::parse::<u64>).sum::<Result<u64, _>>()?;

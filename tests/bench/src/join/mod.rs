@@ -12,7 +12,7 @@ use cost::{Cost, Costs};
 use site::Site;
 
 pub(crate) mod command;
-mod cost;
+pub(crate) mod cost;
 mod floor;
 mod kubeadm;
 mod resident;
