@@ -91,6 +91,12 @@ impl Spawned {
     /// whole output if the runner ends first, or if `bound` passes. Polls every millisecond, so that the test can act
     /// on the runner right after the event.
     pub async fn event(&mut self, kind: &str, step: &str, bound: Duration) -> Value {
+        self.event_that(&format!("{kind} {step}"), bound, |e| e["kind"] == kind && (step.is_empty() || e["step"] == step))
+            .await
+    }
+
+    /// Like [`event`](Self::event), for the first event that `fits`.
+    pub async fn event_that(&mut self, what: &str, bound: Duration, fits: impl Fn(&Value) -> bool) -> Value {
         let start = Instant::now();
         loop {
             // Check this before reading the output, so that the last output before the end is seen.
@@ -99,13 +105,13 @@ impl Spawned {
                 self.stdout.end();
             }
             let text = self.stdout.text();
-            let found = events(&text).find(|e| e["kind"] == kind && (step.is_empty() || e["step"] == step));
+            let found = events(&text).find(&fits);
             if let Some(event) = found {
                 return event;
             }
             let stderr = self.stderr.text();
-            assert!(!ended, "ended without {kind} {step}\n--- stdout\n{text}\n--- stderr\n{stderr}");
-            assert!(start.elapsed() < bound, "no {kind} {step}\n--- stdout\n{text}\n--- stderr\n{stderr}");
+            assert!(!ended, "ended without {what}\n--- stdout\n{text}\n--- stderr\n{stderr}");
+            assert!(start.elapsed() < bound, "no {what}\n--- stdout\n{text}\n--- stderr\n{stderr}");
             tokio::time::sleep(LOOK).await;
         }
     }

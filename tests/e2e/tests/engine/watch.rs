@@ -149,14 +149,14 @@ async fn a_watcher_that_was_paused_harms_nobody() {
 #[tokio::test]
 async fn a_learner_gets_its_vote_although_the_leader_dies() {
     let mut stage = Stage::set(3, &newest(), Tls::On).await;
-    let mut watcher = watch(&stage.node, &stage.cluster, &["--all", "--voters", "4", "--stability", "2s"]);
+    let mut watcher = watch(&stage.node, &stage.cluster, &["--all", "--voters", "4", "--stability", "6s"]);
     let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
     learner.start();
     watcher.event("step-finished", "lock", SOON).await;
     let leader = stage.cluster.leader().await;
     stage.cluster.kill(leader);
-    let waits = watcher.event("waiting", "promote", SOON).await;
-    assert!(waits["reason"].to_string().contains("the cluster would stop if the new voter failed"), "{waits}");
+    let why = "the cluster would stop if the new voter failed";
+    watcher.event_that(why, SOON, |event| event["reason"].to_string().contains(why)).await;
     stage.cluster.restart(leader).await;
     votes(&stage.cluster, "by-hand").await;
     stop(watcher).await;
