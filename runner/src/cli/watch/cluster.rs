@@ -169,10 +169,11 @@ impl Watched {
             services.platform = Some(consent.clone());
             interrupt.clone()
         };
+        let unless = if in_place_of.is_some() { ", unless the lost voter has left already" } else { "" };
         let withdraws = async {
             let why = consent.withdrawn().await;
             interrupt.undo.cancel();
-            say(format!("interrupting the promotion: {why}"));
+            say(format!("interrupting the promotion{unless}: {why}"));
             pending().await
         };
         // A voter that comes back meanwhile is no longer lost, also for the next try.

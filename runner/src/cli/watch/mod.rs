@@ -95,6 +95,10 @@ impl Args {
         fn first<T>(own: bool, policy: Option<T>, argument: Option<T>) -> Option<T> {
             if own { policy.or(argument) } else { argument.or(policy) }
         }
+        if own && policy.all == Some(false) && policy.members.is_empty() {
+            return Err(Failure::bad_input("its policy has `all: false` and no `members`, so there is nothing to watch")
+                .hint("take the cluster off the list, or name its learners in the policy"));
+        }
         let policy = if own && (policy.all.is_some() || !policy.members.is_empty()) {
             policy
         } else if own {
@@ -118,7 +122,8 @@ impl Args {
         Self::valid(Watch {
             except: [policy.except, self.except.clone()].concat(),
             voters: first(own, policy.voters, self.voters),
-            remove_unstarted: first(own, policy.remove_unstarted, self.remove_unstarted),
+            remove_unstarted: first(own, policy.remove_unstarted, self.remove_unstarted)
+                .filter(|_| !own || policy.members.is_empty()),
             replace_lost: first(own, policy.replace_lost, self.replace_lost),
             ..policy
         })

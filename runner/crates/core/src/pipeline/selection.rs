@@ -63,10 +63,9 @@ impl Selection {
         self.members.is_empty() || self.members.iter().any(|selector| selector.names(learner))
     }
 
-    /// Whether this learner may get a vote as far as the member list tells. One that has not started may have any name.
+    /// Whether this learner may get a vote as far as the member list tells.
     pub(super) fn may_include(&self, learner: &Member) -> bool {
-        !self.excepts(learner)
-            && (self.names(learner) || !learner.started() || self.members.iter().any(Selector::needs_node))
+        !self.excepts(learner) && (self.names(learner) || self.members.iter().any(Selector::needs_node))
     }
 
     /// Checks that the member's Node lets a learner get a vote, or a voter lose its place. Reads the Node only if the

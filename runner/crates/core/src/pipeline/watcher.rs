@@ -4,7 +4,7 @@
 //! Several watchers may work at the same time: each promotion takes the join lock, and whoever comes second finds a voter,
 //! or as many voters as are wanted.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
@@ -85,6 +85,10 @@ pub struct Watcher {
     selection: Arc<Selection>,
     /// What was last reported about the members that are left alone because of their Nodes.
     left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
+    /// The voters that are down, and whose Nodes protected them when they were last read.
+    protected: BTreeSet<MemberId>,
+    /// Whether a voter has been down for too long, whatever its Node says. It then matters when a learner comes up.
+    overdue: bool,
     /// The endpoints that were given.
     given: Vec<String>,
     /// The endpoints of the voters, the leader's first. Empty until the cluster was read.
@@ -103,6 +107,8 @@ pub struct Watcher {
 /// What is known about a learner that has no vote yet.
 #[derive(Default)]
 struct Learner {
+    /// Whether it has a place, and its Node allows it a vote.
+    eligible: bool,
     /// What was last reported about it.
     told: Option<Discriminant<Waits>>,
     /// While it catches up: what it had applied when it last made progress, and when that was.
@@ -138,6 +144,8 @@ impl Watcher {
             wanted,
             selection,
             left_alone,
+            protected: BTreeSet::new(),
+            overdue: false,
             given: endpoints,
             known,
             cluster: None,
@@ -206,17 +214,24 @@ impl Watcher {
     pub async fn look_for_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
         let voters = self.replaceable();
         absent.look(cluster, &self.known, &self.list, &voters).await;
+        self.protected.retain(|id| absent.has(*id));
+        self.overdue = false;
         let mut lost = None;
         for voter in voters {
             if !absent.has(voter.id) {
                 self.left_alone.remove(&voter.id);
                 continue;
             }
+            // Whoever ends a maintenance may remove the label while the machine still boots.
+            if self.protected.contains(&voter.id) {
+                absent.forgive(voter.id);
+            }
             let due = absent.for_long(voter.id);
+            self.overdue |= due;
             match self.node_allows(&voter, if due { FRESH } else { STALE }, tell).await {
                 Ok(()) if due => lost = lost.or(Some(voter)),
-                // Whoever ends a maintenance may remove the label while the machine still boots.
-                Err(LeftAlone::Excepted(_)) => absent.forgive(voter.id),
+                Ok(()) => drop(self.protected.remove(&voter.id)),
+                Err(LeftAlone::Excepted(_)) => drop(self.protected.insert(voter.id)),
                 _ => {}
             }
         }
@@ -314,11 +329,14 @@ impl Watcher {
         let (mut ready, takes_place) = (None, self.makes_way().is_some());
         for seen in &view.members {
             let Some(learner) = self.learners.get_mut(&seen.member.id) else { continue };
+            if (takes_place || self.overdue) && seen.status.is_err() {
+                learner.silent = Some(Instant::now());
+            }
+            if !learner.eligible {
+                continue;
+            }
             match waits(seen, committed, self.wanted.max_lag) {
                 Some(why) => {
-                    if takes_place && seen.status.is_err() {
-                        learner.silent = Some(Instant::now());
-                    }
                     let waits = quiet::Waits::by_status(seen.status.as_ref(), committed, self.wanted.max_lag);
                     if learner.quiet.is_due(waits, committed) {
                         learner.quiet.write_for(seen.member.id, waits, cluster, leader).await;
@@ -347,7 +365,7 @@ impl Watcher {
         Ok(Some(ready.clone()))
     }
 
-    /// Whether a learner in this list may get a vote. Forgets the learners that are gone, or are left alone.
+    /// Whether a learner in this list needs a closer look. Forgets the learners that are gone.
     async fn any(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
         if self.list.members.is_empty() {
             let unknown =
@@ -369,26 +387,23 @@ impl Watcher {
         let has_place = voters - usize::from(self.lost.is_some()) < self.wanted.voters;
         // Nodes are also read while no place is free: a missing permission must not first show when a voter is lost.
         let max_age = if has_place { FRESH } else { STALE };
-        let mut wanted = Vec::new();
-        for member in list.learners() {
+        let watched: Vec<_> = list.learners().filter(|member| self.selection.may_include(member)).collect();
+        self.learners.retain(|id, _| watched.iter().any(|member| member.id == *id));
+        for member in watched {
             // A learner has no name before it has started.
-            if self.selection.may_include(member)
-                && (!member.started() || self.node_allows(member, max_age, tell).await.is_ok())
-            {
-                wanted.push(member);
-            }
-        }
-        self.learners.retain(|id, _| wanted.iter().any(|member| member.id == *id));
-        for member in &wanted {
+            let allowed = !member.started() || self.node_allows(member, max_age, tell).await.is_ok();
             let learner = self.learners.entry(member.id).or_default();
-            if !has_place {
+            learner.eligible = allowed && has_place;
+            if !learner.eligible {
                 (learner.progress, learner.stuck) = (None, false);
-                if member.started() {
-                    learner.waits(member, Waits::Enough(voters), tell);
-                }
+            }
+            if !allowed {
+                learner.told = None;
+            } else if !has_place && member.started() {
+                learner.waits(member, Waits::Enough(voters), tell);
             }
         }
-        has_place && !wanted.is_empty()
+        self.learners.values().any(|learner| learner.eligible || self.overdue)
     }
 
     /// Checks that the member's Node allows a change of it. Reports each new reason why it does not.

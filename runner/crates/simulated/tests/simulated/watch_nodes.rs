@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Wanted, Watcher};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
-use runner_simulated::{Incident, MutationKind};
+use runner_simulated::{Incident, MutationKind, When};
 use tokio::time::Instant;
 
 use crate::watch::{standing_by, wanted, watch_with};
@@ -35,10 +35,10 @@ impl NodeSource for Nodes {
     async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem> {
         self.requests.fetch_add(1, Ordering::Relaxed);
         let seconds = self.began.get_or_init(Instant::now).elapsed().as_secs();
-        let says = match if name == NODE { self.learner } else { self.voters } {
-            Says::Changes(first, at, then) => *if seconds < at { first } else { then },
-            says => says,
-        };
+        let mut says = if name == NODE { self.learner } else { self.voters };
+        while let Says::Changes(first, at, then) = says {
+            says = *if seconds < at { first } else { then };
+        }
         match says {
             Says::Labels(keys) => {
                 let labels = keys.iter().map(|key| ((*key).to_owned(), String::new())).collect();
@@ -119,8 +119,25 @@ fn the_nodes_are_read_again_right_before_the_members_change() {
 fn a_voter_gets_its_whole_time_after_a_maintenance() {
     let mut world = standing_by(VERSIONS[3]);
     world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
-    let (began, held) = (world.simulation.elapsed(), Says::Changes(&Says::Labels(&["hold"]), 900, &Says::Labels(&[])));
+    // The label goes while the Node cannot be read.
+    let held = Says::Changes(&Says::Labels(&["hold"]), 200, &Says::Changes(&Says::Nothing, 900, &Says::Labels(&[])));
+    let began = world.simulation.elapsed();
     let (said, promoted, _) = watch(&mut world, wanted(3), Says::Labels(&["vote"]), held);
     let left = world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Removed);
     assert!(promoted && left.is_some_and(|left| left.at - began > Duration::from_secs(900 + 590)), "{said:?}");
+}
+
+/// After a power cut the learner comes up, then the API server, and then the voter.
+#[test]
+fn a_learner_that_came_up_while_the_api_was_away_takes_nobodys_place_at_once() {
+    let mut world = standing_by(VERSIONS[3]);
+    let (simulation, voter) = (world.simulation.clone(), world.simulation.voter(3));
+    let after = |seconds| When::After(simulation.elapsed() + Duration::from_secs(seconds));
+    simulation.incident(Incident::Crash(voter.clone()));
+    simulation.incident(Incident::CrashNewcomer);
+    simulation.schedule(after(1200), Incident::RestartNewcomer);
+    simulation.schedule(after(1380), Incident::Restart(voter));
+    let returns = Says::Changes(&Says::Nothing, 1260, &Says::Labels(&["vote"]));
+    let (said, promoted, _) = watch(&mut world, wanted(3), returns, returns);
+    assert!(!promoted && said.iter().any(|text| text.contains("a learner that has just come up")), "{said:#?}");
 }

@@ -29,10 +29,6 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
     };
     loop {
         run.check_interrupt()?;
-        // Once a voter has left for it, the cluster needs its vote.
-        if !run.promotion_sent && !run.journal.state().replace_intended {
-            check::no_objection(run).await?;
-        }
         match is_voter(run, id).await {
             Ok(true) => return done(run, id),
             Ok(false) => {}
@@ -45,6 +41,10 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
                 backoff.wait_out(run, "cannot read the member list", &error).await?;
                 continue;
             }
+        }
+        // Once a voter has left for it, the cluster needs its vote.
+        if !run.journal.state().replace_intended {
+            check::no_objection(run).await?;
         }
         if lock::ensure_held(run, Step::Promote).await? {
             approved_again(run).await?;
