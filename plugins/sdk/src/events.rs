@@ -86,7 +86,7 @@ details! {
     RunStarted {
         /// The run's id.
         run: String,
-        /// `join`, `resume`, `rollback` or `check`.
+        /// `join`, `promote`, `remove`, `resume`, `rollback` or `check`.
         operation: String,
         /// The name of the joining member.
         member: String,

@@ -1,4 +1,5 @@
-//! Promotions of learners that run already: what `runner promote` does once, and `runner watch` again and again.
+//! Promotions and removals of members on any machine: what `runner promote` and `runner remove` do once, and `runner watch`
+//! again and again.
 
 use std::sync::Arc;
 
@@ -50,6 +51,11 @@ pub(super) struct Promotions {
 }
 
 impl PromotionArgs {
+    /// Creates the arguments of a command that has no limits of its own.
+    pub(super) fn new(cluster: ClusterArgs, plugins: PluginArgs, state: StateArgs) -> Self {
+        Self { cluster, plugins, state, limits: LimitArgs::default() }
+    }
+
     /// Checks the arguments and the files that they name. Sends no request.
     pub(super) fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
         let defaults = &context.defaults;
@@ -119,9 +125,32 @@ impl Promotions {
         };
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version });
         let run_config = RunConfig { launcher, ..self.run_config.clone() };
+        self.execute(plan, &run_config, begins, context).await
+    }
+
+    /// Removes this member. `purpose` says on which condition.
+    pub(super) async fn remove(
+        &self,
+        member: Member,
+        purpose: Purpose,
+        interrupt: Interrupt,
+        context: &Context,
+    ) -> Result<Outcome, Failure> {
+        let plan = join::plan(Planned::nobody(member.label()), self.endpoints.clone(), self.limits);
+        let plan = JoinPlan { purpose, replaces: Some(Replaced { member, first: true }), ..plan };
+        self.execute(plan, &self.run_config, |_| interrupt, context).await
+    }
+
+    async fn execute(
+        &self,
+        plan: JoinPlan,
+        run_config: &RunConfig,
+        begins: impl FnOnce(&mut Services) -> Interrupt,
+        context: &Context,
+    ) -> Result<Outcome, Failure> {
         self.state.create()?;
-        // A promotion that was interrupted can simply be tried again.
+        // A run that was interrupted can simply be tried again.
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
-        execute_until(Operation::Join, plan, &run_config, journal, &self.state, context, begins).await
+        execute_until(Operation::Join, plan, run_config, journal, &self.state, context, begins).await
     }
 }

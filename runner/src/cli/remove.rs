@@ -1,14 +1,14 @@
 //! `runner remove`
 
-use std::sync::Arc;
-
 use super::cluster_args::ClusterArgs;
 use super::confirm::confirmed;
-use super::context::{CommandResult, Context, Output};
-use super::exit_status::ExitStatus;
+use super::context::{CommandResult, Context};
 use super::plan::member;
-use crate::cluster::etcd::EtcdLock;
-use crate::pipeline::{Failure, observe_led, removable, remove};
+use super::plugin_args::PluginArgs;
+use super::promotions::PromotionArgs;
+use super::signals;
+use super::state_dir::StateArgs;
+use crate::pipeline::{Failure, Outcome, Purpose, observe_led, removable};
 use crate::report::plan;
 
 /// Arguments of `runner remove`.
@@ -22,6 +22,10 @@ pub(super) struct Args {
     yes: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
+    #[command(flatten)]
+    plugins: PluginArgs,
+    #[command(flatten)]
+    state: StateArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -29,13 +33,13 @@ To replace a voter whose machine is lost, remove it first, and then join the new
   runner remove cp-2
   runner join                          on the new node
 
-runner refuses if the other voters that are running would be no quorum, and while a node is joining with runner.";
+runner refuses if the other voters that are running would be no quorum, and while a node is joining with runner. \
+Of a policy, the backup and the notifiers apply.";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
-    let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
-    let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
-    let cluster = args.cluster.trust.trust(&context.defaults).cluster()?;
-    let view = observe_led(&*cluster, &endpoints).await?;
+    let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.find().await?;
+    let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
     let seen = member(&view, &args.member)?;
     let id = seen.member.id;
     let forecast = removable(&view, id)?;
@@ -54,18 +58,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             }
         }
     }
-    let run = uuid::Uuid::now_v7().to_string();
-    let lock = EtcdLock::new(Arc::clone(&cluster), run, format!("`runner remove {label}`"))
-        .with_prefix(context.defaults.lock_prefix.clone());
-    remove(&*cluster, &lock, &endpoints, &seen.member).await?;
-    if context.global.output == Output::Json {
-        let _ = context
-            .printer
-            .data(&format!("{:#}", serde_json::json!({ "removed": id.to_string(), "name": seen.member.name })));
-    }
-    printer.say(&format!("{label} is no longer a member"));
-    if runs {
+    let outcome =
+        cluster.remove(seen.member.clone(), Purpose::Removal, signals::listen_for_removal(printer), context).await?;
+    if outcome == Outcome::Removed && runs {
         printer.say("its etcd stops by itself; before its node joins again, move its data directory aside");
     }
-    Ok(ExitStatus::Success)
+    Ok(outcome.into())
 }

@@ -184,7 +184,8 @@ impl RunConfig {
         announce: impl Fn(String) + Send + Sync + 'static,
     ) -> Result<Services, Failure> {
         let cluster = self.cluster()?;
-        let lock = EtcdLock::new(Arc::clone(&cluster), plan.run.clone(), plan.name.clone());
+        let holder = if plan.purpose.removes() { format!("the removal of {}", plan.name) } else { plan.name.clone() };
+        let lock = EtcdLock::new(Arc::clone(&cluster), plan.run.clone(), holder);
         let lock: Arc<dyn JoinLock> = Arc::new(match &self.lock_prefix {
             Some(prefix) => lock.with_prefix(prefix.clone()),
             None => lock,

@@ -59,6 +59,11 @@ pub(super) fn listen_for_promotion(printer: Printer) -> Interrupt {
     for_a_run(printer, [first, "interrupted again: leaving everything as it is"])
 }
 
+/// Like [`listen`], for the removal of a member.
+pub(super) fn listen_for_removal(printer: Printer) -> Interrupt {
+    for_a_run(printer, ["interrupted: stopping, unless the removal was requested already", "interrupted again: not waiting"])
+}
+
 /// Like [`listen`], for a watcher and all of its promotions.
 pub(super) fn listen_for_watcher(printer: Printer) -> Interrupt {
     for_a_run(printer, ["stopping", "interrupted again: leaving everything as it is"])

@@ -52,8 +52,8 @@ impl StateDir {
         MemberState { folder: self.path.join(name) }
     }
 
-    /// Returns the folder for the records of promotions. They have no journals, and their members may run elsewhere.
-    /// Each cluster of a list has its own.
+    /// Returns the folder for the records of promotions and removals. They have no journals, and their members may run
+    /// elsewhere. Each cluster of a list has its own.
     pub(super) fn promotions(&self, cluster: Option<&str>) -> MemberState {
         self.member(&cluster.map_or_else(|| "promotions".to_owned(), |name| format!("promotions-{name}")))
     }

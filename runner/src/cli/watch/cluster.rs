@@ -14,9 +14,7 @@ use crate::cli::promotions::Promotions;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::cluster::{Member, MemberView};
 use crate::kubernetes::NodeReader;
-use crate::pipeline::{
-    Absent, Failure, Interrupt, Look, NodeSource, Outcome, Selector, Services, Wanted, Watcher, remove_absent,
-};
+use crate::pipeline::{Absent, Failure, Interrupt, Look, NodeSource, Outcome, Purpose, Selector, Services, Wanted, Watcher};
 use crate::report::{Printer, human};
 
 /// How many records of promotions are kept. A learner that a plugin refuses for months makes one every ten minutes.
@@ -121,7 +119,10 @@ impl Watched {
                     return Err(Failure::cluster("the cluster was replaced by another one", &error));
                 }
                 Look::Nothing => {
-                    stop.undo.run_until_cancelled(Box::pin(self.look_for_absent(&mut watcher, &cluster))).await;
+                    let found = stop.undo.run_until_cancelled(Box::pin(self.look_for_absent(&mut watcher, &cluster))).await;
+                    if let Some(learner) = found.flatten() {
+                        Box::pin(self.evict(&watcher, learner, &stop)).await;
+                    }
                 }
                 Look::Unreachable => {}
             }
@@ -182,7 +183,6 @@ impl Watched {
                 if let Some(lost) = &mut self.lost {
                     found(lost, cluster, watcher, watcher.replaceable()).await;
                 }
-                self.health.set(State::Watching);
                 sleep(SECOND).await;
             }
         };
@@ -190,7 +190,7 @@ impl Watched {
             biased;
             ended = withdraws => ended,
             ended = looks => ended,
-            ended = self.promotions.promote(learner, in_place_of, begins, &self.context) => ended,
+            ended = self.health.during(self.promotions.promote(learner, in_place_of, begins, &self.context)) => ended,
         };
         // Whether that voter is still lost is looked at before the next try.
         watcher.doubt_lost();
@@ -210,24 +210,35 @@ impl Watched {
         }
     }
 
-    /// Looks for members that nobody runs, as far as that was asked for.
-    async fn look_for_absent(&mut self, watcher: &mut Watcher, cluster: &Arc<EtcdCluster>) {
+    /// Looks for members that nobody runs, as far as that was asked for. Returns a learner that is to be removed.
+    async fn look_for_absent(&mut self, watcher: &mut Watcher, cluster: &EtcdCluster) -> Option<Member> {
         let say = sayer(self.printer());
-        if let Some(unstarted) = &mut self.unstarted
-            && let Some(member) = found(unstarted, cluster, watcher, watcher.unstarted()).await
-        {
+        let mut learner = None;
+        if let Some(unstarted) = &mut self.unstarted {
             // If it cannot be removed, it gets its time again.
-            unstarted.forgive(member.id);
-            say(removed(cluster, watcher.endpoints(), &member, &self.context.defaults.lock_prefix).await);
+            learner =
+                found(unstarted, cluster, watcher, watcher.unstarted()).await.inspect(|found| unstarted.forgive(found.id));
         }
         if let Some(lost) = &mut self.lost {
-            watcher.look_for_lost(lost, &**cluster, &say).await;
+            watcher.look_for_lost(lost, cluster, &say).await;
         }
         let trouble = [&self.unstarted, &self.lost].into_iter().flatten().find_map(Absent::trouble);
         if let Some(error) = trouble.filter(|_| !self.in_the_dark) {
             say(format!("cannot tell which members are down, and removes none until the leader tells: {error}"));
         }
         self.in_the_dark = trouble.is_some();
+        learner
+    }
+
+    /// Removes a learner that nobody has started, if that is still so.
+    async fn evict(&mut self, watcher: &Watcher, learner: Member, stop: &Interrupt) {
+        sayer(self.printer())(format!("removing the learner {}, which nobody has started", learner.label()));
+        self.promotions.endpoints = watcher.endpoints().to_vec();
+        let removal = self.promotions.remove(learner, Purpose::Eviction, stop.clone(), &self.context);
+        if let Err(failure) = self.health.during(removal).await {
+            self.printer().print_error(&failure.message, &failure.hints);
+        }
+        self.promotions.state.keep_records(RECORDS);
     }
 }
 
@@ -239,16 +250,4 @@ fn sayer(printer: Printer) -> impl Fn(String) + Sync {
 /// Returns one of these members that nobody has run for too long, if there is one.
 async fn found(absent: &mut Absent, cluster: &EtcdCluster, watcher: &Watcher, members: Vec<Member>) -> Option<Member> {
     absent.look(cluster, watcher.endpoints(), watcher.list(), &members).await
-}
-
-/// Removes a learner that nobody has started, and says how that went.
-async fn removed(cluster: &Arc<EtcdCluster>, endpoints: &[String], learner: &Member, lock_prefix: &str) -> String {
-    let run = uuid::Uuid::now_v7().to_string();
-    let lock = EtcdLock::new(Arc::clone(cluster), run, "`runner watch`".to_owned()).with_prefix(lock_prefix.to_owned());
-    match remove_absent(&**cluster, &lock, endpoints, learner).await {
-        Ok(()) => format!("removed the learner {}, which nobody has started", learner.label()),
-        // Another watcher was quicker.
-        Err(failure) if failure.outcome == Outcome::Overtaken => failure.problem.message,
-        Err(failure) => format!("the learner {} was not removed: {}", learner.label(), failure.message),
-    }
 }

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, every_minor, newest};
+use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, every_minor, guest, newest};
 
 fn remove(node: &Node, cluster: &RealCluster, member: &str, yes: bool) -> Command {
-    let mut command = node.stateless("remove");
+    let mut command = node.command("remove");
     command.arg(member).args(["--endpoints", &cluster.endpoints().join(",")]);
     command.arg("--pki-dir").arg(cluster.scratch.join("pki"));
     command.args(yes.then_some("--yes"));
@@ -51,7 +51,7 @@ async fn the_leader_is_removed_through_its_own_endpoint() {
     let list = client.member_list().await.expect("it answers");
     let leader = list.members().iter().find(|member| member.id() == leader).expect("it is a member");
     let other = usize::from(leader.name() == "m1");
-    let mut command = stage.node.stateless("remove");
+    let mut command = stage.node.command("remove");
     command.args([&format!("{:x}", leader.id()), "--yes", "--endpoints", &leader.client_urls()[0]]);
     command.arg("--pki-dir").arg(stage.cluster.scratch.join("pki"));
     Spawned::start(command).finish(SOON).await.expect_code(0);
@@ -62,4 +62,38 @@ async fn the_leader_is_removed_through_its_own_endpoint() {
 async fn remaining_lock(cluster: &RealCluster, asked: usize) -> bool {
     let prefix = Some(etcd_client::GetOptions::new().with_prefix());
     cluster.client_of(asked).await.get("/runner.dev/", prefix).await.expect("it answers").count() > 0
+}
+
+/// The policy's backup comes first, and its notifiers are told. Its health checks are about joins, and are not asked.
+#[tokio::test]
+async fn a_removal_is_a_run_with_a_backup_notifiers_and_a_record() {
+    let stage = Stage::set(1, &newest(), Tls::On).await;
+    let (_learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    let (file, folder) = (stage.cluster.scratch.join("policy.yaml"), stage.cluster.scratch.join("disk/backups"));
+    let policy = serde_json::json!({
+        "apiVersion": "runner.dev/v1alpha1", "kind": "JoinPolicy", "metadata": { "name": "members" },
+        "spec": {
+            "backup": { "folder": folder },
+            "plugins": [{ "source": guest("run-summary") }, { "source": guest("version-window") }],
+        },
+    });
+    std::fs::write(&file, policy.to_string()).expect("there is room");
+    let removed = async || {
+        let mut command = remove(&stage.node, &stage.cluster, &id, true);
+        command.args(["--output", "json", "--plugins"]).arg(&file);
+        Spawned::start(command).finish(SOON).await
+    };
+    assert!(removed().await.expect_code(10).stdout.contains("create the folder above"));
+    assert_eq!(names(&stage.cluster, 0).await.len(), 2);
+
+    std::fs::create_dir(stage.cluster.scratch.join("disk")).expect("there is room");
+    let ended = removed().await.expect_code(0);
+    assert_eq!(names(&stage.cluster, 0).await, ["m1"]);
+    let all = |kind, field: &str| ended.events_of(kind).iter().map(|event| event[field].clone()).collect::<Vec<_>>();
+    assert_eq!(all("step-finished", "step"), ["discover", "check", "backup", "remove", "announce"]);
+    assert_eq!(all("plugin-verdict", "plugin"), ["run-summary"]);
+    assert!(ended.stdout.contains(": removed in "), "{}", ended.stdout);
+    assert!(folder.read_dir().expect("it was made").next().is_some());
+    let record = format!("promotions/run-{}.json", all("run-started", "run")[0].as_str().expect("an id"));
+    assert!(stage.node.state_dir.join(record).exists());
 }

@@ -85,7 +85,7 @@ async fn a_standby_learner_replaces_a_removed_voter() {
     assert_eq!(voters(&stage.cluster).await, ["m1", "m2", "m3"]);
 
     stage.cluster.kill(2);
-    let mut remove = stage.node.stateless("remove");
+    let mut remove = stage.node.command("remove");
     remove.args(["m3", "--yes", "--endpoints", &stage.cluster.endpoints().join(",")]);
     remove.arg("--pki-dir").arg(stage.cluster.scratch.join("pki"));
     Spawned::start(remove).finish(SOON).await.expect_code(0);
@@ -235,9 +235,9 @@ async fn a_learner_that_nobody_starts_is_removed() {
     drop(loads);
     let found = eventually("nobody runs it", SOON, look).await;
     let lock = EtcdLock::new(Arc::clone(&etcd), "a run".to_owned(), "watcher".to_owned());
-    remove_absent(&*etcd, &lock, &endpoints, &found).await.expect("it goes");
+    remove_absent(&*etcd, &lock, &endpoints, &found, &Default::default()).await.expect("it goes");
     assert_eq!(voters(&cluster).await, ["m1", "m2", "m3"]);
-    let gone = remove_absent(&*etcd, &lock, &endpoints, &found).await.expect_err("it is gone");
+    let gone = remove_absent(&*etcd, &lock, &endpoints, &found, &Default::default()).await.expect_err("it is gone");
     assert!(gone.message.contains("was removed by somebody else"), "{gone:?}");
 }
 

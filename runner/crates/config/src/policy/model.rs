@@ -79,7 +79,7 @@ pub struct Spec {
     /// Default: `Auto`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<Spelled<Seed>>,
-    /// Backs up the cluster's database before a join, a promotion or a replacement changes the members. Default: no backup.
+    /// Backs up the cluster's database before a run changes the members. Default: no backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
     /// Which learners `runner watch` promotes, and what else it does by itself.

@@ -79,6 +79,14 @@ impl Ended {
     /// `lost` says what cannot be undone.
     fn conclusion(&self, was_undoing: bool, lost: Option<String>) -> Conclusion {
         let name = &self.run.plan.name;
+        if self.run.plan.purpose.removes() {
+            return match self.failure.clone() {
+                Some(Failure { outcome, problem }) => Conclusion { outcome, problem },
+                None => {
+                    Conclusion { outcome: Outcome::Removed, problem: Problem::new(format!("{name} is no longer a member")) }
+                }
+            };
+        }
         let touched = self.run.journal.state().before.is_some();
         let Some(failure) = &self.failure else {
             let standby = self.run.plan.purpose == Purpose::Standby && !self.run.journal.state().promoted;

@@ -81,6 +81,7 @@ pub async fn execute(
     run.queued = operation != Operation::Join;
     let kind = match operation {
         Operation::Join if run.plan.purpose == Purpose::Promotion => RunKind::Promote,
+        Operation::Join if run.plan.purpose.removes() => RunKind::Remove,
         Operation::Join => RunKind::Join,
         Operation::Resume => RunKind::Resume,
         Operation::Rollback => RunKind::Rollback,
@@ -91,6 +92,10 @@ pub async fn execute(
     let unpromoted = Unpromoted { run };
     let ended = match begun {
         Err(error) => Ended { failure: Some(journal_failure(&error)), run: unpromoted.run, undone: true },
+        Ok(()) if kind == RunKind::Remove => {
+            let mut run = unpromoted.run;
+            Ended { failure: steps::removal(&mut run, &interrupt).await.err(), run, undone: true }
+        }
         Ok(()) if operation == Operation::Rollback => unpromoted.undo(asked_for(), &interrupt).await,
         Ok(()) if operation == Operation::Resume => unpromoted.again(undoing, &interrupt).await,
         Ok(()) => unpromoted.forward(&interrupt).await,

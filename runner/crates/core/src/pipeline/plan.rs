@@ -71,6 +71,17 @@ pub enum Purpose {
     Standby,
     /// The promotion of a learner that runs already. It is never added, started or stopped.
     Promotion,
+    /// No member joins: the one in [`JoinPlan::replaces`] is removed, as an operator has chosen.
+    Removal,
+    /// The same, but only while nobody runs that member.
+    Eviction,
+}
+
+impl Purpose {
+    /// Whether the run only removes a member.
+    pub fn removes(self) -> bool {
+        matches!(self, Self::Removal | Self::Eviction)
+    }
 }
 
 /// The settings of the built-in promotion gate.

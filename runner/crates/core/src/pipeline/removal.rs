@@ -109,7 +109,7 @@ pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
 /// Removes a member from the member list, under the join lock, and touches nothing else. `chosen` is the member as the
 /// operator saw it: if it has got a vote or other URLs since, or was started, it stays.
 ///
-/// A removal cannot be undone: a removed member's data can never be used again.
+/// A removal cannot be undone: a removed member's data can never be used again. `cancel` ends it until it is requested.
 ///
 /// # Errors
 ///
@@ -120,8 +120,9 @@ pub async fn remove(
     lock: &dyn JoinLock,
     endpoints: &[String],
     chosen: &Member,
+    cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Chosen, Duration::ZERO).await
+    locked(cluster, lock, endpoints, chosen, While::Chosen, Duration::ZERO, cancel).await
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
@@ -135,8 +136,9 @@ pub async fn remove_absent(
     lock: &dyn JoinLock,
     endpoints: &[String],
     chosen: &Member,
+    cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Absent, QUEUES).await
+    locked(cluster, lock, endpoints, chosen, While::Absent, QUEUES, cancel).await
 }
 
 /// Takes the lock, for which it queues for `patience`, and removes the member.
@@ -147,12 +149,13 @@ async fn locked(
     chosen: &Member,
     condition: While,
     patience: Duration,
+    cancel: &CancellationToken,
 ) -> Result<(), Failure> {
     let view = observe_led(cluster, endpoints).await?;
     let (leader, began) = (leader(&view)?, Instant::now());
     let ahead = loop {
         match lock.try_acquire(&leader).await {
-            Ok(Some(_)) if began.elapsed() < patience => sleep(PAUSE).await,
+            Ok(Some(_)) if began.elapsed() < patience && !cancel.is_cancelled() => sleep(PAUSE).await,
             ahead => break ahead.map_err(|error| Failure::cluster("cannot take the join lock", &error)),
         }
     };
@@ -161,7 +164,7 @@ async fn locked(
     let others: Vec<String> = others.filter_map(|other| other.endpoint.clone()).collect();
     let mut requested = false;
     let ended = match ahead {
-        Ok(None) => under_lock(cluster, lock, &others, chosen, condition, &CancellationToken::new(), &mut requested).await,
+        Ok(None) => under_lock(cluster, lock, &others, chosen, condition, cancel, &mut requested).await,
         Ok(Some(queue)) => {
             Err(Failure::new(Outcome::CheckRefused, format!("{} is joining (run {})", queue.node, queue.run))
                 .hint("wait until that join has ended, or end it with Ctrl-C"))

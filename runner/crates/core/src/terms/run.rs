@@ -9,6 +9,8 @@ words! {
         Join = "join",
         /// Promotes a learner that is in the cluster already.
         Promote = "promote",
+        /// Removes a member.
+        Remove = "remove",
         /// Continues an earlier run.
         Resume = "resume",
         /// Undoes an earlier run.
@@ -31,6 +33,8 @@ words! {
         Lock = "lock",
         /// Removes the member whose place the new one takes.
         Replace = "replace",
+        /// Removes a member that has no successor.
+        Remove = "remove",
         /// Adds the member as a learner.
         AddLearner = "add-learner",
         /// Starts the member's etcd.
@@ -53,6 +57,8 @@ words! {
         Joined = "joined",
         /// The member is a learner that has caught up, and stays one, as requested.
         StandingBy = "standing-by",
+        /// The member was removed, as requested.
+        Removed = "removed",
         /// A check found that a join would be accepted.
         Accepted = "accepted",
         /// The join was undone, as `runner rollback` requested.
@@ -84,7 +90,7 @@ impl Outcome {
     /// Returns the command's exit status for this outcome.
     pub fn exit_status(self) -> u8 {
         match self {
-            Self::Joined | Self::StandingBy | Self::Accepted | Self::RolledBackOnRequest => 0,
+            Self::Joined | Self::StandingBy | Self::Removed | Self::Accepted | Self::RolledBackOnRequest => 0,
             Self::BadInput => 2,
             Self::CheckRefused => 10,
             Self::PluginRefused => 11,

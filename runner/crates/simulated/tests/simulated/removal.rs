@@ -19,7 +19,7 @@ fn removed(world: &World, number: usize, first: Option<Incident>) -> Result<(), 
             world.simulation.incident(incident);
             tokio::time::sleep(Duration::from_secs(5)).await;
         }
-        let ended = remove(&*cluster, &*lock, &world.simulation.endpoints(), chosen).await;
+        let ended = remove(&*cluster, &*lock, &world.simulation.endpoints(), chosen, &Default::default()).await;
         // An answer that was lost may come late.
         tokio::time::sleep(Duration::from_secs(60)).await;
         ended.map_err(|failure| failure.outcome)
@@ -69,4 +69,37 @@ fn a_cluster_that_would_stop_keeps_its_member() {
     assert!(world.simulation.at_baseline());
     let left = virtually(observe_led(&*world.cluster(), &world.simulation.endpoints()));
     assert_eq!(left.expect("it has a leader").voters().count(), 3);
+}
+
+/// A run removes a learner that runs if an operator asks for it, but not as an eviction, and not after Ctrl-C.
+#[test]
+fn a_run_removes_only_on_its_condition() {
+    use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced};
+    for (purpose, runs, interrupted, outcome) in [
+        (Purpose::Removal, true, false, Outcome::Removed),
+        (Purpose::Removal, true, true, Outcome::Interrupted),
+        (Purpose::Eviction, true, false, Outcome::CheckRefused),
+        (Purpose::Eviction, false, false, Outcome::Removed),
+    ] {
+        let mut world = crate::watch::standing_by(VERSIONS[3]);
+        if !runs {
+            world.simulation.incident(Incident::CrashNewcomer);
+            world.wait(Duration::from_secs(60));
+        }
+        world.forget_the_run();
+        let member = world.simulation.members().learners().next().cloned().expect("it stands by");
+        (world.plan_mut().purpose, world.plan_mut().replaces) = (purpose, Some(Replaced { member, first: true }));
+        let interrupt = Interrupt::default();
+        let at_the_lock = async {
+            while interrupted && !interrupt.undo.is_cancelled() {
+                tokio::time::sleep(Duration::from_micros(100)).await;
+                world.simulation.lock_holder().inspect(|_| interrupt.undo.cancel());
+            }
+        };
+        let (ended, ()) =
+            virtually(async { tokio::join!(world.interruptible(Operation::Join, interrupt.clone()), at_the_lock) });
+        assert_eq!(ended.outcome, outcome, "{purpose:?}: {ended:?}");
+        assert_eq!(world.simulation.removed().len(), usize::from(outcome == Outcome::Removed));
+        assert_eq!(world.simulation.lock_holder(), None);
+    }
 }

@@ -44,7 +44,7 @@ impl Chosen {
 async fn removed(world: &World, run: &str, chosen: &Member, dies: Option<u64>) -> Option<Result<(), (Outcome, String)>> {
     let (cluster, lock) = (world.cluster(), world.simulation.lock(run, "an operator's machine"));
     let endpoints = world.simulation.endpoints();
-    let ended = remove(&*cluster, &*lock, &endpoints, chosen);
+    let ended = async { remove(&*cluster, &*lock, &endpoints, chosen, &Default::default()).await };
     let ended = match dies {
         Some(call) => world.simulation.run_until_crash(call, Moment::After, ended).await,
         None => Some(ended.await),

@@ -552,7 +552,7 @@ fn a_join_that_waits_for_the_place_of_such_a_learner_gets_it() {
         finds_unstarted(&world, 200, Duration::ZERO).await.expect("nobody runs it");
         let learner = world.simulation.members().learners().next().cloned().expect("it is there");
         let lock = world.simulation.lock("watcher", "watcher");
-        remove_absent(&*cluster, &*lock, &endpoints, &learner).await
+        remove_absent(&*cluster, &*lock, &endpoints, &learner, &Default::default()).await
     };
     let (conclusion, cleared) = virtually(async { tokio::join!(world.run(Operation::Join), clears) });
     assert_eq!(cleared, Ok(()), "{}", world.story());

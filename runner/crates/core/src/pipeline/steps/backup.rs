@@ -65,7 +65,7 @@ fn wanted(run: &Run) -> bool {
 
 /// Whether there is nothing to change, because the node's member votes already.
 async fn votes(run: &Run, view: &View) -> Result<bool, Failure> {
-    Ok(matches!(run.adoption(&view.list()).await?, Adoption::Voter(_)))
+    Ok(!run.plan.purpose.removes() && matches!(run.adoption(&view.list()).await?, Adoption::Voter(_)))
 }
 
 /// Checks whether the backup can be made, if there is to be one and this run has not made it yet.
@@ -99,7 +99,8 @@ pub fn backup_source(view: &View) -> Option<Source> {
     sources(view).into_iter().min_by_key(|(_, alarmed)| *alarmed).map(|(source, _)| source)
 }
 
-async fn made(run: &mut Run) -> Result<String, Failure> {
+/// Makes the backup, unless there is a new one. Returns a summary.
+pub(super) async fn made(run: &mut Run) -> Result<String, Failure> {
     let Some(backups) = run.services.backups.clone() else { return Ok("none".to_owned()) };
     let view = observed(run, Step::Backup).await?;
     if votes(run, &view).await? {
