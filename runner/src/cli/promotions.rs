@@ -125,19 +125,23 @@ impl Promotions {
         };
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version });
         let run_config = RunConfig { launcher, ..self.run_config.clone() };
+        self.state.create()?;
         self.execute(plan, &run_config, begins, context).await
     }
 
     /// Removes this member. `purpose` says on which condition.
     pub(super) async fn remove(
         &self,
-        member: Member,
+        chosen: Replaced,
         purpose: Purpose,
         interrupt: Interrupt,
         context: &Context,
     ) -> Result<Outcome, Failure> {
-        let plan = join::plan(Planned::nobody(member.label()), self.endpoints.clone(), self.limits);
-        let plan = JoinPlan { purpose, replaces: Some(Replaced { member, first: true }), ..plan };
+        // A removal may be urgent. Without the folder, the run warns that it has no record.
+        let _ = self.state.create();
+        let name = if chosen.member.started() { chosen.member.name.clone() } else { chosen.member.id.to_string() };
+        let plan = join::plan(Planned::nobody(name), self.endpoints.clone(), self.limits);
+        let plan = JoinPlan { purpose, replaces: Some(chosen), ..plan };
         self.execute(plan, &self.run_config, |_| interrupt, context).await
     }
 
@@ -148,7 +152,6 @@ impl Promotions {
         begins: impl FnOnce(&mut Services) -> Interrupt,
         context: &Context,
     ) -> Result<Outcome, Failure> {
-        self.state.create()?;
         // A run that was interrupted can simply be tried again.
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
         execute_until(Operation::Join, plan, run_config, journal, &self.state, context, begins).await

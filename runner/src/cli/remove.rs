@@ -8,7 +8,7 @@ use super::plugin_args::PluginArgs;
 use super::promotions::PromotionArgs;
 use super::signals;
 use super::state_dir::StateArgs;
-use crate::pipeline::{Failure, Outcome, Purpose, observe_led, removable};
+use crate::pipeline::{Failure, Outcome, Purpose, Replaced, observe_led, removable, takes_part};
 use crate::report::plan;
 
 /// Arguments of `runner remove`.
@@ -39,11 +39,12 @@ Of a policy, the backup and the notifiers apply.";
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.find().await?;
-    let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
+    let client = cluster.trust.cluster()?;
+    let view = observe_led(&*client, &cluster.endpoints).await?;
     let seen = member(&view, &args.member)?;
     let id = seen.member.id;
     let forecast = removable(&view, id)?;
-    let (label, runs) = (seen.member.label(), seen.status.is_ok());
+    let (label, runs) = (seen.member.label(), takes_part(&*client, &view, seen).await);
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
     if !args.yes {
@@ -58,8 +59,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             }
         }
     }
-    let outcome =
-        cluster.remove(seen.member.clone(), Purpose::Removal, signals::listen_for_removal(printer), context).await?;
+    let chosen = Replaced { member: seen.member.clone(), first: !runs };
+    let outcome = cluster.remove(chosen, Purpose::Removal, signals::listen_for_removal(printer), context).await?;
     if outcome == Outcome::Removed && runs {
         printer.say("its etcd stops by itself; before its node joins again, move its data directory aside");
     }

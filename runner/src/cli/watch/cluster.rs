@@ -14,7 +14,9 @@ use crate::cli::promotions::Promotions;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::cluster::{Member, MemberView};
 use crate::kubernetes::NodeReader;
-use crate::pipeline::{Absent, Failure, Interrupt, Look, NodeSource, Outcome, Purpose, Selector, Services, Wanted, Watcher};
+use crate::pipeline::{
+    Absent, Failure, Interrupt, Look, NodeSource, Outcome, Purpose, Replaced, Selector, Services, Wanted, Watcher,
+};
 use crate::report::{Printer, human};
 
 /// How many records of promotions are kept. A learner that a plugin refuses for months makes one every ten minutes.
@@ -234,7 +236,12 @@ impl Watched {
     async fn evict(&mut self, watcher: &Watcher, learner: Member, stop: &Interrupt) {
         sayer(self.printer())(format!("removing the learner {}, which nobody has started", learner.label()));
         self.promotions.endpoints = watcher.endpoints().to_vec();
-        let removal = self.promotions.remove(learner, Purpose::Eviction, stop.clone(), &self.context);
+        let removal = self.promotions.remove(
+            Replaced { member: learner, first: true },
+            Purpose::Eviction,
+            stop.clone(),
+            &self.context,
+        );
         if let Err(failure) = self.health.during(removal).await {
             self.printer().print_error(&failure.message, &failure.hints);
         }

@@ -97,3 +97,18 @@ async fn a_removal_is_a_run_with_a_backup_notifiers_and_a_record() {
     let record = format!("promotions/run-{}.json", all("run-started", "run")[0].as_str().expect("an id"));
     assert!(stage.node.state_dir.join(record).exists());
 }
+
+/// A removal may be urgent, and neither the record nor a plugin has a say in it.
+#[tokio::test]
+async fn a_broken_plugin_and_a_broken_state_folder_stop_no_removal() {
+    let mut stage = Stage::set(1, &newest(), Tls::On).await;
+    let (_learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    let broken = stage.cluster.scratch.join("broken.wasm");
+    std::fs::write(&broken, "no component").expect("there is room");
+    stage.node.state_dir = broken.join("state");
+    let mut command = remove(&stage.node, &stage.cluster, &id, true);
+    command.arg("--plugins").arg(broken);
+    let said = Spawned::start(command).finish(SOON).await.expect_code(0).stderr;
+    assert!(said.contains("no notifier is told") && said.contains("record could not be written"), "{said}");
+    assert_eq!(names(&stage.cluster, 0).await, ["m1"]);
+}

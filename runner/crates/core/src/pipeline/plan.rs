@@ -71,7 +71,8 @@ pub enum Purpose {
     Standby,
     /// The promotion of a learner that runs already. It is never added, started or stopped.
     Promotion,
-    /// No member joins: the one in [`JoinPlan::replaces`] is removed, as an operator has chosen.
+    /// No member joins: the one in [`JoinPlan::replaces`] is removed, as an operator has chosen. [`Replaced::first`] says
+    /// that it was chosen as down: such a voter stays if it comes back.
     Removal,
     /// The same, but only while nobody runs that member.
     Eviction,

@@ -141,6 +141,17 @@ pub async fn remove_absent(
     locked(cluster, lock, endpoints, chosen, While::Absent, QUEUES, cancel).await
 }
 
+/// Like [`remove`], for a member that was down when it was chosen. A voter stays if it runs again.
+pub(super) async fn remove_down(
+    cluster: &dyn Cluster,
+    lock: &dyn JoinLock,
+    endpoints: &[String],
+    chosen: &Member,
+    cancel: &CancellationToken,
+) -> Result<(), Failure> {
+    locked(cluster, lock, endpoints, chosen, While::Down { successor: None }, Duration::ZERO, cancel).await
+}
+
 /// Takes the lock, for which it queues for `patience`, and removes the member.
 async fn locked(
     cluster: &dyn Cluster,
@@ -166,8 +177,8 @@ async fn locked(
     let ended = match ahead {
         Ok(None) => under_lock(cluster, lock, &others, chosen, condition, cancel, &mut requested).await,
         Ok(Some(queue)) => {
-            Err(Failure::new(Outcome::CheckRefused, format!("{} is joining (run {})", queue.node, queue.run))
-                .hint("wait until that join has ended, or end it with Ctrl-C"))
+            Err(Failure::new(Outcome::CheckRefused, format!("{} holds the join lock (run {})", queue.node, queue.run))
+                .hint("wait until that run has ended, or end it with Ctrl-C"))
         }
         Err(failure) => Err(failure),
     };

@@ -119,7 +119,7 @@ struct Learner {
     failed: Option<(Instant, Duration)>,
     /// Since when it is ready and waits for a join in progress.
     joins: Option<Instant>,
-    /// When it last did not answer while a voter was lost.
+    /// When it last did not answer, or was first seen, while a voter was lost.
     silent: Option<Instant>,
     quiet: Quiet,
 }
@@ -392,7 +392,8 @@ impl Watcher {
         for member in watched {
             // A learner has no name before it has started.
             let allowed = !member.started() || self.node_allows(member, max_age, tell).await.is_ok();
-            let learner = self.learners.entry(member.id).or_default();
+            let new = || Learner { silent: self.overdue.then(Instant::now), ..Learner::default() };
+            let learner = self.learners.entry(member.id).or_insert_with(new);
             learner.eligible = allowed && has_place;
             if !learner.eligible {
                 (learner.progress, learner.stuck) = (None, false);

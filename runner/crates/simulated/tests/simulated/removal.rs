@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{observe_led, remove};
+use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced, observe_led, remove};
 use runner_core::terms::Outcome;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Fault, Faults, Incident, Op};
@@ -74,7 +74,6 @@ fn a_cluster_that_would_stop_keeps_its_member() {
 /// A run removes a learner that runs if an operator asks for it, but not as an eviction, and not after Ctrl-C.
 #[test]
 fn a_run_removes_only_on_its_condition() {
-    use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced};
     for (purpose, runs, interrupted, outcome) in [
         (Purpose::Removal, true, false, Outcome::Removed),
         (Purpose::Removal, true, true, Outcome::Interrupted),
@@ -101,5 +100,17 @@ fn a_run_removes_only_on_its_condition() {
         assert_eq!(ended.outcome, outcome, "{purpose:?}: {ended:?}");
         assert_eq!(world.simulation.removed().len(), usize::from(outcome == Outcome::Removed));
         assert_eq!(world.simulation.lock_holder(), None);
+    }
+}
+
+/// The operator has agreed to the removal of a voter that was down. A backup may have taken minutes since.
+#[test]
+fn a_voter_that_was_chosen_as_down_stays_if_it_is_back() {
+    for (was_down, outcome) in [(true, Outcome::CheckRefused), (false, Outcome::Removed)] {
+        let mut world = World::of(VERSIONS[3], 3, Faults::none());
+        let member = world.simulation.members().voters().last().cloned().expect("there are three");
+        (world.plan_mut().purpose, world.plan_mut().replaces) =
+            (Purpose::Removal, Some(Replaced { member, first: was_down }));
+        assert_eq!(virtually(world.run(Operation::Join)).outcome, outcome);
     }
 }

@@ -558,3 +558,30 @@ fn a_join_that_waits_for_the_place_of_such_a_learner_gets_it() {
     assert_eq!(cleared, Ok(()), "{}", world.story());
     assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}\n{}", world.story());
 }
+
+/// A learner that is watched for by name is first seen when it runs already.
+#[test]
+fn a_learner_that_is_new_takes_nobodys_place_at_once() {
+    let mut world = World::of(VERSIONS[3], 5, Faults::none());
+    world.plan_mut().purpose = Purpose::Standby;
+    world.simulation.incident(Incident::Crash(world.simulation.voter(5)));
+    let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
+    let mut watcher =
+        Watcher::new(Wanted { members: vec![NODE.parse().unwrap()], ..wanted(5) }, world.simulation.endpoints());
+    let mut lost = Absent::new(Duration::from_secs(60));
+    let mut ready_within = async |seconds: u64| {
+        for _ in 0..seconds {
+            if matches!(watcher.look(&*cluster, &*lock, &|_| ()).await, Look::Ready { .. }) {
+                return true;
+            }
+            watcher.look_for_lost(&mut lost, &*cluster, &|_| ()).await;
+            sleep(Duration::from_secs(1)).await;
+        }
+        false
+    };
+    virtually(async {
+        assert!(!ready_within(120).await);
+        assert_eq!(world.run(Operation::Join).await.outcome, Outcome::StandingBy, "{}", world.story());
+        assert_eq!((ready_within(60).await, ready_within(300).await), (false, true));
+    });
+}

@@ -6,14 +6,18 @@
 use super::{Discover, backup};
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
+use crate::pipeline::findings::{self, Counts};
+use crate::pipeline::removal::remove_down;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Reversible as _, begin, fail, finish};
-use crate::pipeline::{Failure, Interrupt, Purpose, removable, remove, remove_absent};
-use crate::terms::{Outcome, Step};
+use crate::pipeline::{Failure, Finding, Interrupt, Purpose, removable, remove, remove_absent};
+use crate::terms::{Outcome, Severity, Step};
 
 /// Runs the steps. There is nothing to undo or to resume: the removal is a single request.
 pub(in crate::pipeline) async fn removal(run: &mut Run, interrupt: &Interrupt) -> Result<(), Failure> {
     let member = run.plan.replaces.clone().ok_or_else(|| Failure::bad_input("no member was chosen"))?.member;
+    // A learner that never ran has no data and no vote, and a watcher that tries again and again would replace the useful backups.
+    run.services.backups.take_if(|_| run.plan.purpose == Purpose::Eviction);
     let backs_up = run.services.backups.is_some();
     let steps = [Step::Discover, Step::Check, Step::Backup, Step::Remove];
     let mut ended = Ok(());
@@ -31,14 +35,29 @@ pub(in crate::pipeline) async fn removal(run: &mut Run, interrupt: &Interrupt) -
             break;
         }
     }
+    if let Err(failure) = &mut ended
+        && *failure == Failure::interrupted()
+    {
+        failure.message.push_str("; nothing was changed");
+    }
     // The notifiers hear of an interrupted run, too.
     run.cancel = interrupt.leave.clone();
     ended
 }
 
 async fn check(run: &mut Run, member: &Member) -> Result<String, Failure> {
-    run.unless_interrupted(run.services.policy.ready()).await?.map_err(|problem| problem.ends(Outcome::BadInput))?;
-    let view = observed(run, Step::Check).await?;
+    // No plugin has a say in a removal, which may be urgent.
+    if let Err(problem) = run.unless_interrupted(run.services.policy.ready()).await? {
+        let (message, remedy) = (format!("no notifier is told: {}", problem.message), problem.hints.into_iter().next());
+        let finding =
+            Finding { severity: Severity::Warning, code: "plugins-unusable".to_owned(), message, remedy, member: None };
+        findings::tell_all(run, &[finding], &mut Counts::default());
+    }
+    // Each look waits seconds for a member that hangs, and the removal itself looks again.
+    let view = match run.view.clone() {
+        Some(view) => view,
+        None => observed(run, Step::Check).await?,
+    };
     if view.get(member.id).is_none() {
         return Err(Failure::new(Outcome::Overtaken, format!("{} was removed by somebody else", member.label())));
     }
@@ -55,6 +74,9 @@ async fn removed(run: &Run, member: &Member, interrupt: &Interrupt) -> Result<St
     let removal = async {
         match run.plan.purpose {
             Purpose::Eviction => remove_absent(cluster, lock, endpoints, member, &interrupt.undo).await,
+            _ if run.plan.replaces.as_ref().is_some_and(|old| old.first) => {
+                remove_down(cluster, lock, endpoints, member, &interrupt.undo).await
+            }
             _ => remove(cluster, lock, endpoints, member, &interrupt.undo).await,
         }
     };
