@@ -50,6 +50,10 @@ async fn a_dropped_scratch_leaves_no_process_and_no_folder() {
     let scratch = Scratch::new();
     let path = scratch.path().to_owned();
     let mut left_behind = sleeper(&path);
+    // The watchdog goes by command lines, and that of a new process is empty until the kernel has loaded its program.
+    let line = format!("/proc/{}/cmdline", left_behind.id());
+    let named = || std::fs::read_to_string(&line).unwrap().contains(path.to_str().unwrap());
+    eventually("its command line", Duration::from_secs(10), async || named().then_some(()).ok_or("not yet")).await;
     assert!(left_behind.try_wait().unwrap().is_none());
     drop(scratch);
     eventually("its end", Duration::from_secs(10), async || left_behind.try_wait().unwrap().ok_or("it still runs")).await;
