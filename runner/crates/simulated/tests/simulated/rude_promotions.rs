@@ -13,7 +13,7 @@ use crate::watch::{in_place_of_a_lost_one, standing_by, wanted, watch_and_replac
 const STEP: usize = 17;
 
 /// Repairs what was hurt, except a voter that was lost before.
-fn heal(world: &World, voters: usize) {
+pub(crate) fn heal(world: &World, voters: usize) {
     for incident in [Incident::Heal, Incident::Thaw, Incident::Show, Incident::RestartNewcomer] {
         world.simulation.incident(incident);
     }

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use runner_core::cluster::{Member, quorum};
-use runner_core::pipeline::remove;
+use runner_core::pipeline::{Operation, Purpose, Replaced};
 use runner_core::terms::Outcome;
 use runner_simulated::rude::Actor;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{By, Incident, Moment, MutationKind, Op, When};
 
+use crate::rude_promotions::heal;
 use crate::watch::standing_by;
 
 /// The three voters of the cluster, and the standby learner beside them.
@@ -41,15 +42,14 @@ impl Chosen {
 }
 
 /// Runs the command to its end, or kills it in this call.
-async fn removed(world: &World, run: &str, chosen: &Member, dies: Option<u64>) -> Option<Result<(), (Outcome, String)>> {
-    let (cluster, lock) = (world.cluster(), world.simulation.lock(run, "an operator's machine"));
-    let endpoints = world.simulation.endpoints();
-    let ended = async { remove(&*cluster, &*lock, &endpoints, chosen, &Default::default()).await };
+async fn removed(world: &World, run: &str, chosen: &Replaced, dies: Option<u64>) -> Option<Result<(), (Outcome, String)>> {
+    let mut world = world.beside(run);
+    (world.plan_mut().purpose, world.plan_mut().replaces) = (Purpose::Removal, Some(chosen.clone()));
     let ended = match dies {
-        Some(call) => world.simulation.run_until_crash(call, Moment::After, ended).await,
-        None => Some(ended.await),
+        Some(call) => world.run_until_crash(Operation::Join, call, Moment::After).await?,
+        None => world.run(Operation::Join).await,
     };
-    ended.map(|ended| ended.map_err(|failure| (failure.outcome, failure.problem.message)))
+    Some(if ended.outcome == Outcome::Removed { Ok(()) } else { Err((ended.outcome, ended.problem.message)) })
 }
 
 /// Checks that only the chosen member is gone, and that what was said about it is true.
@@ -106,7 +106,8 @@ fn only_the_chosen_member_goes_whoever_meddles() {
                     for incident in actor.incidents(VOTERS - 1) {
                         world.simulation.schedule(When::AnyCall(call as usize), incident);
                     }
-                    let first = virtually(removed(&world, "first", &member, dies.then_some(call)));
+                    let agreed = Replaced { member: member.clone(), first: chosen == Chosen::LostVoter };
+                    let first = virtually(removed(&world, "first", &agreed, dies.then_some(call)));
                     if world.simulation.calls() < call {
                         break;
                     }
@@ -119,14 +120,9 @@ fn only_the_chosen_member_goes_whoever_meddles() {
                     if !too_late(&world, call) {
                         check(harmless(&world, &member, actor, chosen == Chosen::LostVoter));
                     }
-                    for incident in [Incident::Heal, Incident::Thaw, Incident::Show, Incident::RestartNewcomer] {
-                        world.simulation.incident(incident);
-                    }
-                    for voter in 1..VOTERS {
-                        world.simulation.incident(Incident::Restart(world.simulation.voter(voter)));
-                    }
+                    heal(&world, VOTERS - 1);
                     world.wait(Duration::from_secs(20));
-                    let again = virtually(removed(&world, "second", &member, None));
+                    let again = virtually(removed(&world, "second", &agreed, None));
                     check(judge(&world, &member, again.as_ref()));
                     assert_eq!(world.simulation.lock_holder(), None, "{context}, then {again:?}\n{}", world.story());
                     schedules += 1;
