@@ -67,7 +67,7 @@ async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
     }
     let old = format!("m{voters}");
     let mut running = Spawned::start(replace(&stage.node, &stage.cluster, &old));
-    // On a busy machine a signal comes late: the run may be further on by then, or over.
+    // A signal may come late: the run may be further on by then, and the last step may have ended.
     let mut kills = 0;
     for (next, step) in at.iter().enumerate() {
         let reached =
@@ -83,7 +83,7 @@ async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
     }
     let ended = running.finish(SOON).await;
     assert!(
-        ended.code() == Some(if kills == at.len() { 0 } else { 2 }) && kills >= at.len() - 3,
+        ended.code() == Some(if kills == at.len() { 0 } else { 2 }) && kills >= at.len() - 1,
         "{kills} kills: {ended:?}"
     );
     let names = names(&stage.cluster, 0).await;

@@ -75,6 +75,6 @@ async fn it_serves_even_if_nobody_writes() {
         stage.cluster.write_entries(5_200).await;
         let joined = join(&stage, &["--silent-learner", "wait"]).await;
         let took = joined.to_the_end_of("sync", "step-started", |event| event["step"] == "sync").expect("it began");
-        assert!(took < 3 * ETCDS_WAIT, "{}: {took:?}: {}", binary.version, joined.stdout);
+        assert!(took < ETCDS_WAIT + Duration::from_secs(3), "{}: {took:?}: {}", binary.version, joined.stdout);
     }
 }

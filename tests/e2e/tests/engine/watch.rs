@@ -188,7 +188,9 @@ async fn the_policy_says_who_gets_a_vote() {
     })
     .await;
     stop(by_name).await;
-    assert!(!stop(watcher).await.contains("by-hand:"));
+    let said = stop(watcher).await;
+    let lists = |line: &str| line.starts_with("watching for ") || line.starts_with("the exception by-hand is no member's");
+    assert!(said.lines().all(|line| lists(line) || !line.contains("by-hand")), "{said}");
 }
 
 /// The watcher waits for a cluster that is away, also at its own start.

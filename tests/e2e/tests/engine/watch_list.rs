@@ -13,16 +13,16 @@ fn entry(name: &str, cluster: &RealCluster) -> Value {
 
 fn watch(scratch: &Scratch, clusters: &[Value]) -> Command {
     let list = json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "ClusterList", "clusters": clusters });
-    std::fs::write(scratch.join("list.yaml"), list.to_string()).expect("there is room");
+    let list = scratch.write("list.yaml", list.to_string());
     let mut command = Node::plan(scratch, "watcher", &newest(), Tls::On).command("watch");
-    command.args(["--all", "--output", "json", "--clusters"]).arg(scratch.join("list.yaml"));
+    command.args(["--all", "--output", "json", "--clusters"]).arg(list);
     command
 }
 
 fn policy(scratch: &Scratch, name: &str, spec: &Value) -> Value {
     let policy =
         json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "JoinPolicy", "metadata": { "name": name }, "spec": spec });
-    std::fs::write(scratch.join(name), policy.to_string()).expect("there is room");
+    scratch.write(name, policy.to_string());
     name.into()
 }
 
@@ -97,7 +97,7 @@ async fn a_cluster_has_its_own_rules_and_runs_no_program() {
         "contexts": [{ "name": "c", "context": { "cluster": "c", "user": "u" } }],
         "clusters": [{ "name": "c", "cluster": { "server": "http://127.0.0.1:1" } }],
     });
-    std::fs::write(scratch.join("kubeconfig"), kubeconfig.to_string()).expect("there is room");
+    scratch.write("kubeconfig", kubeconfig.to_string());
     let mut own = entry("own", &cluster);
     let rules = json!({ "watch": { "members": ["label:voter"], "except": ["hold"], "voters": 5 } });
     (own["kubeconfig"], own["policy"]) = ("kubeconfig".into(), policy(&scratch, "own.yaml", &rules));

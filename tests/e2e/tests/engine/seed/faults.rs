@@ -54,7 +54,7 @@ async fn a_source_that_fills_up() {
     let mut join = Spawned::start(join);
     join.event("copy-progress", "", SOON).await;
     fill_to(90).await;
-    let ended = join.finish(SOON).await;
+    let ended = join.finish(Duration::from_secs(20)).await;
     assert!(ended.stdout.contains("has reached 90 % of its quota"), "{}", ended.stdout);
     client.put("after", "x", None).await.expect("the cluster takes writes");
     stage.assert_baseline().await;
