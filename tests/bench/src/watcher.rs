@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::join::cost::cpu_ms;
+use crate::stats::Spread;
 
 /// How long the costs are measured, and how many promotions.
 const WINDOW: Duration = Duration::from_secs(10);
@@ -70,11 +71,10 @@ async fn row(runner: &Path, shared: &RealCluster, clusters: usize, hang: bool) -
 
     let mut times = Vec::new();
     for number in 0..PROMOTIONS {
-        times.push(promotion(&own, &watcher, &format!("learner-{number}")).await?.as_millis());
+        times.push(promotion(&own, &watcher, &format!("learner-{number}")).await?.as_secs_f64() * 1000.0);
     }
-    times.sort_unstable();
-    let (least, median, most) = (times[0], times[PROMOTIONS / 2], times[PROMOTIONS - 1]);
-    Ok(format!("{memory:.1} | {files} | {calls:.0} | {percent:.1} | {median} ({least} to {most})"))
+    let Spread { min, median, max, .. } = Spread::of(times).context("at least one promotion")?;
+    Ok(format!("{memory:.1} | {files} | {calls:.0} | {percent:.1} | {median:.0} ({min:.0} to {max:.0})"))
 }
 
 /// Passes connections on to this address, or leaves them without an answer.
