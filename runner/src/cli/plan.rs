@@ -46,6 +46,12 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let view = View::observe(&*cluster, &endpoints)
         .await
         .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
+    for voter in view.voters().filter(|voter| voter.status.is_ok() && !voter.healthy()) {
+        context.printer.print_warning(&format!(
+            "{} answers but does not apply new entries: it counts as down here, although etcd may count it as connected",
+            voter.member.label()
+        ));
+    }
     let down = args.down.iter().map(|who| member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
     let forecasts = forecasts(Situation::of(&view).without(&down), &args.changes(&view)?);
     let shown = match context.global.output {

@@ -49,7 +49,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     if !its.started() {
         return Err(Failure::new(Outcome::CheckRefused, format!("{} was added, but its etcd has not started", its.label()))
-            .hint("start it first; if its node joins with runner, `runner join` there does both"));
+            .hint("start it first; if its node joins with runner, `runner join` on that node does both"));
     }
     let lost = match &args.replace {
         Some(old) => Some(agreed(&*cluster, &view, old, &its.label(), args.yes, context).await?),
@@ -75,8 +75,12 @@ async fn agreed(
         return Err(Failure::bad_input(format!("--replace: {label} is a learner, and has no vote to give up")));
     }
     if surely_takes_part(cluster, view, seen).await? {
-        return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running"))
-            .hint(format!("promote {new} without --replace, and then `runner remove {label}`")));
+        let hint = match seen.healthy() {
+            true => format!("promote {new} without --replace, and then `runner remove {}`", seen.member.id),
+            false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
+                .to_owned(),
+        };
+        return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
     }
     removable(view, seen.member.id)?;
     let question = format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);

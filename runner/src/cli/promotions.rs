@@ -113,7 +113,8 @@ impl Promotions {
         context: &Context,
     ) -> Result<Outcome, Failure> {
         let (its, version) = (learner.member.clone(), learner.status.as_ref().ok().map(|status| status.version.clone()));
-        let mut planned = Planned { peer_urls: its.peer_urls, client_urls: its.client_urls, ..Planned::nobody(its.name) };
+        let name = run_name(&its);
+        let mut planned = Planned { peer_urls: its.peer_urls, client_urls: its.client_urls, ..Planned::nobody(name) };
         // The URL that answers comes first: others may lead to this machine.
         planned.client_urls.sort_by_key(|url| Some(url) != learner.endpoint.as_ref());
         let plan = JoinPlan {
@@ -139,7 +140,7 @@ impl Promotions {
     ) -> Result<Outcome, Failure> {
         // A removal may be urgent. Without the folder, the run warns that it has no record.
         let _ = self.state.create();
-        let name = if chosen.member.started() { chosen.member.name.clone() } else { chosen.member.id.to_string() };
+        let name = run_name(&chosen.member);
         let plan = join::plan(Planned::nobody(name), self.endpoints.clone(), self.limits);
         let plan = JoinPlan { purpose, replaces: Some(chosen), ..plan };
         self.execute(plan, &self.run_config, |_| interrupt, context).await
@@ -156,4 +157,9 @@ impl Promotions {
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
         execute_until(Operation::Join, plan, run_config, journal, &self.state, context, begins).await
     }
+}
+
+/// Returns what a run calls its member: the id if it has no name, or one that cannot be shown as it is.
+fn run_name(member: &Member) -> String {
+    if member.label() == member.name { member.name.clone() } else { member.id.to_string() }
 }

@@ -6,7 +6,7 @@ use super::execution::execute_run;
 use super::join::{JoinArgs, Prepared, warn_insecure};
 use super::plan::member;
 use crate::cluster::View;
-use crate::pipeline::{Failure, Operation, Outcome, Replaced, observe_led, removable, takes_part};
+use crate::pipeline::{Failure, Operation, Replaced, observe_led, plan_replacement};
 
 /// Arguments of `runner replace`.
 #[derive(Debug, clap::Args)]
@@ -26,7 +26,7 @@ const EXAMPLES: &str = "\
 On the new node, with the arguments of `runner join`:
   runner replace cp-2 --name cp-4 --advertise-address 10.0.0.4 --endpoints https://10.0.0.1:2379
 
-A voter that is running leaves once the new one is a verified voter. Any other member leaves right before the new one is added; all \
+A voter that works leaves once the new one is a verified voter. Any other member leaves right before the new one is added; all \
 checks, and the copy of the database, come before that. A member that has left stays away, however the command ends.
 
 If the old member's data is corrupt, stop its etcd first: a running leader would send that data to the new one.";
@@ -54,27 +54,17 @@ pub(super) async fn agreed(
     let seen = member(view, old)
         .map_err(|missing| missing.hint("if it has left already, join this node without replacing a member"))?;
     let (label, id, new) = (seen.member.label(), seen.member.id, &prepared.plan.name);
-    let first = seen.member.learner || !seen.healthy();
-    if !seen.healthy() && seen.member.voter() && takes_part(&*cluster, view, seen).await {
-        let why = seen.status.as_ref().err().map_or_else(String::new, |error| format!(": {error}"));
-        return Err(Failure::new(
-            Outcome::CheckRefused,
-            format!("{label} takes part in the cluster, but does not answer this node{why}"),
-        )
-        .hint(
-            "let this node reach its client URL, and run the command again; or stop it first, if it is to leave at once",
-        ));
-    }
-    let (state_of_it, when) = match (first, seen.member.learner) {
-        (_, true) => ("is a learner", format!("right before {new} is added")),
-        (true, false) => ("is down", format!("right before {new} is added")),
-        (false, false) => ("is running", format!("once {new} is a verified voter")),
+    let replaced = plan_replacement(&*cluster, view, id).await?;
+    let state_of_it = match replaced.first {
+        _ if replaced.member.learner => "is a learner",
+        true if seen.status.is_ok() => "does not apply new entries",
+        true => "is down",
+        false if view.leader == Some(id) => "is running, and as the leader hands over before it leaves",
+        false => "is running",
     };
-    if first {
-        removable(view, id)?;
-    }
+    let when =
+        if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
-    let replaced = Replaced { member: seen.member.clone(), first };
     match agrees(&replaced).then_some(true).or_else(|| confirmed(context, &question)) {
         Some(true) => {}
         Some(false) => return Err(Failure::bad_input("nothing was changed")),

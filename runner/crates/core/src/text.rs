@@ -42,6 +42,21 @@ pub fn one_line(text: &str, most: usize) -> String {
     clean
 }
 
+/// Returns the text as one word of a command line, in quotes if a shell needs them.
+pub fn quote_for_shell(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+%".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+/// Whether a name can stand in a command as it is, and is not taken for a flag.
+pub(crate) fn is_plain_name(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphanumeric()) && quote_for_shell(name) == name
+}
+
 /// Skips what follows an escape character (ECMA-48, 5.3 and 5.4).
 fn skip_escape(chars: &mut Chars<'_>) {
     match chars.peek().copied() {

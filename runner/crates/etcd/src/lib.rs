@@ -29,6 +29,7 @@ pub use snapshot::{Piece, Snapshot};
 mod connect;
 mod error;
 mod hash;
+mod links;
 mod lock;
 mod metrics;
 mod peer_port;
@@ -284,14 +285,32 @@ impl Cluster for EtcdCluster {
     }
 
     async fn listens(&self, peer_url: &str) -> bool {
-        let address = peer_url.split_once("://").map_or(peer_url, |(_, address)| address).trim_end_matches('/');
-        matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await, Ok(Ok(_)))
+        matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(links::authority(peer_url))).await, Ok(Ok(_)))
     }
 
     /// Reads `etcd_network_active_peers` from the metrics page of the client port, which is the same from etcd 3.4 to 3.7
     /// (server/etcdserver/api/rafthttp/peer_status.go).
     async fn connected(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
         metrics::connected(&self.http, endpoint, other).await
+    }
+
+    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
+        links::hears_from(&self.http, endpoint, other).await
+    }
+
+    async fn has_dialled(&self, endpoint: &str, voter: &Member, learner: &Member) -> bool {
+        links::has_dialled(&self.http, endpoint, voter, learner).await
+    }
+
+    async fn move_leader(&self, endpoint: &str, to: MemberId) -> Result<()> {
+        let transfer = |client: Client| async move { client.maintenance_client().move_leader(to.0).await };
+        self.call(endpoint, CHANGE_TIMEOUT, transfer).await.map(drop)
+    }
+
+    async fn downgrade_target(&self, endpoint: &str) -> Result<Option<String>> {
+        let status =
+            self.call(endpoint, READ_TIMEOUT, |client| async move { client.maintenance_client().status().await }).await?;
+        Ok(status.downgrade_info().filter(|info| info.enabled()).map(|info| info.target_version().to_owned()))
     }
 
     /// Uses plain HTTP for an `http://` URL, as kubeadm and runner write it. An `https://` listener has the

@@ -16,13 +16,13 @@ pub(super) async fn connected(http: &reqwest::Client, url: &str, other: MemberId
 }
 
 /// Reads whether there is an active connection to this member.
-fn connection(page: &str, other: MemberId) -> Option<bool> {
+pub(super) fn connection(page: &str, other: MemberId) -> Option<bool> {
     let label = format!("Remote=\"{other}\"");
     let of = |line: &&str| line.starts_with("etcd_network_active_peers{") && line.contains(&label);
     page.lines().find(of).and_then(sample).map(|(_, active)| active > 0.0)
 }
 
-async fn page(http: &reqwest::Client, url: &str) -> Result<String> {
+pub(super) async fn page(http: &reqwest::Client, url: &str) -> Result<String> {
     let base = url.trim_end_matches('/');
     let page = if base.ends_with("/metrics") { base.to_owned() } else { format!("{base}/metrics") };
     let failed = |error: reqwest::Error| {
@@ -78,7 +78,7 @@ fn parse(page: &str) -> MemberMetrics {
 }
 
 /// One sample line's metric and value. Label values of the metrics read here hold no spaces (they are member ids).
-fn sample(line: &str) -> Option<(&str, f64)> {
+pub(super) fn sample(line: &str) -> Option<(&str, f64)> {
     let (series, value) = line.rsplit_once(' ')?;
     let name = series.split_once('{').map_or(series, |(name, _)| name);
     Some((name, value.parse().ok().filter(|v: &f64| v.is_finite())?))

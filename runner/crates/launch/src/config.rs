@@ -290,6 +290,12 @@ const DEFAULT_HEARTBEAT: Duration = Duration::from_millis(100);
 const LONGEST_ELECTION: Duration = Duration::from_secs(50);
 
 impl MemberConfig {
+    /// Returns the value of `--max-learners`.
+    pub(super) fn max_learners(&self) -> usize {
+        let variable = self.env.get("ETCD_MAX_LEARNERS").map(String::as_str);
+        flags::last(&self.extra_args, "max-learners").or(variable).and_then(|value| value.parse().ok()).unwrap_or(1)
+    }
+
     /// Returns the value of `--election-timeout`.
     pub(super) fn election_timeout(&self) -> Duration {
         self.milliseconds("election-timeout", "ETCD_ELECTION_TIMEOUT").unwrap_or(DEFAULT_ELECTION_TIMEOUT)

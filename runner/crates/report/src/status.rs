@@ -107,6 +107,7 @@ fn row(view: &View, m: &MemberView, style: Style) -> [String; 9] {
     };
     let health = match &m.status {
         Ok(s) if s.leader.is_none() => "no leader",
+        Ok(_) if m.is_stalled() => "stalled",
         Ok(s) if !s.errors.is_empty() => "degraded",
         Ok(_) => "healthy",
         Err(_) if !m.member.started() => "not started",

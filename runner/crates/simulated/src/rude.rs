@@ -354,6 +354,7 @@ impl Rude {
                 return Err(format!("{id}, which others had put on {node}, was touched"));
             }
         }
+        world.check_changes()?;
         self.quorum(world)?;
         match end {
             // The run cannot see data that is wiped after its last look.
@@ -425,3 +426,6 @@ async fn remove(world: &World, id: MemberId) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -7,6 +7,11 @@ use std::str::FromStr;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use url::{Host, Url};
 
+use crate::text::{is_plain_name, one_line};
+
+/// The longest name that a message shows: that of a host.
+const MAX_LABEL_CHARS: usize = 253;
+
 /// An etcd member id. Displayed, stored and parsed as etcd writes it: lower-case hex without leading zeros.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MemberId(pub u64);
@@ -54,7 +59,13 @@ impl Member {
 
     /// Returns the member's name for messages, or its id if it has no name yet.
     pub fn label(&self) -> String {
-        if self.name.is_empty() { format!("{} (not started)", self.id) } else { self.name.clone() }
+        if self.name.is_empty() { format!("{} (not started)", self.id) } else { one_line(&self.name, MAX_LABEL_CHARS) }
+    }
+
+    /// Returns what a printed command calls the member: its name if a shell leaves that as it is,
+    /// otherwise its id.
+    pub fn argument(&self) -> String {
+        if is_plain_name(&self.name) { self.name.clone() } else { self.id.to_string() }
     }
 }
 

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 
 pub use error::{Class, ClusterError, Reason, Result, advice};
 pub use member::{Member, MemberId, MemberList, leads_here, quorum};
+pub(crate) use progress::VOTER_APPLY_TIMEOUT;
 pub use status::{Alarm, AlarmKind, MemberMetrics, MemberStatus};
 pub use version::Version;
 pub use view::{MemberView, View};
@@ -14,7 +15,9 @@ pub mod oracle;
 
 mod error;
 mod member;
+mod progress;
 pub mod remedy;
+mod split;
 mod status;
 mod version;
 mod view;
@@ -66,6 +69,32 @@ pub trait Cluster: Send + Sync {
 
     /// Whether the member at this endpoint is connected to another one. `None` if that is not known.
     async fn connected(&self, _endpoint: &str, _other: MemberId) -> Result<Option<bool>> {
+        Ok(None)
+    }
+
+    /// Whether the member at this endpoint receives messages from another one now. A connection
+    /// can outlive the process at its other end, and this cannot. May take a few seconds.
+    ///
+    /// `None` if that is not known: only the leader hears from every member that works.
+    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
+        self.connected(endpoint, other).await
+    }
+
+    /// Whether the `voter` at this endpoint is known to have opened a connection to the learner.
+    /// If not, [`connected`](Self::connected) may be true only because the voter's first attempt
+    /// has not timed out yet. By default, that answer is trusted at once.
+    async fn has_dialled(&self, _endpoint: &str, _voter: &Member, _learner: &Member) -> bool {
+        true
+    }
+
+    /// Makes the leader at this endpoint hand over to another voter, and returns once that one
+    /// leads. By default this fails, so that no leader is removed.
+    async fn move_leader(&self, endpoint: &str, _to: MemberId) -> Result<()> {
+        Err(ClusterError::new(Reason::Other, "this client cannot move the leadership", endpoint))
+    }
+
+    /// Returns the version that the cluster is being downgraded to, or `None` if it is not.
+    async fn downgrade_target(&self, _endpoint: &str) -> Result<Option<String>> {
         Ok(None)
     }
 

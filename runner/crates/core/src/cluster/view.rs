@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::member::same_url;
+use super::progress::{STALLED_ERROR, mark_if_stalled};
+use super::split::Reference;
 use super::{
     Alarm, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result, leads_here, quorum,
 };
@@ -64,7 +66,12 @@ impl View {
     /// Like [`observe`](Self::observe). If the cluster's id is given in `only`, endpoints of other clusters count as
     /// silent.
     pub async fn observe_only(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Result<Self> {
-        let Found { list, answers: told, silent } = find(cluster, known, only).await?;
+        let Found { reference, answers: told, silent } = find(cluster, known, only).await?;
+        let splits = join_all(told.iter().map(|(endpoint, status)| reference.detect_split(cluster, endpoint, status))).await;
+        if let Some(split) = splits.into_iter().flatten().next() {
+            return Err(split);
+        }
+        let list = reference.list.clone();
 
         // A known endpoint may stand in front of several members, and lead to another one with the next call. So each
         // member counts by a client URL of its own, if it answers there.
@@ -80,7 +87,14 @@ impl View {
                     None => ask_in_time(cluster, m, &own, m.learner).await,
                 },
             };
-            (m.id, answer)
+            // The given endpoints say which cluster is meant, so here only this member is unusable.
+            let split = match &answer {
+                Ok((endpoint, status)) if !known.contains(endpoint) => {
+                    reference.detect_split(cluster, endpoint, status).await
+                }
+                _ => None,
+            };
+            (m.id, split.map_or(answer, Err))
         }));
         let mut answers: BTreeMap<MemberId, Result<(String, MemberStatus)>> = asked.await.into_iter().collect();
 
@@ -103,7 +117,14 @@ impl View {
         view.membership_endpoint()?;
         // The alarms as the leader has applied them. Asking etcd for them would write an entry with every observation.
         let leader = view.leader_view().and_then(|m| m.status.as_ref().ok());
+        let committed = leader.map_or(0, |status| status.raft_index);
         view.alarms = leader.map(MemberStatus::alarms).unwrap_or_default();
+        let voters = view.members.iter_mut().filter(|m| m.member.voter());
+        join_all(
+            voters
+                .filter_map(|m| Some(mark_if_stalled(cluster, m.endpoint.as_deref()?, m.status.as_mut().ok()?, committed))),
+        )
+        .await;
         view.observed_at = clock::now();
         Ok(view)
     }
@@ -160,15 +181,29 @@ impl View {
 }
 
 impl MemberView {
-    /// Whether the member answered and knows of a leader.
+    /// Whether the member answered, knows of a leader, and is not [stalled](Self::is_stalled).
     pub fn healthy(&self) -> bool {
-        self.status.as_ref().is_ok_and(|s| s.leader.is_some())
+        self.status.as_ref().is_ok_and(|s| s.leader.is_some()) && !self.is_stalled()
+    }
+
+    /// Whether this is a voter that answers, but did not apply in time what the leader had committed.
+    pub fn is_stalled(&self) -> bool {
+        self.status.as_ref().is_ok_and(|s| s.errors.iter().any(|error| error.starts_with(STALLED_ERROR)))
+    }
+
+    /// Says why a member that is not healthy is so.
+    pub(crate) fn describe_fault(&self) -> String {
+        match &self.status {
+            Ok(_) if self.is_stalled() => STALLED_ERROR.to_owned(),
+            Ok(_) => "knows of no leader".to_owned(),
+            Err(error) => error.to_string(),
+        }
     }
 }
 
 /// A member list, and the statuses that were received on the way to it.
 struct Found {
-    list: MemberList,
+    reference: Reference,
     answers: Vec<(String, MemberStatus)>,
     silent: Vec<ClusterError>,
 }
@@ -194,7 +229,9 @@ async fn find(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Res
                         Ok(found) if only.is_some_and(|id| found.cluster_id != id) => {
                             refusal = Some(most_telling(refusal, other_cluster(&endpoint, found.cluster_id)));
                         }
-                        Ok(found) => list = Some(found),
+                        Ok(found) => {
+                            list = Some(Reference { list: found, endpoint: endpoint.clone(), leader: status.leader })
+                        }
                         Err(error) => refusal = Some(most_telling(refusal, error)),
                     }
                 }
@@ -204,7 +241,7 @@ async fn find(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Res
         }
     }
     match list {
-        Some(list) => Ok(Found { list, answers, silent }),
+        Some(reference) => Ok(Found { reference, answers, silent }),
         None => Err(refusal
             .or_else(|| silent.into_iter().reduce(|a, b| most_telling(Some(a), b)))
             .unwrap_or_else(|| no_voter(&answers, known))),

@@ -2,6 +2,7 @@
 //! allows only one by default, and voters that are lost.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -10,18 +11,39 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::clock::Moment;
-use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, Result};
+use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
 
 /// How often a member is looked at.
 const EVERY: Duration = Duration::from_secs(5);
 /// After a pause of this length, nobody knows any more who was absent all the time.
 const FORGETS: Duration = Duration::from_secs(60);
 
+/// What is known of a member's etcd.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Presence {
+    /// It answers this machine.
+    Answers,
+    /// It answers, but has not applied what was committed at the look before.
+    Stalled,
+    /// It does not answer this machine, but the leader hears from it.
+    Heard,
+    /// Nobody hears from it, but something listens at its peer port.
+    Listens,
+    /// There is no sign of it, but this machine does not reach most other members either.
+    Unknown,
+    /// Nobody runs it.
+    Absent,
+}
+
 /// The members that nobody runs, and for how long.
 pub struct Absent {
     after: Duration,
     looked: Option<(Instant, Moment)>,
     silent: BTreeMap<MemberId, Duration>,
+    /// What the last look found.
+    presence: BTreeMap<MemberId, Presence>,
+    /// The leader's commit index at the last look.
+    committed: u64,
     /// Why the cluster does not tell who is absent, or `None` if it does.
     trouble: Option<ClusterError>,
 }
@@ -29,7 +51,7 @@ pub struct Absent {
 impl Absent {
     /// Finds members that were absent for this long at every look.
     pub fn new(after: Duration) -> Self {
-        Self { after, looked: None, silent: BTreeMap::new(), trouble: None }
+        Self { after, looked: None, silent: BTreeMap::new(), presence: BTreeMap::new(), committed: 0, trouble: None }
     }
 
     /// Looks at these members, unless the last look was a moment ago, and returns one that has been absent for long
@@ -51,21 +73,51 @@ impl Absent {
             self.trouble = None;
             self.silent.retain(|id, _| known && members.iter().any(|member| member.id == *id));
             let leader = leader_among(cluster, voters).await;
+            self.presence.clear();
             for member in members {
-                let absent = match &leader {
-                    Some(leader) => is_absent(cluster, leader, list, member).await,
-                    None => Ok(false),
-                };
-                if *absent.as_ref().unwrap_or(&false) {
+                if let Some((leader, _)) = leader {
+                    match find_presence(cluster, leader, list, member, self.committed).await {
+                        Ok(presence) => drop(self.presence.insert(member.id, presence)),
+                        Err(error) => self.trouble = Some(error),
+                    }
+                }
+                if self.presence(member.id) == Some(Presence::Absent) {
                     let since = since.unwrap_or_default();
                     self.silent.entry(member.id).and_modify(|silent| *silent += since).or_default();
                 } else {
                     self.silent.remove(&member.id);
                 }
-                self.trouble = absent.err().or(self.trouble.take());
             }
+            self.committed = leader.map_or(0, |(_, committed)| committed);
         }
         members.iter().find(|member| self.for_long(member.id)).cloned()
+    }
+
+    /// Returns what the last look found of this member, or `None` if the leader did not tell.
+    pub(super) fn presence(&self, id: MemberId) -> Option<Presence> {
+        self.presence.get(&id).copied()
+    }
+
+    /// Says what this means for a voter, as the rest of a sentence that begins with its name.
+    pub(super) fn describe(&self, presence: Presence) -> String {
+        let text = match presence {
+            Presence::Answers => "works again",
+            Presence::Stalled => {
+                "does not apply new entries, and is not replaced while its etcd runs: look at its disk and its network"
+            }
+            Presence::Heard => "does not answer this machine, and is not replaced, as the leader hears from it",
+            Presence::Listens => {
+                "has stopped answering, and is not replaced while something listens at its peer port: its etcd is starting, or hangs \
+                 and must be stopped"
+            }
+            Presence::Unknown => {
+                "has stopped answering, and is not replaced, as this machine does not reach most other peer ports either"
+            }
+            Presence::Absent => {
+                return format!("has stopped answering, and counts as lost after {}", crate::human::duration(self.after));
+            }
+        };
+        text.to_owned()
     }
 
     /// Whether this member was absent at the last look.
@@ -93,6 +145,7 @@ impl Absent {
 pub(super) struct Returns {
     task: AbortOnDropHandle<()>,
     looked: Arc<Mutex<Moment>>,
+    was_listening: Arc<AtomicBool>,
 }
 
 impl Returns {
@@ -100,13 +153,21 @@ impl Returns {
     pub(super) fn watch(cluster: Arc<dyn Cluster>, endpoints: Vec<String>, member: Member) -> Self {
         let looked = Arc::new(Mutex::new(Moment::present()));
         let now = Arc::clone(&looked);
+        let was_listening = Arc::new(AtomicBool::new(false));
+        let first_look = Arc::clone(&was_listening);
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
+            first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
             while !runs(&*cluster, &endpoints, &member).await {
                 *now.lock().unwrap_or_else(PoisonError::into_inner) = Moment::present();
                 sleep(EVERY).await;
             }
         }));
-        Self { task, looked }
+        Self { task, looked, was_listening }
+    }
+
+    /// Whether something listened at its peer port already when it was chosen.
+    pub(super) fn was_listening(&self) -> bool {
+        self.was_listening.load(Ordering::Relaxed)
     }
 
     /// Whether it may have run since, if only for a moment: it was seen to, or nobody has looked for a while.
@@ -119,24 +180,25 @@ impl Returns {
 /// Whether there is a sign that this member runs. One of these other members may have a connection to it although this
 /// machine has none.
 async fn runs(cluster: &dyn Cluster, others: &[String], member: &Member) -> bool {
-    let connected = join_all(others.iter().map(|other| cluster.connected(other, member.id)));
-    let (connected, answers, listens) = futures::join!(connected, answers(cluster, member), listens(cluster, member));
-    answers || listens || connected.into_iter().any(|connected| matches!(connected, Ok(Some(true))))
+    let connected = join_all(others.iter().map(|other| cluster.hears_from(other, member.id)));
+    let (connected, answers, listens) = futures::join!(connected, ask_status(cluster, member), listens(cluster, member));
+    answers.is_some() || listens || connected.into_iter().any(|connected| matches!(connected, Ok(Some(true))))
 }
 
-/// Returns the first of these endpoints whose member says that it leads.
-async fn leader_among<'a>(cluster: &dyn Cluster, endpoints: &'a [String]) -> Option<&'a String> {
-    let leads =
-        async |endpoint: &String| cluster.status(endpoint).await.is_ok_and(|status| status.leader == Some(status.member_id));
+/// Returns the first of these endpoints whose member says that it leads, and its commit index.
+async fn leader_among<'a>(cluster: &dyn Cluster, endpoints: &'a [String]) -> Option<(&'a String, u64)> {
+    let ask = |endpoint: &'a String| async move {
+        let status = cluster.status(endpoint).await.ok()?;
+        (status.leader == Some(status.member_id)).then_some((endpoint, status.raft_index))
+    };
     let (first, others) = endpoints.split_first()?;
-    if leads(first).await {
-        return Some(first);
+    if let Some(leader) = ask(first).await {
+        return Some(leader);
     }
-    let lead = join_all(others.iter().map(leads)).await;
-    others.iter().zip(lead).find_map(|(endpoint, leads)| leads.then_some(endpoint))
+    join_all(others.iter().map(ask)).await.into_iter().flatten().next()
 }
 
-/// Whether nobody runs this member, as far as the cluster and this machine can tell: the leader has no connection to it,
+/// Whether nobody runs this member, as far as the cluster and this machine can tell: the leader hears nothing from it,
 /// it does not answer clients, and nothing answers at its peer port. A member that loads its data listens already
 /// (`StartEtcd`, server/embed/etcd.go). The leader has no connection to itself, and answers clients.
 ///
@@ -147,10 +209,32 @@ async fn leader_among<'a>(cluster: &dyn Cluster, endpoints: &'a [String]) -> Opt
 ///
 /// Fails if the leader does not tell whether it is connected to the member.
 pub(super) async fn is_absent(cluster: &dyn Cluster, leader: &str, list: &MemberList, member: &Member) -> Result<bool> {
-    if cluster.connected(leader, member.id).await? == Some(true) || answers(cluster, member).await {
-        return Ok(false);
+    Ok(find_presence(cluster, leader, list, member, 0).await? == Presence::Absent)
+}
+
+/// Looks for signs of a member. `committed` is an index that it has had time to apply.
+async fn find_presence(
+    cluster: &dyn Cluster,
+    leader: &str,
+    list: &MemberList,
+    member: &Member,
+    committed: u64,
+) -> Result<Presence> {
+    if let Some(status) = ask_status(cluster, member).await {
+        // Missing metrics must not first show when a voter is lost.
+        cluster.connected(leader, member.id).await?;
+        let is_behind = status.leader != Some(member.id) && status.raft_applied_index < committed;
+        return Ok(if is_behind { Presence::Stalled } else { Presence::Answers });
     }
-    Ok(!listens(cluster, member).await && reaches_most(cluster, list, member.id).await)
+    Ok(if cluster.hears_from(leader, member.id).await? == Some(true) {
+        Presence::Heard
+    } else if listens(cluster, member).await {
+        Presence::Listens
+    } else if reaches_most(cluster, list, member.id).await {
+        Presence::Absent
+    } else {
+        Presence::Unknown
+    })
 }
 
 /// Whether this machine reaches the peer ports of most members that have started, this one left out.
@@ -160,10 +244,10 @@ async fn reaches_most(cluster: &dyn Cluster, list: &MemberList, except: MemberId
     2 * there.iter().filter(|there| **there).count() > others.len()
 }
 
-/// Whether the member answers clients.
-async fn answers(cluster: &dyn Cluster, member: &Member) -> bool {
+/// Returns the member's status, if it answers clients.
+async fn ask_status(cluster: &dyn Cluster, member: &Member) -> Option<MemberStatus> {
     let asked = join_all(member.client_urls.iter().map(|url| cluster.status(url))).await;
-    asked.into_iter().flatten().any(|status| status.member_id == member.id)
+    asked.into_iter().flatten().find(|status| status.member_id == member.id)
 }
 
 /// Whether anything accepts connections at one of the member's peer URLs.

@@ -7,6 +7,10 @@
 use super::{DataDir, Identity};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberList};
+use crate::text::quote_for_shell;
+
+/// The code for a listed member's data on a node with another address.
+pub(super) const AT_OTHER_URL: &str = "member-at-other-url";
 
 /// What a join may do, according to the member list and the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +57,7 @@ pub fn decide(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>, pa
         Some(member) => member,
         None => match list.using_peer_url(peer_urls) {
             Some(other) => return Adoption::Blocked(peer_url_taken(other)),
-            None => return without_member(list, dir, path),
+            None => return without_member(list, peer_urls, dir, path),
         },
     };
     let holds = match dir {
@@ -70,7 +74,7 @@ pub fn decide(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>, pa
         // A learner without a name may have its data here, too: it was started, but has not published itself yet.
         (true, _, Holds::Its) => Adoption::Resume(member.id),
         (true, true, Holds::Nothing) => Adoption::Blocked(without_its_log(member, path, "learner")),
-        (true, _, Holds::Other) => Adoption::Blocked(other_data(list, path, dir)),
+        (true, _, Holds::Other) => Adoption::Blocked(other_data(list, peer_urls, path, dir)),
         (false, _, Holds::Its) => Adoption::Voter(member.id),
         (false, false, Holds::Nothing) => Adoption::Blocked(unstarted_voter(member)),
         (false, _, Holds::Nothing | Holds::Other) => Adoption::Blocked(without_its_log(member, path, "voter")),
@@ -83,7 +87,7 @@ enum Holds {
     Other,
 }
 
-fn without_member(list: &MemberList, dir: Option<&DataDir>, path: &str) -> Adoption {
+fn without_member(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>, path: &str) -> Adoption {
     match dir {
         None | Some(DataDir::Absent | DataDir::Empty | DataDir::Unknown) => Adoption::Fresh,
         // A removed member's data is of no use, whatever part of it is here.
@@ -93,11 +97,11 @@ fn without_member(list: &MemberList, dir: Option<&DataDir>, path: &str) -> Adopt
             }
             _ => Adoption::Blocked(incomplete(path, what, owner.as_ref())),
         },
-        Some(dir) if listed(list, dir).is_some() => Adoption::Blocked(other_data(list, path, Some(dir))),
+        Some(dir) if listed(list, dir).is_some() => Adoption::Blocked(other_data(list, peer_urls, path, Some(dir))),
         Some(DataDir::Member { cluster_id, member_id }) if *cluster_id == list.cluster_id => {
             Adoption::Blocked(of_removed_member(path, *member_id))
         }
-        Some(dir) => Adoption::Blocked(other_data(list, path, Some(dir))),
+        Some(dir) => Adoption::Blocked(other_data(list, peer_urls, path, Some(dir))),
     }
 }
 
@@ -106,7 +110,7 @@ fn of_removed_member(path: &str, id: MemberId) -> Blocker {
         code: "data-of-removed-member",
         message: format!("{path} holds the data of member {id}, which is no longer in the cluster"),
         remedy: format!(
-            "{} and run the join again: a removed member's data can never be used again",
+            "run `runner leave`, or take away the unit or manifest that starts its etcd and then, {} and run the join again: a removed member's data can never be used again",
             Remedy::move_aside(path, Only::NotInUse)
         ),
     }
@@ -126,8 +130,8 @@ pub fn has_its_data(old: &Member, path: &str) -> Blocker {
         code: "data-of-replaced-member",
         message: format!("{path} holds the data of {} ({}), which is to be replaced", old.label(), old.id),
         remedy: "if a disk of this node is not mounted, mount it; if this data is whole, start that member again instead: \
-                 `runner start`, or the way it was started before; if the data is damaged, replace the member from another node, or \
-                 with another --data-dir"
+                 `runner start`, or the way it was started before; if the data is damaged or the disk is new, `runner leave` \
+                 removes the member and the unit or manifest that restarts it, and then `runner join` adds this node"
             .to_owned(),
     }
 }
@@ -188,21 +192,36 @@ fn unstarted_voter(member: &Member) -> Blocker {
     }
 }
 
-fn other_data(list: &MemberList, path: &str, dir: Option<&DataDir>) -> Blocker {
+/// Returns the blocker for a listed member's data on a node with these other peer URLs.
+pub(super) fn at_other_url(member: &Member, peer_urls: &[String], path: &str) -> Blocker {
+    let role = if member.learner { "learner" } else { "voter" };
+    // An update makes a learner unpromotable in some versions (etcd#21694).
+    let update = match member.learner {
+        true => String::new(),
+        false => format!(
+            "; if the node's address has changed, stop its etcd, run `etcdctl member update {} --peer-urls={}` and then `runner join`",
+            member.id,
+            quote_for_shell(&peer_urls.join(","))
+        ),
+    };
+    Blocker {
+        code: AT_OTHER_URL,
+        message: format!(
+            "{path} holds the data of {} ({}), a {role} of this cluster at {}",
+            member.label(),
+            member.id,
+            member.peer_urls.join(", ")
+        ),
+        remedy: format!(
+            "keep this data, that member needs it: if this is the member's node, give its URL as --peer-url{update}; to give up that member \
+             and join anew, run `runner leave` first"
+        ),
+    }
+}
+
+fn other_data(list: &MemberList, peer_urls: &[String], path: &str, dir: Option<&DataDir>) -> Blocker {
     if let Some(member) = dir.and_then(|dir| listed(list, dir)) {
-        let role = if member.learner { "learner" } else { "voter" };
-        return Blocker {
-            code: "member-at-other-url",
-            message: format!(
-                "{path} holds the data of {} ({}), a {role} of this cluster at {}",
-                member.label(),
-                member.id,
-                member.peer_urls.join(", ")
-            ),
-            remedy: "keep this data, that member needs it: if this is the member's node, give its URL as --peer-url; if the node's address \
-                     has changed, update it in the cluster first (`etcdctl member update`, for a voter only)"
-                .to_owned(),
-        };
+        return at_other_url(member, peer_urls, path);
     }
     let what = match dir {
         Some(DataDir::Member { cluster_id, member_id }) => {

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::Finding;
-use super::adoption::Adoption;
+use super::adoption::{AT_OTHER_URL, Adoption};
 use super::plan::{JoinPlan, Purpose};
 use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
@@ -65,13 +65,17 @@ pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joine
     if only_checked {
         half_empty_database(view, &mut findings);
     }
-    alarms(view, &mut findings);
+    alarms(view, plan.replaces.as_ref().map(|old| old.member.id), &mut findings);
     learners(view, plan, ours, &mut findings);
     views_agree(view, ours, &mut findings);
     names(view, plan, ours, &mut findings);
     peers_use_tls(view, plan, ours, &mut findings);
     version_findings(view, ours, version, &mut findings);
     if let Adoption::Blocked(blocker) = adoption {
+        // The member whose data this is would also be reported as lost, and its name as taken.
+        if blocker.code == AT_OTHER_URL {
+            findings.clear();
+        }
         findings.push(Finding {
             severity: Severity::Error,
             code: blocker.code.to_owned(),
@@ -111,7 +115,7 @@ pub fn for_worker(view: &View) -> Vec<Finding> {
         silent.severity = Severity::Error;
         silent.remedy = Some(format!("bring every silent voter back; {}; then the worker can join", remove_silent(view)));
     }
-    alarms(view, &mut findings);
+    alarms(view, None, &mut findings);
     for learner in view.list().learners() {
         let text = format!(
             "{} ({}) is a learner: a control-plane node is joining, or its join was left unfinished",
@@ -140,11 +144,10 @@ fn silent_voters(view: &View) -> String {
     // On a cluster of one machine, such a URL is right.
     let elsewhere = view.voters().any(|m| m.member.peer_urls.iter().any(|url| !leads_here(url)));
     let why = |m: &MemberView| match &m.status {
-        Ok(_) => "knows of no leader".to_owned(),
         Err(error) if elsewhere && leads_here(&error.endpoint) => {
             format!("{error}, which is this machine; the member advertises no other URL (--advertise-client-urls)")
         }
-        Err(error) => error.to_string(),
+        _ => m.describe_fault(),
     };
     let silent = view.voters().filter(|m| !m.healthy()).map(|m| format!("{}: {}", m.member.label(), why(m)));
     silent.collect::<Vec<_>>().join("; ")
@@ -287,7 +290,8 @@ fn can_defragment(view: &View) -> bool {
     view.voters().count() >= 3 && view.voters().all(safe)
 }
 
-fn alarms(view: &View, findings: &mut Vec<Finding>) {
+/// `replaced` is a member that is still in the cluster, although the view may lack it.
+fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) {
     for alarm in &view.alarms {
         let label = match view.get(alarm.member) {
             Some(member) => member.member.label(),
@@ -301,7 +305,17 @@ fn alarms(view: &View, findings: &mut Vec<Finding>) {
         };
         let mut found = finding(Severity::Error, code, format!("an alarm is raised: {label} {what}"));
         found.member = Some(alarm.member.to_string());
-        found.remedy = advice(reason).map(str::to_owned);
+        found.remedy = match view.get(alarm.member) {
+            None if alarm.member != MemberId(0) && Some(alarm.member) != replaced => {
+                Some("that member has left, and an alarm outlives its member: run `etcdctl alarm disarm` once no other alarm is raised".to_owned())
+            }
+            _ if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => Some(format!(
+                "make sure with etcdctl endpoint hashkv that {label} differs from the majority; then stop its etcd, run `runner remove {}`, \
+                 then `etcdctl alarm disarm`, and join a node in its place",
+                alarm.member
+            )),
+            _ => advice(reason).map(str::to_owned),
+        };
         findings.push(found);
     }
 }

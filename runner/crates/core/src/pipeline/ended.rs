@@ -8,6 +8,7 @@ use super::{Purpose, steps};
 use crate::Problem;
 use crate::event::{Event, EventKind};
 use crate::terms::{Outcome, Step};
+use crate::text::is_plain_name;
 
 /// A run that has ended.
 pub(super) struct Ended {
@@ -22,7 +23,8 @@ impl Ended {
     /// Writes the end to the journal, tells everybody, and returns how the run ended.
     pub(super) async fn conclude(mut self, was_undoing: bool) -> Conclusion {
         let lost = self.lost().await;
-        let conclusion = self.conclusion(was_undoing, lost);
+        let mut conclusion = self.conclusion(was_undoing, lost);
+        conclusion.hints.extend(self.advise_on_old_node());
         let kept = conclusion.outcome == Outcome::Stuck || (conclusion.outcome == Outcome::Interrupted && !self.undone);
         if !kept && let Err(failure) = self.run.record(Record::Finished { outcome: conclusion.outcome }) {
             tracing::warn!("{}", failure.message);
@@ -39,6 +41,30 @@ impl Ended {
         finish(&mut self.run, Step::Announce, began, String::new());
         self.run.services.sink.emit(finished);
         conclusion
+    }
+
+    /// Returns what a printed command calls the run's member, or `None` if nothing safe is known.
+    fn argument(&self) -> Option<String> {
+        let plan = &self.run.plan;
+        if is_plain_name(&plan.name) {
+            return Some(plan.name.clone());
+        }
+        let listed = self.run.checked.as_ref().and_then(|list| list.by_peer_urls(&plan.peer_urls));
+        self.run.journal.state().member().or(listed.map(|member| member.id)).map(|id| id.to_string())
+    }
+
+    /// Says what to do on the node of a member that has left. Its etcd is started again and again
+    /// there, and without its data a first member's may found a second cluster.
+    fn advise_on_old_node(&self) -> Option<String> {
+        let old = &self.run.plan.replaces.as_ref()?.member;
+        let has_left = self.failure.is_none() && !self.run.journal.state().replace_given_up;
+        (has_left && old.started() && !old.has_peer_urls(&self.run.plan.peer_urls)).then(|| {
+            format!(
+                "run `runner leave` on the node of {}, also if it comes back later; if runner did not set it up, first take away what \
+                 starts its etcd (kubeadm's manifest, a unit), and only then its data",
+                old.label()
+            )
+        })
     }
 
     /// Says how a promotion has failed. Another one can follow at any time, so there is nothing to resume or to undo.
@@ -60,7 +86,7 @@ impl Ended {
         // What a check refuses is not to be tried again as it is. A watcher tries again by itself, within limits and
         // exceptions that the command would not know.
         if failure.outcome != Outcome::CheckRefused && self.run.plan.most_voters.is_none() {
-            hints.push(format!("`runner promote {name}{replaces}` tries again"));
+            hints.extend(self.argument().map(|learner| format!("`runner promote {learner}{replaces}` tries again")));
         }
         Conclusion { outcome: failure.outcome, problem: Problem { message: format!("{}{text}", failure.message), hints } }
     }
@@ -93,7 +119,10 @@ impl Ended {
             let (outcome, text) = match standby {
                 true => (
                     Outcome::StandingBy,
-                    format!("{name} is a learner and keeps up; `runner promote {name}` gives it a vote"),
+                    format!(
+                        "{name} is a learner and keeps up; `runner promote {}` gives it a vote",
+                        self.argument().unwrap_or_default()
+                    ),
                 ),
                 false => (
                     Outcome::Joined,

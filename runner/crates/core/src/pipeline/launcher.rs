@@ -205,6 +205,11 @@ pub trait Launcher: Send + Sync {
         None
     }
 
+    /// Returns how many learners the member allows in its cluster: etcd's `--max-learners`.
+    fn max_learners(&self) -> usize {
+        1
+    }
+
     /// Returns the member's election timeout, which is the same in the whole cluster. etcd waits for a proposal for 5 s
     /// plus two election timeouts.
     fn election_timeout(&self) -> Duration {

@@ -1,52 +1,249 @@
-//! The proof that a learner follows the leader: it applies an entry that is written as a test.
+//! The proof that comes right before every change of the voters: the cluster works as it will be
+//! afterwards. A quorum of the future voters applies a fresh entry under the future leader.
 
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use futures::future::join_all;
+use futures::stream::{FuturesUnordered, StreamExt};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::cluster::{Cluster, MemberId, Result};
+use crate::cluster::{AlarmKind, Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 
-/// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner that needs longer
-/// would delay every write once its vote is needed.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
+/// that needs longer would delay every write once its vote is needed.
+const LEARNER_APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How often to check whether it has applied the entry: about a round trip within a data centre.
-const LOOK_EVERY: Duration = Duration::from_millis(2);
+/// The first pause between two questions to a member: about a round trip within a data centre.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Whether the learner has applied the test entry.
-pub(super) enum Proof {
-    /// It has, a moment ago.
-    Given,
-    /// There is no proof, for this reason.
-    Missing { reason: String },
+/// How long an attempt to connect to a peer may take beyond the election timeout: 1 s
+/// (`PeerDialTimeout`, server/config/config.go), and a margin for the pause between two attempts.
+const DIAL_TIME: Duration = Duration::from_millis(1500);
+
+/// A change of the voters. If one leaves and one joins, the proof is for both in this order.
+#[derive(Clone, Copy)]
+pub(super) struct VoterChange<'a> {
+    pub(super) leaves: Option<MemberId>,
+    pub(super) joins: Option<&'a Candidate>,
 }
 
-/// Writes an entry at `leader`, and waits until the learner that answers at `url` has applied it.
-pub(super) async fn prove(cluster: &dyn Cluster, leader: &str, learner: MemberId, url: &str) -> Result<Proof> {
-    cluster.propose(leader).await?;
-    let written = cluster.status(leader).await?;
-    if written.leader != Some(written.member_id) {
-        return Ok(Proof::Missing { reason: "the leader has changed".to_owned() });
+/// A learner that is to get a vote.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Candidate {
+    id: MemberId,
+    client_url: String,
+    /// When every voter that cannot connect to it has noticed that.
+    dial_deadline: Instant,
+}
+
+impl Candidate {
+    /// Describes a learner that has been running for at least `age`.
+    pub(super) fn new(id: MemberId, client_url: String, age: Duration, election_timeout: Duration) -> Self {
+        Self { id, client_url, dial_deadline: Instant::now() + (DIAL_TIME + election_timeout).saturating_sub(age) }
     }
-    // The committed index covers the entry. The applied one may not yet: etcd answers a proposal right before it counts
-    // the entry as applied (`apply` in server/etcdserver/server.go).
-    let entry = written.raft_index;
-    let applied = async {
-        loop {
-            let seen = cluster.status(url).await.ok().filter(|own| own.member_id == learner);
-            if seen.is_some_and(|own| own.raft_applied_index >= entry) {
-                return;
-            }
-            sleep(LOOK_EVERY).await;
-        }
+}
+
+/// Whether the change may be made.
+pub(super) enum Proof {
+    /// It may be sent to this endpoint now. Nothing that can wait must come between.
+    Given { leader: String },
+    /// Not now, for this reason.
+    Missing { reason: String },
+    /// No voter can take over from the leader. More tries would only disturb the clients.
+    Refused { reason: String },
+}
+
+/// A voter of the future cluster that is healthy now.
+#[derive(Clone, Copy)]
+struct Voter<'a> {
+    member: &'a Member,
+    endpoint: &'a str,
+}
+
+impl<'a> Voter<'a> {
+    fn of(seen: &'a MemberView) -> Option<Self> {
+        Some(Self { member: &seen.member, endpoint: seen.endpoint.as_deref()? })
+    }
+}
+
+/// The cluster after the change.
+struct FutureCluster<'a> {
+    cluster: &'a dyn Cluster,
+    view: &'a View,
+    voters: Vec<Voter<'a>>,
+    /// How many of these must apply the entry.
+    needed: usize,
+    candidate: Option<&'a Candidate>,
+}
+
+/// Proves that the cluster works after this change. A leader that is to leave hands over first, and
+/// gets the leadership back if there is no proof.
+pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChange<'_>) -> Result<Proof> {
+    let Some(leader) = view.leader_view().and_then(Voter::of) else {
+        return Ok(Proof::Missing { reason: "the cluster has no leader".to_owned() });
     };
-    Ok(match timeout(PATIENCE, applied).await {
-        Ok(()) => Proof::Given,
-        Err(_) => Proof::Missing {
-            reason: format!(
-                "the learner does not apply new entries: it has not applied entry {entry} within {} s",
-                PATIENCE.as_secs()
-            ),
-        },
-    })
+    let staying: Vec<_> = view.voters().filter(|seen| Some(seen.member.id) != change.leaves).collect();
+    // A new voter is the most likely one to fail, so the others must be a quorum without it. Only
+    // a single voter cannot be.
+    let needed = quorum(staying.len() + usize::from(change.joins.is_some())).min(staying.len());
+    let voters = staying.into_iter().filter(|seen| seen.healthy()).filter_map(Voter::of).collect();
+    let future = FutureCluster { cluster, view, voters, needed, candidate: change.joins };
+
+    let unreachable = future.check_links_to_candidate().await;
+    // A learner that is cut off has both faults, and this one says more.
+    let followers = match future.apply_entry(leader).await? {
+        Ok(followers) => followers,
+        Err(reason) => return Ok(Proof::Missing { reason }),
+    };
+    match unreachable {
+        Some(reason) => Ok(Proof::Missing { reason }),
+        None if change.leaves == Some(leader.member.id) => future.hand_over(leader, followers).await,
+        None => Ok(Proof::Given { leader: leader.endpoint.to_owned() }),
+    }
+}
+
+impl<'a> FutureCluster<'a> {
+    /// Writes an entry at this leader. Returns the voters that were the first to apply it, or what
+    /// the proof lacks.
+    async fn apply_entry(&self, leader: Voter<'_>) -> Result<Result<Vec<Voter<'a>>, String>> {
+        self.cluster.propose(leader.endpoint).await?;
+        let written = self.cluster.status(leader.endpoint).await?;
+        if written.leader != Some(leader.member.id) {
+            return Ok(Err("the leader has changed".to_owned()));
+        }
+        // The committed index covers the entry. The applied one may not yet: etcd answers a proposal
+        // right before it counts the entry as applied (`apply` in server/etcdserver/server.go).
+        let entry = written.raft_index;
+
+        let mut waits = FuturesUnordered::new();
+        for &voter in &self.voters {
+            waits.push(async move {
+                let id = voter.member.id;
+                (voter, id == leader.member.id || self.applies(id, voter.endpoint, entry, VOTER_APPLY_TIMEOUT).await)
+            });
+        }
+        let mut applied = Vec::new();
+        let mut late = Vec::new();
+        while applied.len() < self.needed {
+            match waits.next().await {
+                Some((voter, true)) => applied.push(voter),
+                Some((voter, false)) => late.push(format!("; {} does not", voter.member.label())),
+                None => {
+                    return Ok(Err(format!(
+                        "with {} as leader, {} of the voters that stay must apply new entries, and only {} did{}",
+                        leader.member.label(),
+                        self.needed,
+                        applied.len(),
+                        late.concat()
+                    )));
+                }
+            }
+        }
+        drop(waits);
+
+        // The learner comes last, because etcd would also promote one that has just died.
+        if let Some(learner) = self.candidate
+            && !self.applies(learner.id, &learner.client_url, entry, LEARNER_APPLY_TIMEOUT).await
+        {
+            let seconds = LEARNER_APPLY_TIMEOUT.as_secs();
+            return Ok(Err(format!(
+                "the learner does not apply new entries: it has not applied entry {entry} within {seconds} s"
+            )));
+        }
+        Ok(Ok(applied))
+    }
+
+    /// Whether this member applies the entry within the limit.
+    async fn applies(&self, id: MemberId, endpoint: &str, entry: u64, limit: Duration) -> bool {
+        let began = Instant::now();
+        let poll = async {
+            while !self
+                .cluster
+                .status(endpoint)
+                .await
+                .is_ok_and(|own| own.member_id == id && own.raft_applied_index >= entry)
+            {
+                sleep(MIN_POLL_INTERVAL.max(began.elapsed() / 8)).await;
+            }
+        };
+        timeout(limit, poll).await.is_ok()
+    }
+
+    /// Says which voters cannot connect to the learner, if any. Entries still reach such a learner
+    /// over the connections that it opens itself, but it can get no snapshot, and as a voter it
+    /// makes etcd refuse every further member. A voter without metrics cannot tell, and passes.
+    async fn check_links_to_candidate(&self) -> Option<String> {
+        let candidate = self.candidate?;
+        let learner = &self.view.get(candidate.id)?.member;
+        let checks = self.voters.iter().map(|voter| async move {
+            let has_dialled = self.cluster.has_dialled(voter.endpoint, voter.member, learner).await;
+            if !has_dialled {
+                sleep_until(candidate.dial_deadline).await;
+            }
+            let connected = self.cluster.connected(voter.endpoint, learner.id).await;
+            connected.is_ok_and(|connected| !connected.unwrap_or(has_dialled)).then(|| voter.member.label())
+        });
+        let blocked: Vec<String> = join_all(checks.collect::<Vec<_>>()).await.into_iter().flatten().collect();
+        (!blocked.is_empty()).then(|| {
+            format!(
+                "{} cannot connect to the learner's peer URL {}: check that address, and open its port for the voters",
+                blocked.join(", "),
+                learner.peer_urls.join(", ")
+            )
+        })
+    }
+
+    /// Makes one of these followers the leader, and repeats the proof under it. They have just
+    /// applied an entry: a leader accepts no writes while it waits for its successor to catch up.
+    async fn hand_over(&self, old: Voter<'_>, followers: Vec<Voter<'a>>) -> Result<Proof> {
+        let mut successors = Vec::new();
+        for follower in followers {
+            successors.push((follower, self.list_disconnected(follower).await));
+        }
+        successors.sort_by_key(|(_, disconnected)| disconnected.len());
+
+        let mut reasons = Vec::new();
+        for (successor, disconnected) in successors {
+            let label = successor.member.label();
+            if self.view.alarms.iter().any(|alarm| alarm.member == successor.member.id && alarm.kind == AlarmKind::Corrupt) {
+                reasons.push(format!("{label} has a CORRUPT alarm"));
+                continue;
+            }
+            if self.voters.len() - disconnected.len() < self.needed {
+                reasons.push(format!("{label} has no connection to {}", disconnected.join(", ")));
+                continue;
+            }
+            // A request without an answer may have taken effect: the proof shows who leads.
+            let failed_move = match self.cluster.move_leader(old.endpoint, successor.member.id).await {
+                Err(error) if error.class() == Class::Retry => return Err(error),
+                moved => moved.err().map(|error| format!("{label} did not take over: {error}")),
+            };
+            let reason = match self.apply_entry(successor).await {
+                Ok(Ok(_)) => return Ok(Proof::Given { leader: successor.endpoint.to_owned() }),
+                Ok(Err(reason)) => reason,
+                Err(error) => error.to_string(),
+            };
+            reasons.push(failed_move.unwrap_or(reason));
+            // The old leader may be the only member that reaches all the others.
+            if let Err(error) = self.cluster.move_leader(successor.endpoint, old.member.id).await {
+                tracing::debug!(%error, "the leadership was not handed back");
+            }
+        }
+        let reason =
+            format!("{} is the leader, and no voter that stays can take over: {}", old.member.label(), reasons.join("; "));
+        Ok(Proof::Refused { reason })
+    }
+
+    /// Returns the voters that this one knows to have lost its connection to.
+    async fn list_disconnected(&self, voter: Voter<'_>) -> Vec<String> {
+        let mut disconnected = Vec::new();
+        for other in &self.voters {
+            if other.member.id != voter.member.id
+                && self.cluster.connected(voter.endpoint, other.member.id).await == Ok(Some(false))
+            {
+                disconnected.push(other.member.label());
+            }
+        }
+        disconnected
+    }
 }

@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::absent::is_absent;
-use super::proof::{Proof, prove};
+use super::liveness::{surely_takes_part, takes_part};
+use super::proof::{Candidate, Proof, VoterChange, prove};
 use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
-use crate::cluster::{
-    Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, Result as ClusterResult, View, quorum,
-};
+use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
 use crate::terms::Outcome;
 
 /// How long to try. etcd itself gives up a proposal after 7 s, unless its election timeout is longer.
@@ -28,8 +26,8 @@ const RELEASES: usize = 2;
 /// How long to wait for a leader: several elections with etcd's defaults.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// How long a removal that nobody waits for queues behind joins. A join that waits for the learner's place makes way.
-const QUEUES: Duration = Duration::from_secs(30);
+/// How long a removal queues for the lock. A join that waits for the learner's place makes way.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long after the last look at the cluster a member may still be removed because it is down. This process may have
 /// been stopped since.
@@ -41,17 +39,9 @@ pub(super) enum While {
     /// None: the operator has chosen it.
     Chosen,
     /// It is a learner, or takes no part in the cluster. If a learner is to take its place, that one follows the leader.
-    Down { successor: Option<Successor> },
+    Down { successor: Option<Candidate> },
     /// Nobody runs it: see [`is_absent`].
     Absent,
-}
-
-/// A learner that takes a voter's place.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Successor {
-    pub(super) id: MemberId,
-    /// Where it answers clients.
-    pub(super) url: String,
 }
 
 /// Observes the cluster, and waits for a new leader if the last one was lost a moment ago: until then the others still name
@@ -90,23 +80,25 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
 pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
     let forecast = Forecast::of(&Situation::of(view), &Change::Remove(id));
     let refused = |text: String| Failure::new(Outcome::CheckRefused, text);
+    let others = || view.voters().filter(|other| other.member.id != id);
+    let would_stop = others().filter(|other| other.healthy()).count() < quorum(others().count());
+    // etcd may still count a voter that answers, so the refusal is then runner's own.
+    let misleads_etcd = others().any(|other| !other.healthy() && other.status.is_ok());
+    if would_stop && (forecast.accepted() || misleads_etcd) {
+        let unwell = others().filter(|other| !other.healthy());
+        let faults: String = unwell.map(|other| format!("; {}: {}", other.member.label(), other.describe_fault())).collect();
+        let text = format!("the cluster would stop: the other voters that work are no quorum without this member{faults}");
+        return Err(refused(text).hint("bring the other voters back first; or remove one that is permanently lost"));
+    }
     if !forecast.accepted() {
         let mut failure = refused(format!("etcd would refuse to {}: {}", forecast.change, forecast.why));
         failure.hints.extend(forecast.fix);
         return Err(failure);
     }
-    // A voter that answers but knows of no leader may be cut off from the others.
-    let others = || view.voters().filter(|other| other.member.id != id);
-    if others().filter(|other| other.healthy()).count() < quorum(others().count()) {
-        let text = "the cluster would stop: the other voters that are running are no quorum without this member";
-        return Err(
-            refused(text.to_owned()).hint("bring the other voters back first; or remove one that is permanently lost")
-        );
-    }
     Ok(forecast)
 }
 
-/// Removes a member from the member list, under the join lock, and touches nothing else. `chosen` is the member as the
+/// Removes a member from the member list, under the join lock; a leader hands over first. `chosen` is the member as the
 /// operator saw it: if it has got a vote or other URLs since, or was started, it stays.
 ///
 /// A removal cannot be undone: a removed member's data can never be used again. `cancel` ends it until it is requested.
@@ -122,7 +114,7 @@ pub async fn remove(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Chosen, Duration::ZERO, cancel).await
+    locked(cluster, lock, endpoints, chosen, While::Chosen, cancel).await
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
@@ -138,7 +130,7 @@ pub async fn remove_absent(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Absent, QUEUES, cancel).await
+    locked(cluster, lock, endpoints, chosen, While::Absent, cancel).await
 }
 
 /// Like [`remove`], for a member that was down when it was chosen. A voter stays if it runs again.
@@ -149,38 +141,40 @@ pub(super) async fn remove_down(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Down { successor: None }, Duration::ZERO, cancel).await
+    locked(cluster, lock, endpoints, chosen, While::Down { successor: None }, cancel).await
 }
 
-/// Takes the lock, for which it queues for `patience`, and removes the member.
+/// Takes the lock, and removes the member.
 async fn locked(
     cluster: &dyn Cluster,
     lock: &dyn JoinLock,
     endpoints: &[String],
     chosen: &Member,
     condition: While,
-    patience: Duration,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
     let view = observe_led(cluster, endpoints).await?;
     let (leader, began) = (leader(&view)?, Instant::now());
     let ahead = loop {
         match lock.try_acquire(&leader).await {
-            Ok(Some(_)) if began.elapsed() < patience && !cancel.is_cancelled() => sleep(PAUSE).await,
-            ahead => break ahead.map_err(|error| Failure::cluster("cannot take the join lock", &error)),
+            Ok(Some(_)) if began.elapsed() < QUEUE_TIMEOUT && !cancel.is_cancelled() => sleep(PAUSE).await,
+            ahead => break ahead,
         }
     };
-    // The member itself may be the only endpoint that was given, or the leader.
-    let others = view.members.iter().filter(|other| other.member.id != chosen.id);
-    let others: Vec<String> = others.filter_map(|other| other.endpoint.clone()).collect();
+    let others = other_endpoints(&view, chosen.id);
     let mut requested = false;
     let ended = match ahead {
-        Ok(None) => under_lock(cluster, lock, &others, chosen, condition, cancel, &mut requested).await,
+        Ok(None) => under_lock(cluster, Some(lock), &view, chosen, condition, cancel, &mut requested).await,
+        // An alarm forbids writing the lock, and the removal may be its cure. No join gets past an alarm.
+        Err(error) if matches!(error.reason, Reason::NoSpace | Reason::Corrupt) => {
+            under_lock(cluster, None, &view, chosen, condition, cancel, &mut requested).await
+        }
+        Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted()),
         Ok(Some(queue)) => {
             Err(Failure::new(Outcome::CheckRefused, format!("{} holds the join lock (run {})", queue.node, queue.run))
                 .hint("wait until that run has ended, or end it with Ctrl-C"))
         }
-        Err(failure) => Err(failure),
+        Err(error) => Err(Failure::cluster("cannot take the join lock", &error)),
     };
     let ended = ended.map_err(|mut failure| {
         if requested {
@@ -201,64 +195,6 @@ async fn locked(
     ended
 }
 
-/// Whether a member takes part in the cluster, even if it does not answer this node: behind a firewall, with an expired
-/// certificate, or while it is defragmented. The leader knows, and the other members may; if none of them tells, the
-/// member's peer port is tried.
-pub async fn takes_part(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> bool {
-    match connected(cluster, view, seen).await {
-        Ok(Some(connected)) => connected,
-        Ok(None) | Err(_) => answers_peers(cluster, &seen.member).await,
-    }
-}
-
-/// Like [`takes_part`], for a voter whose place a learner is to take. Nobody looks at it again before it leaves.
-///
-/// # Errors
-///
-/// Fails if the other members do not tell: it may run out of this node's sight then.
-pub async fn surely_takes_part(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Result<bool, Failure> {
-    match connected(cluster, view, seen).await {
-        Ok(Some(connected)) => Ok(connected),
-        Ok(None) => Ok(answers_peers(cluster, &seen.member).await),
-        Err(error) => {
-            let label = seen.member.label();
-            let text = format!("{label} does not answer, and the other members do not tell whether it runs: {error}");
-            Err(Failure::new(Outcome::CheckRefused, text)
-                .hint(format!("look at its machine; if that is lost, `runner remove {label}` removes the member")))
-        }
-    }
-}
-
-/// Whether another member is connected to this one, or `None` if it never was.
-///
-/// # Errors
-///
-/// Fails with the leader's error if no other member tells.
-async fn connected(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> ClusterResult<Option<bool>> {
-    if seen.healthy() {
-        return Ok(Some(true));
-    }
-    let id = seen.member.id;
-    let leader = view.membership_endpoint()?;
-    let told = cluster.connected(leader, id).await;
-    if let Ok(Some(_)) = told {
-        return told;
-    }
-    let others = view.members.iter().filter(|other| other.member.id != id);
-    let others = others.filter_map(|other| other.endpoint.as_deref()).filter(|endpoint| *endpoint != leader);
-    let others = join_all(others.map(|other| cluster.connected(other, id))).await;
-    if others.contains(&Ok(Some(true))) {
-        return Ok(Some(true));
-    }
-    if others.iter().any(Result::is_ok) { Ok(None) } else { told }
-}
-
-async fn answers_peers(cluster: &dyn Cluster, member: &Member) -> bool {
-    let absent = |error: &ClusterError| matches!(error.reason, Reason::Unreachable | Reason::DeadlineExceeded);
-    let asked = member.peer_urls.iter().map(|url| cluster.peer_members(url));
-    join_all(asked).await.iter().any(|answer| answer.as_ref().map_or_else(|error| !absent(error), |_| true))
-}
-
 /// Whether a voter that is down makes way for a learner in a cluster of this many voters. It does if no more are wanted.
 /// It does with an odd number, too: the learner as one more would raise the quorum by one.
 pub(super) fn makes_way(voters: usize, wanted: usize) -> bool {
@@ -266,10 +202,11 @@ pub(super) fn makes_way(voters: usize, wanted: usize) -> bool {
 }
 
 /// Sets `requested` once etcd has accepted the removal, or has not answered. Until then it can be cancelled.
+/// `before` is the cluster for which the removal was decided. `lock` is `None` if an alarm forbids it.
 pub(super) async fn under_lock(
     cluster: &dyn Cluster,
-    lock: &dyn JoinLock,
-    endpoints: &[String],
+    lock: Option<&dyn JoinLock>,
+    before: &View,
     chosen: &Member,
     condition: While,
     cancel: &CancellationToken,
@@ -277,8 +214,16 @@ pub(super) async fn under_lock(
 ) -> Result<(), Failure> {
     let (label, began, mut answered) = (chosen.label(), Instant::now(), false);
     let refused = |text: String| Failure::new(Outcome::CheckRefused, text);
+    let endpoints = other_endpoints(before, chosen.id);
+    let change = VoterChange {
+        leaves: Some(chosen.id),
+        joins: match &condition {
+            While::Down { successor } => successor.as_ref(),
+            While::Chosen | While::Absent => None,
+        },
+    };
     loop {
-        let view = observe_led(cluster, endpoints).await?;
+        let view = observe_led(cluster, &endpoints).await?;
         let Some(now) = view.get(chosen.id) else {
             let gone = Failure::new(Outcome::Overtaken, format!("{label} was removed by somebody else"));
             return if *requested { Ok(()) } else { Err(gone) };
@@ -287,6 +232,10 @@ pub(super) async fn under_lock(
         if of(&now.member) != of(chosen) {
             let text =
                 format!("{label} has changed since it was chosen: it has got a vote or other peer URLs, or was started");
+            return Err(refused(text).hint("look at `runner status` and choose again"));
+        }
+        if let Some(gone) = before.voters().find(|voter| chosen.voter() && view.get(voter.member.id).is_none()) {
+            let text = format!("{label} stays, because somebody else has removed {} meanwhile", gone.member.label());
             return Err(refused(text).hint("look at `runner status` and choose again"));
         }
         let leader = leader(&view)?;
@@ -304,15 +253,24 @@ pub(super) async fn under_lock(
         }
         let looked = Moment::present();
         removable(&view, chosen.id)?;
-        let held = lock.held(&leader).await;
-        let waits = match held {
-            Ok(true) => stays(cluster, &leader, &condition, looked).await,
-            _ => None,
+        let held = match lock {
+            Some(lock) => lock.held(&leader).await,
+            None => Ok(true),
         };
-        let problem = match (held, waits) {
-            (Ok(true), Some(reason)) => reason,
-            (Ok(true), None) if cancel.is_cancelled() && !*requested => return Err(Failure::interrupted()),
-            (Ok(true), None) => {
+        let is_interrupted = || cancel.is_cancelled() && !*requested;
+        let proof = match held {
+            _ if is_interrupted() => return Err(Failure::interrupted()),
+            Ok(false) => return Err(refused("the join lock was lost".to_owned()).hint("run the command again")),
+            Ok(true) if chosen.voter() => prove(cluster, &view, change).await,
+            Ok(true) => Ok(Proof::Given { leader }),
+            Err(error) => Err(error),
+        };
+        let problem = match proof {
+            _ if is_interrupted() => return Err(Failure::interrupted()),
+            Ok(Proof::Given { .. }) if condition != While::Chosen && looked.elapsed() > FRESH => {
+                "the last look at it was too long ago".to_owned()
+            }
+            Ok(Proof::Given { leader }) => {
                 let answer = cluster.remove(&leader, chosen.id).await;
                 *requested |= answer.as_ref().map_or_else(ClusterError::ambiguous, |()| true);
                 match answer {
@@ -325,8 +283,12 @@ pub(super) async fn under_lock(
                     Err(error) => error.to_string(),
                 }
             }
-            (Ok(false), _) => return Err(refused("the join lock was lost".to_owned()).hint("run the command again")),
-            (Err(error), _) => error.to_string(),
+            Ok(Proof::Missing { reason }) => reason,
+            Ok(Proof::Refused { reason }) => {
+                return Err(refused(format!("the cluster would stop: {reason}"))
+                    .hint("make sure that the other voters are healthy and reach each other at their peer URLs"));
+            }
+            Err(error) => error.to_string(),
         };
         if began.elapsed() >= PATIENCE {
             return Err(Failure::new(Outcome::TimedOut, format!("{label} could not be removed: {problem}")));
@@ -335,17 +297,11 @@ pub(super) async fn under_lock(
     }
 }
 
-/// Returns why the member stays for now, or `None` if it may leave. Nothing that can wait comes after this. `looked` is
-/// when the member was looked at.
-async fn stays(cluster: &dyn Cluster, leader: &str, condition: &While, looked: Moment) -> Option<String> {
-    if let While::Down { successor: Some(new) } = condition {
-        match prove(cluster, leader, new.id, &new.url).await {
-            Ok(Proof::Given) => {}
-            Ok(Proof::Missing { reason }) => return Some(reason),
-            Err(error) => return Some(error.to_string()),
-        }
-    }
-    (*condition != While::Chosen && looked.elapsed() > FRESH).then(|| "the last look at it was too long ago".to_owned())
+/// Returns the endpoints without that of the member that leaves: it may be down, and it does not
+/// learn of its own removal.
+fn other_endpoints(view: &View, leaving: MemberId) -> Vec<String> {
+    let others = view.members.iter().filter(|other| other.member.id != leaving);
+    others.filter_map(|other| other.endpoint.clone()).collect()
 }
 
 fn leader(view: &View) -> Result<String, Failure> {

@@ -13,6 +13,7 @@ use super::gate::Window;
 use super::journal::{Journal, JournalError, Record};
 use super::monitor::Monitored;
 use super::own_status::OwnStatus;
+use super::proof::Candidate;
 use super::steps::Standstill;
 use super::{Copied, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Purpose, Services};
 use crate::cluster::oracle::Forecast;
@@ -54,6 +55,8 @@ pub(super) struct Run {
     pub(super) cluster: Option<u64>,
     /// The last complete observation, or `None` if the next step needs a new one.
     pub(super) view: Option<Arc<View>>,
+    /// The member list that the checks last saw.
+    pub(super) checked: Option<MemberList>,
     pub(super) window: Window,
     /// Whether the run ends after the checks.
     pub(super) only_checked: bool,
@@ -123,6 +126,7 @@ impl Run {
             journal,
             cancel,
             view: None,
+            checked: None,
             window: Window::default(),
             only_checked: false,
             backed_up: None,
@@ -296,6 +300,12 @@ impl Run {
         }
     }
 
+    /// Describes our learner for the proof, once the gate has opened.
+    pub(super) fn candidate(&self, id: MemberId) -> Candidate {
+        let client_url = self.plan.client_urls.first().cloned().unwrap_or_default();
+        Candidate::new(id, client_url, self.plan.gate.stability, self.services.launcher.election_timeout())
+    }
+
     /// Returns the ids of our member, as they are in its write-ahead log. `None` as long as there is no such member.
     pub(super) fn identity(&self) -> Option<Identity> {
         self.journal.state().identity()
@@ -317,7 +327,10 @@ impl Run {
         if dir == (DataDir::Member { cluster_id: its.cluster_id, member_id: its.member_id })
             || matches!(&dir, DataDir::Incomplete { owner: Some(owner), .. } if *owner == its)
         {
-            return Ok(Adoption::Blocked(adoption::has_its_data(&old, &path)));
+            return Ok(Adoption::Blocked(match old.has_peer_urls(&self.plan.peer_urls) {
+                true => adoption::has_its_data(&old, &path),
+                false => adoption::at_other_url(&old, &self.plan.peer_urls, &path),
+            }));
         }
         let mut list = list.clone();
         list.members.retain(|member| member.id != old.id);

@@ -1,7 +1,7 @@
 //! Checks etcd versions: which of them may join which cluster, and which have defects that matter for a join.
 
 use super::Finding;
-use crate::cluster::Version;
+use crate::cluster::{Cluster, Version, View};
 use crate::terms::Severity;
 
 /// A defect of released versions that affects a join.
@@ -114,6 +114,25 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
         })
     };
     versions.into_iter().filter_map(known).collect()
+}
+
+/// Refuses a new member while a downgrade is enabled. etcd then starts one of neither version
+/// (`allowedVersionRange`, server/etcdserver/cluster_util.go), so advice about versions is dropped.
+pub(super) async fn check_downgrade(cluster: &dyn Cluster, view: &View, findings: &mut Vec<Finding>) {
+    // Members report a downgrade since 3.6, and some may run 3.5 already.
+    let healthy = view.voters().filter(|voter| voter.healthy());
+    let newest = healthy.max_by_key(|voter| Version::parse(&voter.status.as_ref().ok()?.version));
+    let Some(endpoint) = newest.and_then(|voter| voter.endpoint.as_deref()) else { return };
+    let Ok(Some(target)) = cluster.downgrade_target(endpoint).await else { return };
+
+    findings.retain(|finding| finding.code != "version-skew");
+    findings.push(Finding {
+        severity: Severity::Error,
+        code: "downgrade-enabled".to_owned(),
+        message: format!("the cluster is being downgraded to {target}, and etcd starts no new member meanwhile"),
+        remedy: Some("finish the downgrade, or cancel it with `etcdctl downgrade cancel`; it does not finish while a lost member is listed".to_owned()),
+        member: None,
+    });
 }
 
 /// Returns the findings about the versions of the cluster's members and, if it is known, of the new member.

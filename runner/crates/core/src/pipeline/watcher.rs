@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::absent::Presence;
 use super::quiet::{self, Quiet};
 use super::removal::makes_way;
 use super::selection::{FRESH, LeftAlone, STALE, Selection};
@@ -85,6 +86,8 @@ pub struct Watcher {
     selection: Arc<Selection>,
     /// What was last reported about the members that are left alone because of their Nodes.
     left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
+    /// What was last reported about each voter.
+    presence: BTreeMap<MemberId, Presence>,
     /// The voters that are down, and whose Nodes protected them when they were last read.
     protected: BTreeSet<MemberId>,
     /// Whether a voter has been down for too long, whatever its Node says. It then matters when a learner comes up.
@@ -144,6 +147,7 @@ impl Watcher {
             wanted,
             selection,
             left_alone,
+            presence: BTreeMap::new(),
             protected: BTreeSet::new(),
             overdue: false,
             given: endpoints,
@@ -217,7 +221,13 @@ impl Watcher {
         self.protected.retain(|id| absent.has(*id));
         self.overdue = false;
         let mut lost = None;
+        self.presence.retain(|id, _| self.list.get(*id).is_some());
         for voter in voters {
+            if let Some(now) = absent.presence(voter.id)
+                && self.presence.insert(voter.id, now).unwrap_or(Presence::Answers) != now
+            {
+                tell(format!("{} {}", voter.label(), absent.describe(now)));
+            }
             if !absent.has(voter.id) {
                 self.left_alone.remove(&voter.id);
                 continue;
@@ -304,6 +314,8 @@ impl Watcher {
         if let Some(endpoint) = self.known.first()
             && let Ok(list) = cluster.member_list(endpoint).await
             && Some(list.cluster_id) == self.cluster
+            // Other voters may mean another cluster with the same id, which only all endpoints show.
+            && list.voters().eq(self.list.voters())
         {
             // Over the years, all of these may be replaced.
             let urls = list.voters().flat_map(|voter| &voter.client_urls).filter(|url| *url != endpoint);

@@ -123,10 +123,5 @@ impl Part {
 
 /// Returns the words as a command line, with quotes where a shell needs them.
 pub fn shell(words: &[String]) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+%".contains(c);
-    let quoted = |word: &String| match !word.is_empty() && word.chars().all(plain) {
-        true => word.clone(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    };
-    words.iter().map(quoted).collect::<Vec<_>>().join(" ")
+    words.iter().map(|word| runner_core::text::quote_for_shell(word)).collect::<Vec<_>>().join(" ")
 }

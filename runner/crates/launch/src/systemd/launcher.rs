@@ -272,6 +272,10 @@ impl Launcher for SystemdLauncher {
         self.config.member.quota()
     }
 
+    fn max_learners(&self) -> usize {
+        self.config.member.max_learners()
+    }
+
     fn election_timeout(&self) -> std::time::Duration {
         self.config.member.election_timeout()
     }

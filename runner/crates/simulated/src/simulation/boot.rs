@@ -14,6 +14,10 @@ impl State {
         if self.nodes[node].generation != generation {
             return;
         }
+        if self.nodes[node].id().is_none() && self.nodes[node].founds_as.is_some() {
+            self.nodes[node].client_open = true;
+            return self.note(|| "a second cluster is founded".to_owned());
+        }
         match self.bootstrap(node) {
             Ok(id) => {
                 if self.leader == Some(id) {

@@ -90,6 +90,9 @@ impl State {
     /// Numbers a call, triggers the incidents that are planned just before it, and finds its fault.
     fn begin(&mut self, op: Op, shared: &Arc<Shared>) -> Begun {
         self.calls += 1;
+        if op == Op::Propose {
+            self.proposed_at = Some(self.calls);
+        }
         let count = self.counts.entry(op).or_default();
         *count += 1;
         let (nth, total) = (*count, self.calls as usize);

@@ -6,14 +6,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::answers::{self, CORRUPT, TIMED_OUT_APPLY};
+use super::answers::{self, TIMED_OUT_APPLY};
 use super::calls::{Attempt, Caller};
 use super::faults::{Fault, Op};
-use super::members::{Progress, Proposal};
+use super::members::{Entry, Progress, Proposal};
 use super::state::State;
 use super::{By, Shared};
 use runner_core::cluster::oracle::Change;
-use runner_core::cluster::{AlarmKind, Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::cluster::{AlarmKind, Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 
 /// The simulated cluster as the runner calls it.
 #[derive(Debug)]
@@ -34,6 +34,18 @@ impl SimulatedCluster {
         })
     }
 
+    /// Reads what the metrics of the member at this endpoint say of its link to another one.
+    fn read_link(&self, endpoint: &str, other: MemberId, is_up: fn(&State, usize, usize) -> bool) -> Result<Option<bool>> {
+        self.caller.shared.with(|s| {
+            if let Some((_, reason)) = s.refused.iter().find(|(op, _)| *op == Op::Metrics) {
+                return Err(answers::of(*reason, endpoint));
+            }
+            // A member has no connection to itself, and no metric for it.
+            let ends = s.node_at(endpoint).zip(s.node_of(other)).filter(|(asked, other)| asked != other);
+            Ok(ends.map(|(asked, other)| is_up(s, asked, other)))
+        })
+    }
+
     /// Makes one call that changes the member list.
     async fn change(&self, op: Op, endpoint: &str, change: Change) -> Result<MemberId> {
         let proposal = Proposal { change, by: By::Runner };
@@ -46,7 +58,7 @@ impl SimulatedCluster {
                 if ticket.is_some() {
                     return Attempt::Wait;
                 }
-                match s.arrive(node, &proposal) {
+                match s.arrive_audited(node, &proposal) {
                     Progress::Done(outcome) => Attempt::Done(outcome),
                     Progress::Logged(number) => {
                         ticket = Some(number);
@@ -62,7 +74,14 @@ impl SimulatedCluster {
 #[async_trait]
 impl Cluster for SimulatedCluster {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.caller.call(Op::MemberList, endpoint, None, |s, node| s.through(node, |s| s.list())).await
+        let answer = |s: &mut State, node: usize| match s.nodes[node].id_in_own_cluster() {
+            Some(id) => Attempt::Done(Ok(MemberList {
+                cluster_id: s.cluster_id,
+                members: vec![Entry::voter(id, &s.nodes[node], 0.0).member],
+            })),
+            None => s.through(node, |s| s.list()),
+        };
+        self.caller.call(Op::MemberList, endpoint, None, answer).await
     }
 
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {
@@ -89,13 +108,23 @@ impl Cluster for SimulatedCluster {
         self.change(Op::Remove, endpoint, Change::Remove(id)).await.map(drop)
     }
 
+    async fn move_leader(&self, endpoint: &str, to: MemberId) -> Result<()> {
+        let transfer = |s: &mut State, node: usize| {
+            if s.nodes[node].id() != s.leader {
+                return Attempt::Done(Err(answers::words(Reason::NotLeader)));
+            }
+            if let Some(successor) = s.node_of(to) {
+                s.move_leader(Some(s.nodes[successor].name.clone()));
+            }
+            if s.leader == Some(to) { Attempt::Done(Ok(())) } else { Attempt::Wait }
+        };
+        self.caller.call(Op::MoveLeader, endpoint, None, transfer).await
+    }
+
     async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
         let mut read_index = None;
         self.caller
             .call(Op::Read, endpoint, None, |s, node| {
-                if s.alarm() == Some(CORRUPT) {
-                    return Attempt::Done(Err(CORRUPT));
-                }
                 if read_index.is_none() && s.serves(node) {
                     read_index = Some(s.index.floor());
                 }
@@ -123,18 +152,11 @@ impl Cluster for SimulatedCluster {
     }
 
     async fn connected(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
-        let refused = self.caller.shared.with(|s| s.refused.iter().find(|(op, _)| *op == Op::Metrics).copied());
-        if let Some((_, reason)) = refused {
-            return Err(answers::of(reason, endpoint));
-        }
-        Ok(self.caller.shared.with(|s| {
-            let (asked, other) = (s.node_at(endpoint)?, s.node_of(other)?);
-            // A member has no connection to itself, and no metric for it.
-            if asked == other {
-                return None;
-            }
-            Some(s.nodes[other].raft() && s.connected_nodes(asked).any(|node| node == other))
-        }))
+        self.read_link(endpoint, other, State::is_connected)
+    }
+
+    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
+        self.read_link(endpoint, other, State::linked)
     }
 
     async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics> {
@@ -161,7 +183,7 @@ impl State {
     /// The status of a member, as the member itself sees it.
     fn status(&self, node: usize) -> MemberStatus {
         let target = &self.nodes[node];
-        let leader = self.belief(node);
+        let leader = target.id_in_own_cluster().or(self.belief(node));
         let mut errors: Vec<String> = leader.is_none().then(|| answers::NO_LEADER.to_owned()).into_iter().collect();
         errors.extend(self.alarms.iter().map(|alarm| {
             let kind = if alarm.kind == AlarmKind::Corrupt { "CORRUPT" } else { "NOSPACE" };
@@ -172,7 +194,7 @@ impl State {
         let db_size = if self.sees_itself_learner(node) { target.size } else { self.db_size() } as u64;
         MemberStatus {
             cluster_id: self.cluster_id,
-            member_id: target.id().unwrap_or(MemberId(0)),
+            member_id: target.id().or(target.founds_as).unwrap_or(MemberId(0)),
             version: target.version_text.clone(),
             db_size,
             db_size_in_use: db_size,

@@ -24,6 +24,8 @@ pub enum Op {
     Promote,
     /// `Cluster::remove`.
     Remove,
+    /// `Cluster::move_leader`.
+    MoveLeader,
     /// `Cluster::linearizable_read`.
     Read,
     /// `Cluster::peer_members`.
@@ -104,6 +106,18 @@ pub enum Incident {
     Show,
     /// These nodes and all others cannot reach each other.
     Split(Vec<String>),
+    /// These two nodes cannot reach each other, and both reach all others.
+    Cut(String, String),
+    /// No member can connect to this node. The connections that it opens itself still work.
+    BlockInbound(String),
+    /// A supervisor starts this node's etcd again whenever it ends, until a launcher stops it. With
+    /// `founds`, it has a first member's flags: without data, it founds a cluster with the same ids.
+    Supervise {
+        /// The node's name.
+        node: String,
+        /// Whether its flags allow a bootstrap.
+        founds: bool,
+    },
     /// All nodes reach each other again.
     Heal,
     /// An alarm is raised for a node's member.
@@ -113,7 +127,7 @@ pub enum Incident {
     /// Every member that is catching up receives this many log entries per second (and a thousand times as many
     /// snapshot bytes); zero stalls it.
     CatchUpRate(u64),
-    /// The node's disk hangs: its etcd still answers, but neither writes nor applies anything.
+    /// The node's disk hangs: its etcd still answers and keeps its connections, but neither writes nor applies anything.
     Freeze(String),
     /// Every disk works again.
     Thaw,

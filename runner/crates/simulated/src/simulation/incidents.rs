@@ -13,6 +13,7 @@ use runner_core::pipeline::DataDir;
 impl State {
     pub(super) fn befall(&mut self, incident: Incident) {
         self.note(|| format!("{incident:?}"));
+        self.disturbed_at = Some(self.calls);
         match incident {
             Incident::Crash(name) => self.node_named(&name).into_iter().for_each(|n| self.crash(n)),
             Incident::Restart(name) => self.node_named(&name).into_iter().for_each(|n| self.restart(n)),
@@ -23,7 +24,26 @@ impl State {
             Incident::Hide(names) => self.nodes.iter_mut().filter(|n| names.contains(&n.name)).for_each(|n| n.hidden = true),
             Incident::Show => self.nodes.iter_mut().for_each(|n| n.hidden = false),
             Incident::Split(names) => self.divide(&names),
-            Incident::Heal => self.divide(&[]),
+            Incident::Cut(a, b) => {
+                let pair = [self.machine(&a), self.machine(&b)];
+                self.cuts.push(pair);
+                self.schedule(self.settings.election_timeout, Pending::Forget);
+                self.reconsider();
+            }
+            Incident::BlockInbound(name) => {
+                let node = self.machine(&name);
+                self.nodes[node].blocks_inbound = true;
+            }
+            Incident::Supervise { node, founds } => {
+                let node = self.machine(&node);
+                self.nodes[node].is_supervised = true;
+                self.nodes[node].founds_as = self.nodes[node].id().filter(|_| founds);
+            }
+            Incident::Heal => {
+                self.cuts.clear();
+                self.nodes.iter_mut().for_each(|n| n.blocks_inbound = false);
+                self.divide(&[]);
+            }
             Incident::Alarm(name, kind) => {
                 if let Some(member) = self.node_named(&name).and_then(|n| self.nodes[n].id()) {
                     self.alarms.push(Alarm { member, kind });
@@ -100,11 +120,11 @@ impl State {
         }
     }
 
-    fn move_leader(&mut self, to: Option<String>) {
+    pub(super) fn move_leader(&mut self, to: Option<String>) {
         if !self.healthy {
             return;
         }
-        let able = |n: &usize| self.serves(*n) && self.nodes[*n].id() != self.leader;
+        let able = |n: &usize| self.serves(*n) && self.has_quorum(*n) && self.nodes[*n].id() != self.leader;
         let voters = self.entries.iter().filter(|e| !e.member.learner).filter_map(|e| self.node_of(e.member.id));
         let named = |n: &usize| to.as_ref().is_none_or(|name| self.nodes[*n].name == *name);
         let next = voters.filter(able).find(named);

@@ -172,7 +172,6 @@ impl State {
             Change::Remove(id) => {
                 self.entries.retain(|e| e.member.id != *id);
                 self.removed.push(*id);
-                self.alarms.retain(|a| a.member != *id);
                 if let Some(node) = self.node_of(*id).filter(|n| self.nodes[*n].up_since.is_some()) {
                     let generation = self.nodes[node].generation;
                     self.schedule(Duration::from_millis(10), Pending::Exit { node, generation });

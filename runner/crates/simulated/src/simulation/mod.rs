@@ -45,6 +45,7 @@ use runner_core::pipeline::DataDir;
 use state::State;
 
 mod answers;
+mod audit;
 mod boot;
 mod builder;
 mod calls;
@@ -273,6 +274,11 @@ impl Simulation {
     /// The voters over time: each entry holds from its time until that of the next entry.
     pub fn voters_over_time(&self) -> Vec<(Duration, Vec<MemberId>)> {
         self.shared.with(|s| s.voters.clone())
+    }
+
+    /// The harm that the runner's changes of the voters have done, and that a proof would have prevented.
+    pub fn harms(&self) -> Vec<String> {
+        self.shared.with(|s| s.harms.clone())
     }
 
     /// How long no voter has reached a quorum, in total.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::builder::Settings;
+use super::raft::is_cut;
 use super::rules::{self, CatchUp};
 use super::seeder::{Draft, Miscopy};
 use super::state::{Done, LaunchCall, Pending, State};
@@ -21,6 +22,9 @@ pub(super) enum Data {
 /// What a member receives per second by the leader's heartbeats, in bytes: one of 76 bytes every 100 ms (measured with
 /// etcd 3.6.16).
 const HEARTBEATS: f64 = 760.0;
+
+/// How long a supervisor waits before it starts etcd again, as in runner's systemd unit.
+const RESPAWN_DELAY: Duration = Duration::from_secs(5);
 
 /// A snapshot that is being received.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +73,12 @@ pub(super) struct Node {
     pub(super) side_since: Duration,
     /// Whether the runner cannot reach it.
     pub(super) hidden: bool,
+    /// Whether no member can connect to it.
+    pub(super) blocks_inbound: bool,
+    /// Whether its etcd is started again when it ends.
+    pub(super) is_supervised: bool,
+    /// The id with which it founds a cluster if it starts without data.
+    pub(super) founds_as: Option<MemberId>,
     /// Whether its disk hangs.
     pub(super) frozen: bool,
     /// The member that it believes to be the leader.
@@ -111,6 +121,9 @@ impl Node {
             side: 0,
             side_since: Duration::ZERO,
             hidden: false,
+            blocks_inbound: false,
+            is_supervised: false,
+            founds_as: None,
             frozen: false,
             belief: None,
             mistaken: false,
@@ -135,6 +148,11 @@ impl Node {
             Data::Member { id, .. } => Some(format!("it holds the data of member {id}")),
             Data::Foreign(what) => Some(format!("it holds {what}")),
         }
+    }
+
+    /// Its id in a cluster that it has founded for itself, if it serves one.
+    pub(super) fn id_in_own_cluster(&self) -> Option<MemberId> {
+        self.founds_as.filter(|_| self.client_open && self.id().is_none())
     }
 
     /// Whether it takes part in raft.
@@ -247,6 +265,9 @@ impl State {
     /// Makes a launcher's change. Starting a running process, stopping a stopped one and discarding missing data are
     /// all successes.
     pub(super) fn launch(&mut self, node: usize, call: LaunchCall) -> Result<Done, String> {
+        if matches!(&call, LaunchCall::Stop(whose) if self.nodes[node].others(whose).is_none()) {
+            self.nodes[node].is_supervised = false;
+        }
         match call {
             LaunchCall::Start(spec) if self.nodes[node].up_since.is_none() => {
                 if !spec.existing {
@@ -303,6 +324,9 @@ impl State {
             let name = self.nodes[node].name.clone();
             self.note(|| format!("{name} ends: {}", line.as_deref().unwrap_or("stopped")));
             self.nodes[node].end(line);
+            if self.nodes[node].is_supervised {
+                self.schedule(RESPAWN_DELAY, Pending::Respawn { node, generation: self.nodes[node].generation });
+            }
             self.reconsider();
         }
     }
@@ -314,7 +338,7 @@ impl State {
         let (index, first, total) = (self.index, self.first_kept(), self.db_size());
         for entry in &mut self.entries {
             let Some(at) = self.nodes.iter().position(|n| n.id() == Some(entry.member.id)) else { continue };
-            if !self.nodes[at].raft() || self.nodes[at].side != self.nodes[leader].side {
+            if !self.nodes[at].raft() || self.nodes[at].side != self.nodes[leader].side || is_cut(&self.cuts, at, leader) {
                 continue;
             }
             let node = &mut self.nodes[at];

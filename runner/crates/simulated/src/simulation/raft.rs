@@ -7,17 +7,31 @@ use rand::Rng;
 use super::state::{Pending, State};
 use runner_core::cluster::{MemberId, quorum};
 
+/// Whether the link between two nodes is among these cuts.
+pub(super) fn is_cut(cuts: &[[usize; 2]], a: usize, b: usize) -> bool {
+    cuts.contains(&[a, b]) || cuts.contains(&[b, a])
+}
+
 impl State {
-    /// Whether two nodes' members talk to each other.
-    fn linked(&self, a: usize, b: usize) -> bool {
-        let (a, b) = (&self.nodes[a], &self.nodes[b]);
-        a.raft() && b.raft() && a.side == b.side && a.fits() && b.fits()
+    /// Whether two nodes' members exchange raft's messages.
+    pub(super) fn linked(&self, a: usize, b: usize) -> bool {
+        self.has_route(a, b) && [a, b].iter().all(|n| self.nodes[*n].raft() && self.nodes[*n].fits())
+    }
+
+    /// Whether the first node's member counts the other as connected. A hanging disk does not
+    /// change that, and etcd's own checks know nothing else.
+    pub(super) fn is_connected(&self, from: usize, to: usize) -> bool {
+        self.has_route(from, to) && self.nodes[from].booted && self.nodes[to].booted && !self.nodes[to].blocks_inbound
+    }
+
+    fn has_route(&self, a: usize, b: usize) -> bool {
+        self.nodes[a].side == self.nodes[b].side && !is_cut(&self.cuts, a, b)
     }
 
     /// Since when two nodes' members have talked to each other.
     fn linked_since(&self, a: usize, b: usize) -> Option<Duration> {
         let since = |n: usize| self.nodes[n].up_since.map(|up| up.max(self.nodes[n].side_since));
-        if self.linked(a, b) { since(a).max(since(b)) } else { None }
+        if self.is_connected(a, b) { since(a).max(since(b)) } else { None }
     }
 
     /// The nodes of the voters, or `None` for a voter whose data is on no machine.
@@ -43,7 +57,7 @@ impl State {
     }
 
     /// Whether the voters that this node reaches, including itself, are a quorum.
-    fn has_quorum(&self, node: usize) -> bool {
+    pub(super) fn has_quorum(&self, node: usize) -> bool {
         let support = self.voter_nodes().flatten().filter(|v| self.linked(node, *v)).count();
         support >= quorum(self.voter_count())
     }
@@ -81,9 +95,11 @@ impl State {
 
     /// Makes the leader known to all nodes that it reaches.
     fn spread(&mut self) {
-        let Some((id, side)) = self.leader.and_then(|id| self.node_of(id).map(|n| (id, self.nodes[n].side))) else { return };
-        for node in self.nodes.iter_mut().filter(|n| n.side == side && n.raft()) {
-            node.belief = Some(id);
+        let Some(leader) = self.leader.and_then(|id| self.node_of(id)) else { return };
+        for node in 0..self.nodes.len() {
+            if self.has_route(node, leader) && self.nodes[node].raft() {
+                self.nodes[node].belief = self.leader;
+            }
         }
     }
 
@@ -136,13 +152,16 @@ impl State {
         // A new leader knows no member's progress until it hears from it: a silent member counts as having nothing.
         let heard: Vec<bool> = self.entries.iter().map(|e| self.reaches(node, e.member.id)).collect();
         self.entries.iter_mut().zip(heard).filter(|(_, heard)| !heard).for_each(|(e, _)| e.match_index = 0.0);
+        if !self.cuts.is_empty() {
+            self.schedule(self.settings.election_timeout, Pending::Forget);
+        }
         self.reconsider();
     }
 
     /// Nodes that have been cut off from the leader for an election timeout no longer name one.
     pub(super) fn forget(&mut self) {
         for node in 0..self.nodes.len() {
-            if !self.serves(node) && self.healthy {
+            if !self.serves(node) && self.healthy && !self.nodes[node].frozen {
                 self.nodes[node].belief = None;
             }
         }

@@ -32,6 +32,8 @@ pub(super) enum Pending {
     Publish { node: usize, generation: u64 },
     /// A removed member's etcd learns of it.
     Exit { node: usize, generation: u64 },
+    /// A supervisor starts an etcd that has ended.
+    Respawn { node: usize, generation: u64 },
     /// The voters notice that the leader is gone.
     LeaderTimeout { timer: u64 },
     /// The voters elect a leader.
@@ -79,6 +81,14 @@ pub(super) struct State {
     pub(super) removed: Vec<MemberId>,
     pub(super) nodes: Vec<Node>,
     pub(super) alarms: Vec<Alarm>,
+    /// Pairs of nodes that cannot reach each other.
+    pub(super) cuts: Vec<[usize; 2]>,
+    /// The number of the call that wrote the last test entry, if no member was changed since.
+    pub(super) proposed_at: Option<u64>,
+    /// The number of the call at which the last incident happened.
+    pub(super) disturbed_at: Option<u64>,
+    /// The harm that the runner's changes have done, in words.
+    pub(super) harms: Vec<String>,
     /// The leader's last index. It is a fraction because writes advance it by a rate.
     pub(super) index: f64,
     pub(super) write_rate: f64,
@@ -132,6 +142,10 @@ impl State {
             removed: Vec::new(),
             nodes: Vec::new(),
             alarms: Vec::new(),
+            cuts: Vec::new(),
+            proposed_at: None,
+            disturbed_at: None,
+            harms: Vec::new(),
             index,
             write_rate: settings.write_rate,
             term: 2,
@@ -288,6 +302,11 @@ impl State {
             Pending::Boot { node, generation } => self.boot(node, generation),
             Pending::Publish { node, generation } => self.publish(node, generation),
             Pending::Exit { node, generation } => self.exit(node, generation),
+            Pending::Respawn { node, generation } => {
+                if self.nodes[node].generation == generation && self.nodes[node].is_supervised {
+                    self.power_on(node);
+                }
+            }
             Pending::LeaderTimeout { timer } => self.leader_timeout(timer),
             Pending::Election { timer } => self.elect(timer),
             Pending::Forget => self.forget(),

@@ -3,6 +3,7 @@
 mod backups;
 mod exhaustive;
 mod joins;
+mod judge;
 mod late_adds;
 mod one_address;
 mod ownership;
@@ -21,6 +22,7 @@ mod seeded;
 mod silent;
 mod standby;
 mod suspended;
+mod unwell;
 mod watch;
 mod watch_nodes;
 mod ways_on;

@@ -67,6 +67,7 @@ fn meddle(world_of: fn(&str) -> World, stay: usize, voters: usize) -> (usize, us
                 heal(&world, stay);
                 let (said, _) = virtually(watch_and_replace(&mut world, wanted(voters), Duration::from_secs(10 * 60)));
 
+                assert_eq!(world.check_changes(), Ok(()), "{context}\n{}", world.story());
                 let (list, removed) = (world.simulation.members(), world.simulation.removed());
                 let stays =
                     |id| world.simulation.baseline().members.iter().any(|member| member.id == id && Some(id) != lost);

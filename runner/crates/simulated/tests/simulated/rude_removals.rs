@@ -54,6 +54,7 @@ async fn removed(world: &World, run: &str, chosen: &Replaced, dies: Option<u64>)
 
 /// Checks that only the chosen member is gone, and that what was said about it is true.
 fn judge(world: &World, chosen: &Member, said: Option<&Result<(), (Outcome, String)>>) -> Result<(), String> {
+    world.check_changes()?;
     let changes = world.simulation.mutations();
     let mut by_runner = changes.iter().filter(|m| m.kind == MutationKind::Removed && m.by == By::Runner);
     if let Some(other) = by_runner.find(|change| change.id != chosen.id) {

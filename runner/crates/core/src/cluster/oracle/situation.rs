@@ -50,7 +50,8 @@ impl Situation {
     /// An observation shows which members answer *the observer*: one that does not answer counts as down, although the
     /// other members may still reach it, and one that answers counts as connected for long enough. If a started learner
     /// does not answer, its progress is not known: it counts as caught up, which is the dangerous case, since etcd does
-    /// not check that it is running.
+    /// not check that it is running. A voter that answers but is not healthy counts as down, too: etcd may
+    /// see its connection, but no quorum can rely on it.
     pub fn of(view: &View) -> Self {
         let leader_index = view.leader_view().and_then(|m| Some(m.status.as_ref().ok()?.raft_index)).unwrap_or(0);
         let peer = |m: &crate::cluster::MemberView| {
@@ -58,7 +59,7 @@ impl Situation {
             Peer {
                 member: m.member.clone(),
                 version: status.and_then(|s| Version::parse(&s.version)),
-                link: if status.is_some() { Link::Settled } else { Link::Down },
+                link: if m.healthy() || (m.member.learner && status.is_some()) { Link::Settled } else { Link::Down },
                 caught_up: match status {
                     Some(s) => s.raft_applied_index as f64 >= leader_index as f64 * 0.9,
                     None => m.member.started(),

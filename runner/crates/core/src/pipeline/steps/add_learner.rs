@@ -9,12 +9,13 @@ use tokio::time::Instant;
 use super::{check, lock};
 use crate::cluster::oracle::Change;
 use crate::cluster::remedy::{Only, Remedy};
-use crate::cluster::{Class, Member, MemberId, MemberList, Reason};
+use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason};
 use crate::event::EventKind;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::forecast;
 use crate::pipeline::journal::Record;
+use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Reversible, UndoError};
 use crate::pipeline::{Failure, Purpose};
@@ -153,7 +154,7 @@ impl Reversible for AddLearner {
                         // So that a second undo finds the member by its id.
                         run.record(Record::Added { id }).map_err(|f| by_hand(run, &f.message))?;
                     }
-                    if let Err(error) = remove(run, id).await {
+                    if let Err(error) = remove(run, member).await {
                         let waited = match error.class() {
                             Class::Fatal if error.reason != Reason::MemberNotFound => Err(error.to_string()),
                             _ => backoff
@@ -234,9 +235,19 @@ async fn add(run: &mut Run) -> crate::cluster::Result<MemberId> {
     run.noted(answer)
 }
 
-async fn remove(run: &mut Run, id: MemberId) -> crate::cluster::Result<()> {
+async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
+    let id = member.id;
     forecast::tell(run, &Change::Remove(id)).await?;
-    let endpoint = run.leader().await?;
+    let endpoint = if member.learner {
+        run.leader().await?
+    } else {
+        let view = run.observe().await?;
+        match prove(&*run.services.cluster, &view, VoterChange { leaves: Some(id), joins: None }).await? {
+            Proof::Given { leader } => leader,
+            Proof::Missing { reason } => return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new())),
+            Proof::Refused { reason } => return Err(ClusterError::new(Reason::Other, reason, String::new())),
+        }
+    };
     let answer = run.services.cluster.remove(&endpoint, id).await;
     run.noted(answer)
 }
@@ -263,9 +274,8 @@ fn taken_slot(other: &Member) -> String {
 fn slot_failure(text: &str, other: &Member) -> Failure {
     let failure = Failure::new(Outcome::CheckRefused, text);
     let failure = match other.started() {
-        true => {
-            failure.hint(format!("if it stands by on purpose, give it its vote first: `runner promote {}`", other.label()))
-        }
+        true => failure
+            .hint(format!("if it stands by on purpose, give it its vote first: `runner promote {}`", other.argument())),
         false => failure,
     };
     failure.hint(Remedy::remove(other.id, Only::NobodyJoins).to_string())

@@ -13,7 +13,7 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
-use crate::pipeline::{Failure, Finding, Purpose, checks, findings, monitor, peer_ports};
+use crate::pipeline::{Failure, Finding, Purpose, checks, findings, monitor, peer_ports, versions};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -44,6 +44,7 @@ impl Reversible for Check {
                 backoff.wait_out(run, "cannot read the cluster", &error).await?;
             }
         };
+        run.checked = Some(view.list());
         // The platform knows of the nodes, and one of them is that of a member that leaves.
         let (whole, view) = (Arc::clone(&view), run.joined_cluster(&view));
         // The input is checked first: without it the run could not go on, whatever the state of the cluster.
@@ -128,7 +129,7 @@ pub(super) async fn again(run: &mut Run) -> Result<(), Failure> {
 
 async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Failure> {
     let list = view.list();
-    let adoption = run.adoption(&list).await?;
+    let adoption = run.adoption(&whole.list()).await?;
     let version = run.services.launcher.version();
     // A member that is only promoted is known from the beginning, and one that votes already is nobody new.
     let voter = matches!(adoption, Adoption::Voter(_));
@@ -147,6 +148,9 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         only_checked: run.only_checked,
     };
     let mut findings = checks::built_in(view, &run.plan, &adoption, joiner);
+    if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
+        versions::check_downgrade(&*run.services.cluster, view, &mut findings).await;
+    }
     findings.extend(replace::refused(run, whole, &adoption));
     findings.extend(peer_ports::check(&*run.services.cluster, view, ours).await);
     Ok(findings)

@@ -22,7 +22,8 @@ impl Reversible for Lock {
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
         let waited = acquire(run, self.name()).await?;
-        if waited {
+        // Another run may have come and gone since the checks.
+        if waited || run.member_list().await.ok() != run.checked {
             check::again(run).await?;
         }
         Ok(if waited { "free after a wait" } else { "free" }.to_owned())

@@ -10,7 +10,7 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
-use crate::pipeline::proof::{self, Proof};
+use crate::pipeline::proof::{self, Candidate, Proof, VoterChange};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
 use crate::terms::{Outcome, Step};
@@ -27,6 +27,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
     let Some(id) = run.journal.state().member() else {
         return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
     };
+    let candidate = run.candidate(id);
     loop {
         run.check_interrupt()?;
         match is_voter(run, id).await {
@@ -69,10 +70,10 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
         if !run.journal.state().promote_intended {
             run.record(Record::PromoteIntended)?;
         }
-        let proven = prove(run, id).await;
+        let proven = prove(run, &candidate).await;
         let endpoint = match run.noted(proven) {
-            Ok((leader, Proof::Given)) => leader,
-            Ok((_, Proof::Missing { reason })) => {
+            Ok(Proof::Given { leader }) => leader,
+            Ok(Proof::Missing { reason } | Proof::Refused { reason }) => {
                 // The steady period before this has ended, and the leader may be another one.
                 (run.window, run.view) = (Window::default(), None);
                 backoff.wait(run, &reason).await?;
@@ -83,6 +84,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
                 continue;
             }
         };
+        run.check_interrupt()?;
         run.promotion_sent = true;
         let answer = run.services.cluster.promote(&endpoint, id).await;
         match run.noted(answer) {
@@ -107,11 +109,13 @@ pub(super) async fn approved_again(run: &mut Run) -> Result<(), Failure> {
     Sync.run(run).await.map(drop)
 }
 
-/// Returns the leader's endpoint, and whether our member follows it.
-async fn prove(run: &mut Run, id: MemberId) -> ClusterResult<(String, Proof)> {
-    let (leader, url) = (run.leader().await?, run.plan.client_urls.first().cloned().unwrap_or_default());
-    let proof = proof::prove(&*run.services.cluster, &leader, id, &url).await?;
-    Ok((leader, proof))
+/// Proves that the cluster works with our member as a voter.
+async fn prove(run: &mut Run, candidate: &Candidate) -> ClusterResult<Proof> {
+    let view = match run.view.clone() {
+        Some(view) => view,
+        None => run.observe().await?,
+    };
+    proof::prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(candidate) }).await
 }
 
 enum Refused {

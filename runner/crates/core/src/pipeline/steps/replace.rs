@@ -19,7 +19,8 @@ use crate::pipeline::absent::{Returns, listens};
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::observed;
 use crate::pipeline::journal::Record;
-use crate::pipeline::removal::{Successor, While, makes_way, surely_takes_part, takes_part, under_lock};
+use crate::pipeline::liveness::{surely_takes_part, takes_part};
+use crate::pipeline::removal::{While, makes_way, under_lock};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
 use crate::pipeline::{Failure, Finding, Purpose, Replaced};
@@ -67,7 +68,7 @@ impl Reversible for Replace {
         let Some(seen) = view.get(member.id) else {
             // An earlier process of this run may have removed it.
             let ours = run.journal.state().replace_intended;
-            return if ours { Ok(gone(&member)) } else { Err(gone_already(&member).ends(Outcome::CheckRefused)) };
+            return if ours { Ok(gone(&member)) } else { Err(gone_already(run, &member).ends(Outcome::CheckRefused)) };
         };
         if let Some(problem) = taken_slot(run, &view, &member) {
             return Err(problem.ends(Outcome::CheckRefused));
@@ -81,12 +82,16 @@ impl Reversible for Replace {
                 let text = format!("{} stays, as the cluster has {voters} voters", member.label());
                 return Err(Failure::new(Outcome::CheckRefused, text));
             }
+            // A process that hangs cannot be told from one that is starting, so only an operator may
+            // choose to replace it. A watcher has a limit of voters.
+            let is_chosen_as_hanging =
+                run.plan.most_voters.is_none() && run.returns.as_ref().is_some_and(Returns::was_listening);
             // It was down when it was chosen, which may be minutes ago.
-            if listens(&*run.services.cluster, &member).await {
+            if !is_chosen_as_hanging && listens(&*run.services.cluster, &member).await {
                 let text = format!("{} may be starting: something listens at its peer port", member.label());
                 return Err(Failure::new(Outcome::CheckRefused, text));
             }
-            if run.returns.as_ref().is_some_and(Returns::possible) {
+            if !is_chosen_as_hanging && run.returns.as_ref().is_some_and(Returns::possible) {
                 let text = format!("{} may have been started since it was chosen, and stays", member.label());
                 return Err(Failure::new(Outcome::CheckRefused, text));
             }
@@ -106,10 +111,7 @@ impl Reversible for Replace {
         }
         let successor = match self.0 {
             RightBefore::Add => None,
-            RightBefore::Promotion => run.journal.state().member().map(|id| {
-                let url = run.plan.client_urls.first().cloned().unwrap_or_default();
-                Successor { id, url }
-            }),
+            RightBefore::Promotion => run.journal.state().member().map(|id| run.candidate(id)),
         };
         run.record(Record::ReplaceIntended)?;
         removed(run, &member, While::Down { successor }).await
@@ -129,7 +131,7 @@ pub(super) fn refused(run: &Run, view: &View, adoption: &Adoption) -> Option<Fin
             let text = "this node's member is a voter already: the cluster would lose a voter and get no other";
             ("node-is-a-voter", Problem::new(text).hint("run the command on the node that is to join"))
         }
-        _ if view.get(old.id).is_none() => ("replaced-member-gone", gone_already(old)),
+        _ if view.get(old.id).is_none() => ("replaced-member-gone", gone_already(run, old)),
         _ => (
             "learner-slot-taken",
             taken_slot(run, view, old).filter(|_| run.plan.replaces.as_ref().is_some_and(|old| old.first))?,
@@ -169,12 +171,9 @@ async fn removed(run: &mut Run, old: &Member, condition: While) -> Result<String
     if view.get(old.id).is_none() {
         return Ok(gone(old));
     }
-    // The member itself is not asked: it may be down, and it does not learn of its own removal.
-    let others = view.members.iter().filter(|other| other.member.id != old.id);
-    let others: Vec<String> = others.filter_map(|other| other.endpoint.clone()).collect();
     let (cluster, lock, mut requested) = (Arc::clone(&run.services.cluster), Arc::clone(&run.services.lock), false);
     let cancel = run.cancel.clone();
-    let ended = under_lock(&*cluster, &*lock, &others, old, condition, &cancel, &mut requested).await;
+    let ended = under_lock(&*cluster, Some(&*lock), &view, old, condition, &cancel, &mut requested).await;
     run.view = None;
     match ended {
         Err(mut failure) if failure.outcome != Outcome::Overtaken => {
@@ -197,15 +196,26 @@ fn taken_slot(run: &Run, view: &View, old: &Member) -> Option<Problem> {
     if run.plan.purpose == Purpose::Promotion {
         return None;
     }
-    let blocks = |m: &&Member| m.learner && m.id != old.id && !m.has_peer_urls(&run.plan.peer_urls);
-    let learner = view.members.iter().map(|seen| &seen.member).find(blocks)?;
-    let text =
-        format!("{} is a learner, and etcd allows only one by default: this node could not be added", learner.label());
-    Some(Problem::new(text).hint(format!(
-        "`runner remove {}` and then `runner promote {}` give that learner the place",
-        old.id,
-        learner.label()
-    )))
+    let is_other_learner = |m: &Member| m.learner && m.id != old.id && !m.has_peer_urls(&run.plan.peer_urls);
+    let learners: Vec<_> = view.members.iter().filter(|seen| is_other_learner(&seen.member)).collect();
+    // etcd does not report its limit, but a new member starts only if its own limit has room.
+    let limit = run.services.launcher.max_learners();
+    let learner = learners.iter().max_by_key(|seen| seen.healthy()).filter(|_| learners.len() >= limit)?;
+
+    let label = learner.member.label();
+    let text = format!(
+        "{label} is a learner, and this node's etcd would allow only {limit} (--max-learners), so it may not be added"
+    );
+    let way_on = if learner.healthy() && old.voter() {
+        format!("`runner promote {} --replace {}` gives that learner the place", learner.member.argument(), old.id)
+    } else {
+        format!("if {label} is not needed any more, `runner remove {}` makes room", learner.member.id)
+    };
+    Some(
+        Problem::new(text).hint(format!(
+            "{way_on}; or, if the members allow more learners, give their limit: --etcd-arg=--max-learners=N"
+        )),
+    )
 }
 
 /// Says that the learner which was to take a lost voter's place was promoted by somebody else.
@@ -213,7 +223,9 @@ fn takes_no_place(run: &Run) -> Problem {
     Problem::new(format!("{} is a voter already, and takes nobody's place", run.plan.name))
 }
 
-fn gone_already(member: &Member) -> Problem {
-    Problem::new(format!("somebody else has removed {} already", member.label()))
-        .hint("`runner join` adds this node beside the other members")
+fn gone_already(run: &Run, member: &Member) -> Problem {
+    Problem::new(format!("somebody else has removed {} already", member.label())).hint(match run.plan.purpose {
+        Purpose::Promotion => "if the cluster still needs a voter, promote the learner without --replace",
+        _ => "if the cluster still needs a voter, `runner join` adds this node beside the other members",
+    })
 }

@@ -1,16 +1,16 @@
-//! The step verify: every voter that answers sees the new voter, and the new voter serves a linearizable read.
+//! The step verify: every healthy voter sees the new voter, and the new voter serves a linearizable read.
 
 use std::sync::Arc;
 
 use futures::future::join_all;
 
-use crate::cluster::{MemberId, View};
+use crate::cluster::{MemberId, MemberView, View};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
 use crate::terms::{Outcome, Step};
 
-/// Waits until all voters that answer agree. There is no undo: for a voter, the step can only be repeated.
+/// Waits until all healthy voters agree. There is no undo: for a voter, the step can only be repeated.
 pub(in crate::pipeline) async fn verify(run: &mut Run) -> Result<String, Failure> {
     let mut backoff = Backoff::new(Step::Verify, run.plan.timeouts.verify);
     loop {
@@ -18,7 +18,7 @@ pub(in crate::pipeline) async fn verify(run: &mut Run) -> Result<String, Failure
         let reason = match run.observe().await {
             Ok(view) => match ours(run, &view) {
                 Some(id) => match disagreement(run, &view, id).await {
-                    None => return Ok(agreement(&view)),
+                    None => return Ok(agreement(run, &view)),
                     Some(reason) => reason,
                 },
                 None => return Err(gone(run)),
@@ -32,11 +32,17 @@ pub(in crate::pipeline) async fn verify(run: &mut Run) -> Result<String, Failure
     }
 }
 
-/// Says how many voters agree. Those that do not answer were not asked.
-fn agreement(view: &View) -> String {
-    let (all, asked) = (view.voters().count(), view.voters().filter(|m| m.status.is_ok()).count());
+/// Says how many voters agree.
+fn agreement(run: &Run, view: &View) -> String {
+    let (all, asked) = (view.voters().count(), view.voters().filter(|m| is_asked(run, m)).count());
     let of = if asked == all { String::new() } else { format!(" of {all}") };
     format!("{asked}{of} voters agree, and it serves reads")
+}
+
+/// Whether this voter must see the new one. The run must not depend on a voter that is unwell, or on
+/// the one that it replaces.
+fn is_asked(run: &Run, voter: &MemberView) -> bool {
+    voter.healthy() && run.leaves_last().is_none_or(|old| old.id != voter.member.id)
 }
 
 fn ours(run: &Run, view: &View) -> Option<MemberId> {
@@ -61,9 +67,7 @@ async fn disagreement(run: &Run, view: &Arc<View>, id: MemberId) -> Option<Strin
     }
     let cluster = &run.services.cluster;
     let url = ours.endpoint.clone().unwrap_or_default();
-    // Members that do not answer are not asked. The checks before the join have reported those that were silent then
-    // (`voter-silent`).
-    let others = view.voters().filter(|m| m.status.is_ok()).filter_map(|m| Some((m.member.label(), m.endpoint.clone()?)));
+    let others = view.voters().filter(|m| is_asked(run, m)).filter_map(|m| Some((m.member.label(), m.endpoint.clone()?)));
     let lists = join_all(others.map(|(who, endpoint)| async move { (who, cluster.member_list(&endpoint).await) }));
     let (read, lists) = tokio::join!(cluster.linearizable_read(&url), lists);
     if let Err(error) = read {

@@ -188,5 +188,7 @@ async fn alarms_are_told_and_refuse_what_they_refuse() {
 
     simulation.incident(Incident::Disarm);
     simulation.incident(Incident::Alarm("node-2".to_owned(), runner_core::cluster::AlarmKind::Corrupt));
-    assert_eq!(cluster.linearizable_read(&at).await.unwrap_err().message, "etcdserver: corrupt cluster");
+    cluster.linearizable_read(&at).await.unwrap();
+    let error = runner_core::pipeline::JoinLock::try_acquire(&*lock, &at).await.unwrap_err();
+    assert_eq!(error.message, "etcdserver: corrupt cluster");
 }

@@ -132,6 +132,15 @@ impl Counting {
         if let Some(why) = read_by_all(run.services.launcher.etcd_compares(), source.db_size) {
             return Err(Failure::new(Outcome::CheckRefused, why));
         }
+        if let Some(old) = run.plan.replaces.as_ref().filter(|_| run.services.launcher.etcd_compares())
+            && old.member.has_peer_urls(&run.plan.peer_urls)
+        {
+            let why = format!(
+                "a copy would list {} at this node's address, and etcd would wait for it at its start",
+                old.member.label()
+            );
+            return Err(Failure::new(Outcome::CheckRefused, why));
+        }
         let index = log_end(run, &source).await?;
         Ok(Self { source, takes, began: Instant::now(), index })
     }

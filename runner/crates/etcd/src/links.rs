@@ -1,0 +1,129 @@
+//! What members know of each other beyond `etcd_network_active_peers`.
+//!
+//! That gauge is not enough (server/etcdserver/api/rafthttp). It stays up for a frozen process, and
+//! for good if the peer was counted twice. It also rises when the *other* side connects, and falls
+//! again only when the member's own attempt has timed out.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use tokio::net::lookup_host;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::CONNECT_TIMEOUT;
+use super::metrics::{connection, page, sample};
+use runner_core::cluster::{Member, MemberId, Result};
+
+/// The pause between two readings: two heartbeats with etcd's defaults.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A member is silent if the leader has heard from others in this many readings, and not from it.
+const MISSED_READINGS: usize = 4;
+/// How long to listen at most: three heartbeats of a cluster that is tuned for a slow network.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
+/// The state of an established connection in the kernel's tables.
+const TCP_ESTABLISHED: &str = "01";
+
+/// Whether the bytes that the member at this URL has received from another one grow.
+pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberId) -> Result<Option<bool>> {
+    let received = |page: &str, from: &str| sum(page, &format!("etcd_network_peer_received_bytes_total{{From=\"{from}"));
+    let from_other = |page: &str| received(page, &format!("{other}\""));
+    // The keep-alive messages of connections have the sender 0.
+    let from_all = |page: &str| received(page, "") - received(page, "0\"");
+
+    let mut last = page(http, url).await?;
+    if connection(&last, other).is_none() {
+        return Ok(None);
+    }
+    let began = Instant::now();
+    let mut missed = 0;
+    let mut has_led = is_leader(&last);
+    while began.elapsed() < LISTEN_TIMEOUT && !(has_led && missed >= MISSED_READINGS) {
+        sleep(POLL_INTERVAL).await;
+        let now = page(http, url).await?;
+        if from_other(&now) > from_other(&last) {
+            return Ok(Some(true));
+        }
+        missed += usize::from(from_all(&now) > from_all(&last));
+        has_led &= is_leader(&now);
+        last = now;
+    }
+    Ok(has_led.then_some(false))
+}
+
+/// Whether the voter at this URL is known to have connected to the learner's peer port. The
+/// learner's own machine shows that at once, and the voter's probes from 5 s after the add on.
+pub(super) async fn has_dialled(http: &reqwest::Client, url: &str, voter: &Member, learner: &Member) -> bool {
+    let sources = resolve(&voter.peer_urls).await;
+    let targets = resolve(&learner.peer_urls).await;
+    for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
+        let table = tokio::fs::read_to_string(table).await.unwrap_or_default();
+        let mut connections = table.lines().filter_map(parse_connection);
+        if connections
+            .any(|(local, remote)| targets.contains(&local) && sources.iter().any(|source| source.ip() == remote.ip()))
+        {
+            return true;
+        }
+    }
+    let round_trips = format!("etcd_network_peer_round_trip_time_seconds_sum{{To=\"{}\"", learner.id);
+    page(http, url).await.is_ok_and(|page| sum(&page, &round_trips) > 0.0)
+}
+
+fn is_leader(page: &str) -> bool {
+    sum(page, "etcd_server_is_leader ") > 0.0
+}
+
+/// Adds up the samples whose lines begin with this text.
+fn sum(page: &str, prefix: &str) -> f64 {
+    page.lines().filter(|line| line.starts_with(prefix)).filter_map(sample).map(|(_, value)| value).sum()
+}
+
+/// Returns the host and port of a peer URL.
+pub(super) fn authority(url: &str) -> &str {
+    url.split_once("://").map_or(url, |(_, address)| address).trim_end_matches('/')
+}
+
+async fn resolve(urls: &[String]) -> Vec<SocketAddr> {
+    let mut addresses = Vec::new();
+    for url in urls {
+        if let Ok(Ok(found)) = timeout(CONNECT_TIMEOUT, lookup_host(authority(url))).await {
+            addresses.extend(found);
+        }
+    }
+    addresses
+}
+
+/// Reads the local and the remote address of an established connection (proc_net(5)).
+fn parse_connection(line: &str) -> Option<(SocketAddr, SocketAddr)> {
+    let mut fields = line.split_whitespace().skip(1);
+    let local = parse_address(fields.next()?)?;
+    let remote = parse_address(fields.next()?)?;
+    (fields.next()? == TCP_ESTABLISHED).then_some((local, remote))
+}
+
+/// The kernel prints each four bytes of an address as a number in the machine's byte order.
+fn parse_address(text: &str) -> Option<SocketAddr> {
+    let (address, port) = text.split_once(':')?;
+    let mut bytes = Vec::new();
+    for start in (0..address.len()).step_by(8) {
+        bytes.extend(u32::from_str_radix(address.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
+    }
+    let v4 = <[u8; 4]>::try_from(bytes.as_slice()).map(IpAddr::from);
+    let ip = v4.or_else(|_| <[u8; 16]>::try_from(bytes.as_slice()).map(IpAddr::from)).ok()?;
+    Some(SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[cfg(target_endian = "little")]
+    fn established_connections_are_read_from_both_tables() {
+        let expected = Some(("10.0.0.2:2380".parse().unwrap(), "10.0.0.1:40000".parse().unwrap()));
+        assert_eq!(parse_connection("  7: 0200000A:094C 0100000A:9C40 01 0"), expected);
+        let mapped = "7: 0000000000000000FFFF00000200000A:094C 0000000000000000FFFF00000100000A:9C40 01 0";
+        assert_eq!(parse_connection(mapped), expected);
+        assert_eq!(parse_connection("  7: 0200000A:094C 0100000A:9C40 03 0"), None, "a half-open one");
+        assert_eq!(parse_connection("  sl  local_address rem_address   st"), None);
+    }
+}

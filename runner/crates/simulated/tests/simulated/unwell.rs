@@ -1,0 +1,183 @@
+//! Every operation on a cluster that works although something is wrong with it.
+
+use std::time::Duration;
+
+use runner_core::cluster::{AlarmKind, Member, Reason, View};
+use runner_core::pipeline::{Conclusion, Operation, Purpose, Replaced, plan_replacement};
+use runner_core::terms::Outcome;
+use runner_simulated::world::{NODE, VERSIONS, World, virtually};
+use runner_simulated::{Fault, Faults, Incident, Op, Simulation, When};
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Command {
+    Join,
+    Promote,
+    /// With the number of a voter. The first one leads.
+    Remove(usize),
+    Replace(usize),
+}
+
+pub(crate) fn node(number: usize) -> String {
+    format!("node-{number}")
+}
+
+pub(crate) fn voter(world: &World, number: usize) -> Member {
+    world.simulation.baseline().members.remove(number - 1)
+}
+
+/// Returns a world whose next run is this command.
+fn prepare(command: Command, version: &str, voters: usize, write_rate: u64) -> World {
+    let mut world = World::new(Simulation::builder().version(version).voters(voters).write_rate(write_rate).seed(7));
+    if let Command::Remove(number) | Command::Replace(number) = command {
+        world.plan_mut().replaces = Some(Replaced { member: voter(&world, number), first: false });
+    }
+    if command == Command::Promote {
+        world.plan_mut().purpose = Purpose::Standby;
+        assert_eq!(run(&world).outcome, Outcome::StandingBy);
+        world.forget_the_run();
+    }
+    world.plan_mut().purpose = match command {
+        Command::Promote => Purpose::Promotion,
+        Command::Remove(_) => Purpose::Removal,
+        Command::Join | Command::Replace(_) => Purpose::Voter,
+    };
+    world
+}
+
+fn run(world: &World) -> Conclusion {
+    virtually(world.run(Operation::Join))
+}
+
+/// Faults of which none stops a cluster of three or five voters.
+fn faults() -> Vec<Vec<Incident>> {
+    let supervise = |node| Incident::Supervise { node, founds: false };
+    vec![
+        vec![Incident::Freeze(node(3))],
+        vec![Incident::Cut(node(2), node(3))],
+        vec![Incident::Cut(node(1), node(3))],
+        vec![Incident::Cut(node(2), NODE.to_owned())],
+        vec![Incident::BlockInbound(NODE.to_owned())],
+        vec![Incident::BlockInbound(node(3))],
+        vec![Incident::Alarm(node(3), AlarmKind::Corrupt)],
+        vec![Incident::Alarm(node(2), AlarmKind::Nospace)],
+        vec![supervise(node(3)), Incident::Crash(node(3))],
+        vec![supervise(NODE.to_owned()), Incident::CrashNewcomer],
+        vec![Incident::Supervise { node: node(3), founds: true }, Incident::Wipe(node(3))],
+    ]
+}
+
+/// Runs the command with a fault that begins at this call, and judges what it did and said.
+fn run_with_fault(world: &World, command: Command, fault: &[Incident], call: u64) -> bool {
+    for incident in fault {
+        world.simulation.schedule(When::AnyCall((world.simulation.calls() + call) as usize), incident.clone());
+    }
+    let end = run(world);
+    world.wait(Duration::from_secs(30));
+
+    let context = || format!("{command:?}, {fault:?} at call {call}: {end:?}\n{}", world.story());
+    assert_eq!(world.others_are_whole(), Ok(()), "{}", context());
+    assert!(call > 1 || world.simulation.quorum_lost().is_zero(), "{}", context());
+    let list = world.simulation.members();
+    let has_joined = list.voters().any(|member| member.name == NODE);
+    let has_left = world.plan().replaces.as_ref().map(|old| list.get(old.member.id).is_none());
+    let is_true = match end.outcome {
+        Outcome::Joined => has_joined && has_left != Some(false),
+        Outcome::Removed => has_left == Some(true),
+        Outcome::Stuck => !matches!(command, Command::Remove(_)) && !end.hints.is_empty(),
+        _ => (!has_joined && has_left != Some(true)) || end.message.contains("was requested"),
+    };
+    assert!(is_true, "{}", context());
+    end.outcome.exit_status() == 0
+}
+
+#[test]
+fn no_command_harms_an_unwell_cluster() {
+    use Command::{Join, Promote, Remove, Replace};
+    for command in [Join, Promote, Remove(1), Remove(2), Replace(1), Replace(2)] {
+        let mut ends = Vec::new();
+        for (version, voters, write_rate) in [(VERSIONS[1], 3, 0), (VERSIONS[3], 3, 200), (VERSIONS[2], 5, 200)] {
+            let calm = prepare(command, version, voters, write_rate);
+            let before = calm.simulation.calls();
+            assert_eq!(run(&calm).outcome.exit_status(), 0, "{command:?}");
+            assert_eq!(calm.simulation.leaderless(), Duration::ZERO, "{command:?}");
+            let calls = calm.simulation.calls() - before;
+            for fault in faults() {
+                // The changes of the voters come at the end.
+                for call in (1..=calls).filter(|call| call % 13 == 1 || call + 50 > calls) {
+                    ends.push(run_with_fault(&prepare(command, version, voters, write_rate), command, &fault, call));
+                }
+            }
+        }
+        assert!(ends.contains(&true) && ends.contains(&false), "{command:?}");
+    }
+}
+
+/// Without metrics, only the proof under the new leader shows the cut.
+#[test]
+fn a_leader_that_alone_reaches_all_voters_stays_and_leads() {
+    for has_metrics in [true, false] {
+        let world = prepare(Command::Remove(1), VERSIONS[3], 3, 0);
+        world.simulation.incident(Incident::Cut(node(2), node(3)));
+        if !has_metrics {
+            world.simulation.incident(Incident::Refuse(Op::Metrics, Reason::Unreachable));
+        }
+        assert_eq!(run(&world).outcome, Outcome::CheckRefused, "{}", world.story());
+        assert_eq!(world.simulation.leader(), Some(voter(&world, 1).id));
+        assert_eq!(world.simulation.count(Op::MoveLeader) == 0, has_metrics);
+    }
+}
+
+#[test]
+fn a_handover_that_fails_once_costs_no_election() {
+    for fault in [Fault::AnswerLost, Fault::ConnectionLost, Fault::Fail(Reason::Unreachable), Fault::Fail(Reason::Unknown)] {
+        let mut world = World::of(VERSIONS[3], 3, Faults::none().at(Op::MoveLeader, 1, fault));
+        world.plan_mut().purpose = Purpose::Removal;
+        world.plan_mut().replaces = Some(Replaced { member: voter(&world, 1), first: false });
+        assert_eq!(run(&world).outcome, Outcome::Removed, "{fault:?}\n{}", world.story());
+        assert_eq!(world.simulation.leaderless(), Duration::ZERO);
+    }
+}
+
+#[test]
+fn a_voter_with_a_hanging_disk_leaves_first_even_if_nobody_writes() {
+    let mut world = prepare(Command::Replace(3), VERSIONS[1], 3, 0);
+    world.simulation.incident(Incident::Freeze(node(3)));
+    let planned = virtually(async {
+        let view = View::observe(&*world.cluster(), &world.simulation.endpoints()).await.unwrap();
+        plan_replacement(&*world.cluster(), &view, voter(&world, 3).id).await.unwrap()
+    });
+    assert!(planned.first);
+    world.plan_mut().replaces = Some(planned);
+    assert_eq!(run(&world).outcome, Outcome::Joined, "{}", world.story());
+}
+
+#[test]
+fn a_second_cluster_with_the_same_ids_is_refused_in_any_order() {
+    for is_removed in [true, false] {
+        let world = prepare(Command::Remove(1), VERSIONS[3], 3, 200);
+        world.simulation.incident(Incident::Supervise { node: node(1), founds: true });
+        if is_removed {
+            assert_eq!(run(&world).outcome, Outcome::Removed);
+        }
+        world.simulation.incident(Incident::Wipe(node(1)));
+        world.wait(Duration::from_secs(20));
+
+        let mut endpoints = world.simulation.endpoints();
+        for _ in 0..3 {
+            endpoints.rotate_left(1);
+            let error = virtually(View::observe(&*world.cluster(), &endpoints)).unwrap_err();
+            assert_eq!(error.reason, Reason::ClusterIdMismatch);
+        }
+        let view = virtually(View::observe(&*world.cluster(), &endpoints[1..])).unwrap();
+        assert_eq!(view.healthy_voters(), 2);
+    }
+}
+
+#[test]
+fn a_removal_that_has_queued_behind_another_one_is_refused() {
+    let first = prepare(Command::Remove(2), VERSIONS[3], 3, 200);
+    let mut second = first.beside("run-2");
+    second.plan_mut().replaces = Some(Replaced { member: voter(&first, 3), first: false });
+    let ends = virtually(async { tokio::join!(first.run(Operation::Join), second.run(Operation::Join)) });
+    assert_eq!(first.simulation.members().voters().count(), 2, "{ends:?}");
+}
