@@ -38,7 +38,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 /// Checks whether this node, or any worker, would be accepted now.
 pub(super) async fn check(prepared: Prepared, role: NodeRole, context: &Context) -> Result<Outcome, Failure> {
     let Prepared { plan, run_config, .. } = prepared;
-    let readers = Readers::new(context);
+    let readers = Readers::new(context, &context.commands.for_run(&plan.endpoints, &run_config.trust));
     let printer = context.printer;
     // Nothing is written to Kubernetes: a check changes nothing there, either.
     let session = run_config.session(&plan, false, readers.sink.clone());

@@ -2,6 +2,7 @@
 
 use super::defaults::Defaults;
 use super::exit_status::ExitStatus;
+use super::printed_commands::PrintedCommands;
 use crate::pipeline::Failure;
 use crate::report::{ColorChoice, Printer};
 
@@ -35,6 +36,7 @@ pub(super) struct Context {
     pub(super) global: Global,
     pub(super) printer: Printer,
     pub(super) defaults: Defaults,
+    pub(super) commands: PrintedCommands,
 }
 
 /// How a subcommand ended. A failure is printed once, at the end of the program.

@@ -42,21 +42,28 @@ pub(super) async fn execute_until(
     context: &Context,
     begins: impl FnOnce(&mut Services) -> Interrupt,
 ) -> Result<Outcome, Failure> {
-    let readers = Readers::new(context);
+    let mut commands = context.commands.for_run(&plan.endpoints, &run_config.trust);
+    if let Some((_, setup)) = &journal.state().begun {
+        commands.restore(setup, run_config.policy.is_some() || !run_config.plugins.is_empty());
+    }
+    let readers = Readers::new(context, &commands);
     let printer = context.printer;
     let recording = state.recording_file(&plan.run);
     let recorder = recorder(&recording, &plan.run, run_config, printer);
     let to = recorder.clone().map(|recorder| recorder as Arc<dyn Recorder>);
     let session = run_config.session(&plan, operation != Operation::Join, readers.sink.clone());
     let sink: Arc<dyn EventSink> = match &session {
-        Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), session.reporter()])),
+        Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
         None => readers.sink.clone(),
     };
     let program = &context.defaults.distribution;
     let mut services = run_config.services(&plan, program, sink, to, session.as_ref(), move |text| printer.say(&text))?;
+    services.policy = commands.before(services.policy);
+    services.monitors = services.monitors.map(|monitors| commands.before(monitors) as _);
     let interrupt = begins(&mut services);
     let run = plan.run.clone();
-    let kept = serde_json::to_value(run_config).unwrap_or_default();
+    let mut kept = serde_json::to_value(run_config).unwrap_or_default();
+    commands.store(&mut kept);
     let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;
     if let Some(session) = session {
         // A journal that cannot be read counts as unfinished, as the operator has to look at it.

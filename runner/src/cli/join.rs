@@ -273,7 +273,12 @@ mod tests {
         let line =
             std::iter::once("runner").chain(paths.iter().map(String::as_str)).chain(fixed).chain(more.iter().copied());
         let global = Global { output: Output::Text, color: ColorChoice::Never, verbose: 0 };
-        let context = Context { global, printer: Printer::detect(ColorChoice::Never), defaults: Defaults::built_in() };
+        let context = Context {
+            global,
+            printer: Printer::detect(ColorChoice::Never),
+            defaults: Defaults::built_in(),
+            commands: Default::default(),
+        };
         Line::parse_from(line).join.prepare(true, &context).await
     }
 

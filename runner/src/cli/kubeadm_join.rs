@@ -111,7 +111,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let trusted = trust(&args.join, &defaults, &documents).lost().is_none();
     let can_check = trusted && has("manifests") && finds;
     let plan = Plan::driven(&input, &done, can_check);
-    let context = Context { global: context.global, printer: context.printer, defaults };
+    let context = Context { defaults, ..context.clone() };
     let mut node_join = NodeJoin {
         join: &args.join,
         purpose: &args.purpose,
@@ -328,9 +328,9 @@ impl NodeJoin<'_> {
              configuration must be valid then",
             shell(&again)
         ));
-        printer.say(
-            "`runner remove` removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
-        );
+        printer.say(&self.context.commands.complete(
+            "`runner leave` removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
+        ));
     }
 
     fn say_how_kubeadm_stands(&self) {

@@ -10,7 +10,7 @@ use tracing_subscriber::EnvFilter;
 
 use self::context::{CommandResult, Context, Global};
 use self::defaults::Defaults;
-use self::program_name::with_program_name;
+use self::printed_commands::PrintedCommands;
 use crate::distribution::Distribution;
 use crate::pipeline::Failure;
 use crate::report::Printer;
@@ -45,9 +45,9 @@ mod plugin;
 mod plugin_args;
 mod plugin_entries;
 mod policy;
+mod printed_commands;
 mod profile;
 mod profile_rules;
-mod program_name;
 mod promote;
 mod promotions;
 mod purpose_args;
@@ -149,15 +149,18 @@ Exit status:
     1  a bug in runner
     2  the arguments or files cannot be used; nothing was changed
     3  a plugin's test failed, or a replayed run gave different answers
-   10  a built-in check refused; the cluster is as it was
-   11  a plugin refused; the cluster is as it was
-   12  a plugin failed to answer; the cluster is as it was
-   13  the cluster (or a registry) could not be reached; the cluster is as it was
-   14  something took too long; the changes were undone
-   15  something failed; the changes were undone
+   10  a built-in check refused
+   11  a plugin refused
+   12  a plugin failed to answer
+   13  the cluster (or a registry) could not be reached
+   14  something took too long
+   15  something failed
    16  stuck: an operator must act; the message says what to do
-   17  overtaken: the node now belongs to another member; nothing was changed, and the run is closed
-  130  interrupted; undone or resumable, as the message says";
+   17  overtaken: somebody else has taken over the node or removed the member; the run is closed
+  130  interrupted; undone or resumable, as the message says
+
+After 10 to 15 the members are as they were, unless the message says that a replaced member has left, or that a removal or a \
+promotion was requested and may still take effect.";
 
 /// Parses the process's arguments, runs the command and returns its exit status.
 ///
@@ -174,7 +177,6 @@ impl Distribution {
 }
 
 fn run(distribution: Distribution) -> ExitCode {
-    let name = distribution.name();
     // An unreadable profile is reported once the arguments are parsed. The help then shows the built-in defaults.
     let named = std::env::var_os(PROFILE_VARIABLE).map(PathBuf::from);
     let helpful = active_profile::defaults(&distribution, named)
@@ -188,9 +190,10 @@ fn run(distribution: Distribution) -> ExitCode {
     let printer = Printer::detect(cli.global.color);
     trace(cli.global.verbose);
     core_files::forbid();
+    let commands = PrintedCommands::new(&command, &matches);
     let failed = |failure: &Failure| {
-        let hints: Vec<String> = failure.hints.iter().map(|hint| with_program_name(hint, name)).collect();
-        printer.print_error(&with_program_name(&failure.message, name), &hints);
+        let problem = commands.complete_problem(failure);
+        printer.print_error(&problem.message, &problem.hints);
         ExitCode::from(failure.outcome.exit_status())
     };
     let defaults = active_profile::defaults(&distribution, cli.profile).and_then(|defaults| {
@@ -210,7 +213,7 @@ fn run(distribution: Distribution) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let context = Context { global: cli.global, printer, defaults };
+    let context = Context { global: cli.global, printer, defaults, commands: commands.clone() };
     let ended = runtime.block_on(cli.command.run(&context));
     // Threads that still compile plugins must not delay the exit.
     runtime.shutdown_background();

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::context::{Context, Output};
-use super::program_name::ProgramName;
+use super::printed_commands::PrintedCommands;
 use crate::event::{Event, EventKind, EventSink};
 use crate::report::{Background, Fanout, Json, RunRecord};
 
@@ -29,14 +29,14 @@ pub(super) struct Readers {
 
 impl Readers {
     /// Creates the readers that the command line asks for.
-    pub(super) fn new(context: &Context) -> Self {
+    pub(super) fn new(context: &Context, commands: &PrintedCommands) -> Self {
         let background = Arc::new(match context.global.output {
             Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());
         let sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
-        let sink = ProgramName::before(Arc::new(sink), context.defaults.distribution.name());
+        let sink = commands.before(Arc::new(sink));
         let sink = Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())) });
         Self { sink, record, background }
     }

@@ -47,11 +47,13 @@ pub fn to_ascii(text: &str) -> String {
 }
 
 /// Breaks text at spaces into lines of at most `width` columns. A word that is wider is broken anywhere.
+///
+/// A command with flags, in backquotes, is never broken: a shell would run its first line without them.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let width = width.max(8);
     let mut lines = vec![String::new()];
     let mut column = 0;
-    for word in text.split(' ').filter(|w| !w.is_empty()) {
+    for word in split_words(text) {
         let wide = measure_text_width(word);
         if column > 0 && column + 1 + wide > width {
             lines.push(String::new());
@@ -61,7 +63,7 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
             push(&mut lines, " ");
             column += 1;
         }
-        if wide <= width {
+        if wide <= width || word.contains(' ') {
             push(&mut lines, word);
             column += wide;
             continue;
@@ -79,6 +81,21 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
         }
     }
     lines
+}
+
+/// Splits text at spaces, except within a command with flags.
+fn split_words(text: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut rest = text.trim_start_matches(' ');
+    while !rest.is_empty() {
+        let quoted = rest.strip_prefix('`').and_then(|after| after.split_once('`'));
+        let command = quoted.map(|(command, _)| command).filter(|command| command.contains(" --"));
+        let from = command.map_or(0, |command| command.len() + 1);
+        let end = rest[from..].find(' ').map_or(rest.len(), |space| from + space);
+        words.push(&rest[..end]);
+        rest = rest[end..].trim_start_matches(' ');
+    }
+    words
 }
 
 /// Joins the items by commas and breaks them into lines. A break falls between items, or within one only if it is wider
@@ -132,6 +149,12 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_command_with_flags_stays_on_one_line() {
+        let lines = wrap("run `runner promote a --plugins='b  c'`, and wait", 12);
+        assert_eq!(lines, ["run", "`runner promote a --plugins='b  c'`,", "and wait"]);
+    }
 
     #[test]
     fn escape_sequences_do_not_reach_the_terminal() {

@@ -97,7 +97,7 @@ impl Watched {
         // The large futures are boxed, so that a cluster takes their memory only while they run.
         let Some(cluster) = stop.undo.run_until_cancelled(Box::pin(self.find())).await else { return Ok(()) };
         let (mut cluster, mut read) = (cluster?, Instant::now());
-        let say = sayer(self.printer());
+        let say = sayer(&self.context);
         say(std::mem::take(&mut self.begins));
         let reader = self.promotions.kubernetes.as_ref().map(|settings| NodeReader::new(settings.kubeconfig.clone()));
         let nodes = reader.map(|reader| Arc::new(reader) as Arc<dyn NodeSource>);
@@ -164,7 +164,7 @@ impl Watched {
         in_place_of: Option<Member>,
         stop: &Interrupt,
     ) {
-        let say = sayer(self.printer());
+        let say = sayer(&self.context);
         self.promotions.endpoints = watcher.endpoints().to_vec();
         let interrupt = Interrupt { undo: stop.undo.child_token(), leave: stop.leave.child_token() };
         let consent = Arc::new(watcher.consent(&learner.member, in_place_of.as_ref()));
@@ -214,7 +214,7 @@ impl Watched {
 
     /// Looks for members that nobody runs, as far as that was asked for. Returns a learner that is to be removed.
     async fn look_for_absent(&mut self, watcher: &mut Watcher, cluster: &EtcdCluster) -> Option<Member> {
-        let say = sayer(self.printer());
+        let say = sayer(&self.context);
         let mut learner = None;
         if let Some(unstarted) = &mut self.unstarted {
             // If it cannot be removed, it gets its time again.
@@ -234,7 +234,7 @@ impl Watched {
 
     /// Removes a learner that nobody has started, if that is still so.
     async fn evict(&mut self, watcher: &Watcher, learner: Member, stop: &Interrupt) {
-        sayer(self.printer())(format!("removing the learner {}, which nobody has started", learner.label()));
+        sayer(&self.context)(format!("removing the learner {}, which nobody has started", learner.label()));
         self.promotions.endpoints = watcher.endpoints().to_vec();
         let removal = self.promotions.remove(
             Replaced { member: learner, first: true },
@@ -250,8 +250,10 @@ impl Watched {
 }
 
 /// Returns a function that prints one line. Names and errors in it come from the cluster.
-fn sayer(printer: Printer) -> impl Fn(String) + Sync {
-    move |text| printer.say(&printer.stderr.style.clean(&text))
+fn sayer(context: &Context) -> impl Fn(String) + Sync + use<> {
+    let printer = context.printer;
+    let commands = context.commands.clone();
+    move |text| printer.say(&printer.stderr.style.clean(&commands.complete(&text)))
 }
 
 /// Returns one of these members that nobody has run for too long, if there is one.
