@@ -138,6 +138,11 @@ impl ClusterArgs {
         Self { endpoints: entry.endpoints.clone(), trust, kubernetes: KubernetesArgs::only(entry.kubeconfig.clone()) }
     }
 
+    /// Whether the operator has named the cluster, so that it is not looked for through Kubernetes.
+    pub(super) fn has_endpoints(&self) -> bool {
+        self.endpoints.iter().any(|endpoint| !endpoint.trim().is_empty())
+    }
+
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
     pub(super) async fn found(&self, kubernetes: Option<&KubernetesSettings>) -> Result<Found, Failure> {
         self.trust.check()?;
@@ -154,6 +159,27 @@ impl ClusterArgs {
 }
 
 impl TrustArgs {
+    /// Takes what the arguments do not say from the connection that a journal has kept.
+    pub(super) fn fall_back_to(&mut self, stored: &Trust) {
+        if let (None, Some(user)) = (User::named(self.user.as_deref(), None), &stored.user) {
+            self.user = Some(user.name().to_owned());
+            self.password_file.clone_from(&user.password_file);
+        }
+        if self.pki_dir.is_some() || self.plain().clients {
+            return;
+        }
+        if stored.insecure && self.cacert.is_none() && self.cert.is_none() {
+            self.insecure.get_or_insert(Insecure::Clients);
+        }
+        if self.cacert.is_none() {
+            self.cacert.clone_from(&stored.ca);
+        }
+        if self.cert.is_none() {
+            self.cert.clone_from(&stored.cert);
+            self.key.clone_from(&stored.key);
+        }
+    }
+
     /// Returns which connections use plain HTTP.
     pub(super) fn plain(&self) -> Plain {
         let is = |one: Insecure| self.insecure.is_some_and(|which| which == Insecure::All || which == one);

@@ -18,7 +18,7 @@ pub(super) const PASSWORD: &str = "ETCDCTL_PASSWORD";
 #[serde(rename_all = "camelCase")]
 pub(super) struct User {
     name: String,
-    password_file: Option<PathBuf>,
+    pub(super) password_file: Option<PathBuf>,
 }
 
 impl User {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::context::Context;
+use super::installed::forbid_bootstraps;
 use super::output::Readers;
 use super::run_config::RunConfig;
 use super::signals;
 use super::state_dir::MemberState;
 use crate::event::EventSink;
-use crate::launch::blocking;
+use crate::launch::{PodRestart, blocking};
 use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services, execute};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
@@ -28,6 +29,7 @@ pub(super) async fn execute_run(
     state: &MemberState,
     context: &Context,
 ) -> Result<Outcome, Failure> {
+    forbid_bootstraps(state, (&plan, run_config), PodRestart::IfSafe, context).await;
     execute_until(operation, plan, run_config, journal, state, context, |_| signals::listen(context.printer)).await
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::cluster_args::{TrustArgs, pki_failure};
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
+use super::installed::{forbid_bootstraps, warn_uncorrected};
 use super::kubeadm_args::KubeadmArgs;
 use super::launcher_args::LauncherArgs;
 use super::limit_args::LimitArgs;
@@ -15,9 +16,10 @@ use super::{join, signals, start};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, MemberId, MemberList};
 use crate::config::kubeadm::NodeKind;
+use crate::launch::{Installation, PodRestart};
 use crate::pipeline::adoption::incomplete;
 use crate::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, Launcher, MemberSpec, Outcome, Record, Started,
+    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Record, Started,
 };
 use crate::report::human;
 use crate::terms::LauncherKind;
@@ -66,14 +68,25 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let launcher = chosen.build(None, |_| {});
     let launcher = launcher.as_ref();
     let before = launcher.data_dir().await.map_err(Failure::launch)?;
+    let has_data = matches!(before, DataDir::Member { .. });
+    let installation = chosen.installation();
+    let known = state.member_runs()?.into_iter().next().map(|run| run.state);
+    if let Some((plan, config)) = known.as_ref().and_then(|known| RunConfig::of_state(known).ok()) {
+        forbid_bootstraps(&state, (&plan, &config), PodRestart::IfSafe, context).await;
+    }
     if let DataDir::Incomplete { what, owner } = &before {
         let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
         return Err(Failure::bad_input(blocker.message).hint(blocker.remedy));
     }
+    if let Some(installation) = installation.as_ref().filter(|_| !has_data) {
+        refuse_second_founding(installation, known.as_ref(), &state)?;
+    }
     if let DataDir::Foreign { what } = &before {
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
-        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!("give another --data-dir; or, {aside}")));
+        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
+            "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+        )));
     }
     // All that the arguments name was read: only now is something written.
     if let Some(pki) = &pki {
@@ -86,7 +99,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let cluster = args.trust.trust(&defaults).cluster()?;
     launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
-    let has_data = matches!(before, DataDir::Member { .. });
     let spec = MemberSpec {
         identity: None,
         started: false,
@@ -106,7 +118,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
         // one.
         true => {
-            let known = state.peek()?.map(|seen| seen.state).unwrap_or_default();
+            let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
             match start::from_data(launcher, &*cluster, &plan, &known).await? {
                 true => Started::Now,
                 false => Started::Already,
@@ -114,18 +126,21 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     };
     let client = planned.client_urls.first().cloned().unwrap_or_default();
+    let run_config = RunConfig::of(args.trust.trust(&defaults), chosen.clone());
     if let Err(failure) = start::serving(launcher, cluster.clone(), &client, args.start_timeout, &interrupt).await {
         return Err(if has_data || started == Started::Already {
+            if has_data {
+                forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, context).await;
+            }
             runs_on(&planned.name, failure)
         } else {
             undo(launcher, &before, failure).await
         });
     }
-    say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
     let list = cluster.member_list(&client).await;
     let known = match list {
         Ok(list) => match launcher.data_dir().await {
-            Ok(dir) => remember(plan, RunConfig::of(args.trust.trust(&defaults), chosen.clone()), &state, list, dir),
+            Ok(dir) => remember(plan, run_config, &state, list, dir),
             Err(error) => Err(Failure::launch(error)),
         },
         Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
@@ -133,6 +148,23 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if let Err(failure) = known {
         context.printer.print_warning(&format!("`runner start` will not be able to start this member: {}", failure.message));
     }
+
+    // After the journal, so that any later command finishes this if `init` is killed here.
+    if let Some(installation) = &installation {
+        let forbidden = installation.forbid_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
+        let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
+        match interrupt.undo.run_until_cancelled(forbidden).await {
+            None => return Err(unfinished(Failure::interrupted())),
+            Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
+                return Err(unfinished(problem.ends(Outcome::Stuck)));
+            }
+            Some(Err(problem)) => warn_uncorrected(installation, problem, context),
+            Some(Ok(_)) => {}
+        }
+        let serves = start::serving(launcher, cluster.clone(), &client, args.start_timeout, &interrupt).await;
+        serves.map_err(|failure| runs_on(&planned.name, failure))?;
+    }
+    say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
     let data = match context.global.output {
         Output::Text => client,
         Output::Json => {
@@ -142,6 +174,31 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     let _ = context.printer.data(&data);
     Ok(ExitStatus::Success)
+}
+
+/// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
+/// new one would have the same address and even the same id.
+fn refuse_second_founding(
+    installation: &Installation,
+    known: Option<&JournalState>,
+    state: &MemberState,
+) -> Result<(), Failure> {
+    let has_joined = known.is_some_and(|known| matches!(known.finished, Some(Outcome::Joined | Outcome::StandingBy)));
+    let file = installation.own_path().filter(|_| !installation.can_bootstrap());
+    let Some(evidence) = file.or_else(|| has_joined.then(|| state.folder().to_owned())) else { return Ok(()) };
+    let text = format!(
+        "this node has a member already ({}), but {} does not hold its data: runner does not found a second cluster",
+        evidence.display(),
+        installation.launcher().data_dir_name()
+    );
+    Err(Failure::bad_input(text)
+        .hint("if a disk of this node is not mounted, mount it")
+        .hint("if the data is lost and the cluster has other members, run `runner leave`, and then `runner join`")
+        .hint(format!(
+            "if that whole cluster is gone for good: {}; then remove {}, and run the same command again",
+            installation.manual_stop(),
+            state.folder().display()
+        )))
 }
 
 /// Writes the journal of a finished run, so that `runner start` knows the member.
@@ -155,7 +212,7 @@ fn remember(
     let DataDir::Member { member_id: id, .. } = data_dir else {
         return Err(Failure::bad_input("its data directory has no member"));
     };
-    if state.peek()?.is_some_and(|seen| seen.state.member() == Some(id)) {
+    if state.member_runs()?.first().is_some_and(|run| run.state.member() == Some(id)) {
         return Ok(());
     }
     let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;

@@ -30,12 +30,15 @@ mod execution;
 mod exit_status;
 mod help;
 mod init;
+mod installed;
 mod join;
 mod joins;
 mod kubeadm_args;
+mod kubeadm_config_map;
 mod kubeadm_join;
 mod kubernetes_args;
 mod launcher_args;
+mod leave;
 mod limit_args;
 mod member_args;
 mod output;
@@ -106,6 +109,8 @@ enum Command {
     Watch(Box<watch::Args>),
     /// Remove a member from the cluster for good, unless the cluster would stop
     Remove(Box<remove::Args>),
+    /// Take this node out of its cluster: remove its member, stop its etcd for good and move its data aside
+    Leave(Box<leave::Args>),
     /// Join this node's member in the place of another one, which leaves for good
     Replace(Box<replace::Args>),
     /// Check whether a join would be accepted now; changes nothing
@@ -240,6 +245,7 @@ impl Command {
             Self::Plan(args) => plan::run(args, context).await,
             Self::Replace(args) => replace::run(*args, context).await,
             Self::Remove(args) => remove::run(*args, context).await,
+            Self::Leave(args) => leave::run(*args, context).await,
             Self::Promote(args) => promote::run(*args, context).await,
             Self::Watch(args) => watch::run(*args, context).await,
             Self::Snapshot(args) => snapshot::run(args, context).await,

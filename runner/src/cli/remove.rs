@@ -5,7 +5,7 @@ use super::confirm::confirmed;
 use super::context::{CommandResult, Context};
 use super::plan::member;
 use super::plugin_args::PluginArgs;
-use super::promotions::PromotionArgs;
+use super::promotions::{PromotionArgs, Promotions};
 use super::signals;
 use super::state_dir::StateArgs;
 use crate::pipeline::{Failure, Outcome, Purpose, Replaced, observe_led, removable, takes_part};
@@ -29,25 +29,40 @@ pub(super) struct Args {
 }
 
 const EXAMPLES: &str = "\
-To replace a voter whose machine is lost, remove it first, and then join the new node:
+To shrink the cluster:
   runner remove cp-2
-  runner join                          on the new node
+  runner leave                         afterwards, on the node of cp-2
 
-runner refuses if the other voters that are running would be no quorum, and while a node is joining with runner. \
+To put another node in its place, use `runner replace`, which checks that node first.
+
+runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
 Of a policy, the backup and the notifiers apply.";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.find().await?;
+    Ok(remove_member(&cluster, &args.member, args.yes, context).await?.into())
+}
+
+/// Removes the member of this name or id, after a question unless `yes`. `runner leave` uses it, too.
+pub(super) async fn remove_member(
+    cluster: &Promotions,
+    who: &str,
+    yes: bool,
+    context: &Context,
+) -> Result<Outcome, Failure> {
     let client = cluster.trust.cluster()?;
     let view = observe_led(&*client, &cluster.endpoints).await?;
-    let seen = member(&view, &args.member)?;
+    let seen = member(&view, who)?;
     let id = seen.member.id;
     let forecast = removable(&view, id)?;
     let (label, runs) = (seen.member.label(), takes_part(&*client, &view, seen).await);
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
-    if !args.yes {
+    if view.leader == Some(id) {
+        printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
+    }
+    if !yes {
         let running = if runs { ", which is running," } else { "" };
         let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
         match confirmed(context, &question) {
@@ -60,9 +75,5 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     }
     let chosen = Replaced { member: seen.member.clone(), first: !runs };
-    let outcome = cluster.remove(chosen, Purpose::Removal, signals::listen_for_removal(printer), context).await?;
-    if outcome == Outcome::Removed && runs {
-        printer.say("its etcd stops by itself; before its node joins again, move its data directory aside");
-    }
-    Ok(outcome.into())
+    cluster.remove(chosen, Purpose::Removal, signals::listen_for_removal(printer), context).await
 }

@@ -18,8 +18,8 @@ use crate::distribution::Distribution;
 use crate::event::{Event, EventKind, EventSink};
 use crate::kubernetes::{KubernetesSession, KubernetesSettings};
 use crate::launch::{
-    ExternalConfig, ExternalLauncher, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher, StaticPodConfig,
-    StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
+    ClusterQuota, ExternalConfig, ExternalLauncher, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher,
+    StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
 };
 use crate::pipeline::{
     Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
@@ -127,7 +127,7 @@ impl RunConfig {
         Self::of_state(journal.state())
     }
 
-    fn of_state(state: &JournalState) -> Result<(JoinPlan, Self), Failure> {
+    pub(super) fn of_state(state: &JournalState) -> Result<(JoinPlan, Self), Failure> {
         let Some((plan, run_config)) = &state.begun else {
             return Err(Failure::bad_input("the journal holds no run"));
         };
@@ -337,6 +337,16 @@ impl ChosenLauncher {
         match self {
             Self::External(config) => config.tls.as_ref().map(MemberTls::as_peer),
             _ => self.member()?.as_peer(),
+        }
+    }
+
+    /// Gives the member the cluster's quota if it has none. Returns what the operator should know.
+    pub(super) fn use_quota(&mut self, quota: ClusterQuota) -> Option<Finding> {
+        match self {
+            Self::Process(config) => quota.apply(&mut config.member, &[]),
+            Self::StaticPod(config) => quota.apply(&mut config.member, &config.patches),
+            Self::Systemd(config) => quota.apply_to_unit(&mut config.member),
+            Self::External(_) | Self::Unmanaged(_) => quota.advise(),
         }
     }
 

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
+use super::installed::forbid_bootstraps;
 use super::run_config::RunConfig;
 use super::signals;
 use super::state_dir::StateArgs;
 use crate::Problem;
 use crate::cluster::{Cluster, ClusterError};
+use crate::launch::PodRestart;
 use crate::pipeline::{
     DataDir, Failure, FromData, Interrupt, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data,
 };
@@ -39,8 +41,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let name = folder.the_member(args.name)?;
     let state = folder.member(&name);
-    let journal = state.journal()?;
-    let (plan, run_config) = RunConfig::of_journal(&journal)?;
+    let held = state.member_journal()?;
+    let journal = &held.journal;
+    let (plan, run_config) = RunConfig::of_journal(journal)?;
+    forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, context).await;
     let cluster = run_config.cluster_without_quorum()?;
     let printer = context.printer;
     let launcher = run_config.launcher.build(None, move |text| printer.say(&text));
@@ -52,6 +56,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let client = plan.client_urls.first().cloned().unwrap_or_default();
     match serving(&*launcher, cluster, &client, args.start_timeout, &interrupt).await {
         Ok(()) => context.printer.say(&format!("{name} serves at {client}")),
+        Err(failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
+            context.printer.print_warning(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
+        }
         Err(failure) if failure.outcome == Outcome::TimedOut => {
             context
                 .printer
@@ -84,7 +91,9 @@ pub(super) async fn from_data(
         }
         FromData::NoData(_) => {
             let text = format!("there is no member's data in {path}: runner cannot start a member from it");
-            Err(Failure::bad_input(text).hint("`runner status` shows whether the cluster still counts this member"))
+            Err(Failure::bad_input(text).hint("`runner status` shows whether the cluster still counts this member").hint(
+                "if a disk is not mounted, mount it; if the data is lost for good, run `runner leave`, and join again",
+            ))
         }
         FromData::Others(theirs) => {
             let text = format!("{path} holds the data of member {}, not of {name}: not started", theirs.member_id);

@@ -9,6 +9,8 @@ use super::defaults::Defaults;
 use super::paths::absolute;
 use crate::pipeline::{Failure, Journal, JournalError, Peeked};
 
+mod history;
+
 /// Arguments about the state folder.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "This node")]
@@ -73,8 +75,18 @@ impl StateDir {
     /// Returns the member of this name, or the only member on this node that has a journal.
     pub(super) fn the_member(&self, name: Option<String>) -> Result<String, Failure> {
         let folder = self.path.display();
-        match (name, self.members().as_slice()) {
+        // A run that was refused under another name has a journal, but no member.
+        let installed = self.installed_members();
+        let names = if installed.is_empty() { self.members() } else { installed };
+        match (name, names.as_slice()) {
             (Some(name), all) if all.contains(&name) => Ok(name),
+            (Some(name), all) if self.members().contains(&name) => {
+                Err(Failure::bad_input(format!("no run in {folder} has set up a member {name}"))
+                    .hint(format!("give one of this node's members as --name: {}", all.join(", "))))
+            }
+            (None, []) if !self.former_members().is_empty() => {
+                Err(Failure::bad_input("this node's member has left its cluster").hint("`runner join` adds a new one"))
+            }
             (Some(name), _) => Err(Failure::bad_input(format!("there is no run of {name} in {folder}"))),
             (None, [name]) => Ok(name.clone()),
             (None, []) => Err(Failure::bad_input(format!("runner has started no member on this node ({folder})"))

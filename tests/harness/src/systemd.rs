@@ -2,8 +2,10 @@
 //!
 //! It has as much of the real programs as a launcher needs: units are read only at `daemon-reload`, a failed unit is
 //! started again after its `RestartSec`, and the journal contains systemd's own lines beside the program's. It was not
-//! compared with a real systemd, because none runs on the test machines. Its answers follow the manuals systemctl(1),
-//! systemd.service(5) and journalctl(1).
+//! run beside a real systemd, because none runs on the test machines. Its answers follow the manuals systemctl(1),
+//! systemd.service(5) and journalctl(1), and what systemd 252 was seen to do: a queued start leaves
+//! the unit inactive, `NRestarts` stays after a recovery, and a start fails while a directory in
+//! `ReadWritePaths` is missing.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -20,26 +22,28 @@ verb=$1; shift
 unit=
 for word in "$@"; do case $word in -*) ;; *) unit=$word;; esac; done
 get() { cat "$state/$unit.$1" 2>/dev/null || echo "$2"; }
-put() { echo "$2" > "$state/$unit.$1"; }
+put() { local new=$state/.$BASHPID; echo "$2" > "$new"; mv "$new" "$state/$unit.$1"; }
 need() { [ -e "$loaded/$unit" ] || { echo "Failed to $verb $unit: Unit $unit not found." >&2; exit 5; }; }
 setting() { sed -n "s/^$1=//p" "$loaded/$unit"; }
 # Never of nothing, or of 0: that would be the whole process group, the tests with it.
 end() { [ "${2:-0}" -gt 1 ] && kill "$1" "$2" 2>/dev/null; }
 running() { end -0 "$(get pid)"; }
 serve() {
-  while :; do
-    put active activating; put sub start
+  while [ -e "$base/held" ] && [ ! -e "$state/$unit.stopping" ]; do sleep 0.05; done
+  while [ ! -e "$state/$unit.stopping" ]; do
+    put active activating; put sub start; put job ""
     (
+      for path in $(setting ReadWritePaths); do [ -e "$path" ] || exit 226; done
       while IFS= read -r line; do
         case $line in ''|'#'*) continue;; esac
-        value=${line#*=\"}; value=${value%\"}; value=${value//\\\"/\"}; value=${value//\\\\/\\}
+        value=${line#*=}; value=${value#\"}; value=${value%\"}; value=${value//\\\"/\"}; value=${value//\\\\/\\}
         export "${line%%=*}=$value"
       done < "$(setting EnvironmentFile)"
       exec $(setting ExecStart)
     ) >> "$state/$unit.log" 2>&1 < /dev/null &
     main=$!
     put main $main; put active active; put sub running
-    wait $main; code=$?
+    wait $main; code=$?; put main 0
     [ -e "$state/$unit.stopping" ] && break
     [ $code = 0 ] && { put active inactive; put sub dead; put pid 0; exit; }
     echo "$unit: Main process exited, code=exited, status=$code/FAILURE" >> "$state/$unit.own"
@@ -50,18 +54,22 @@ serve() {
   put active inactive; put sub dead; put pid 0
 }
 case $verb in
-  daemon-reload) rm -f "$loaded"/*; cp "$units"/*.service "$loaded"/ 2>/dev/null; true;;
+  daemon-reload) rm -f "$loaded"/*; cp "$units"/*.service "$units"/*.mount "$loaded"/ 2>/dev/null; true;;
   enable) need; ln -sf "$loaded/$unit" "$state/$unit.enabled";;
   disable) rm -f "$state/$unit.enabled";;
   start) need; running && exit 0
-    rm -f "$state/$unit.stopping"; put restarts 0
+    case $unit in *.mount) put active active; put sub mounted; exit;; esac
+    rm -f "$state/$unit.stopping"; put restarts 0; put job 1
     serve > /dev/null 2>&1 < /dev/null & put pid $!;;
   stop) need; : > "$state/$unit.stopping"
-    end -TERM "$(get main)"
-    while running; do sleep 0.05; done
-    put active inactive; put sub dead;;
+    while running; do
+      main=$(get main); [ "$main" = "${told:-}" ] || end -TERM "$main"; told=$main
+      sleep 0.05
+    done
+    put active inactive; put sub dead; put job "";;
   reset-failed) [ -e "$loaded/$unit" ] || exit 1; rm -f "$state/$unit.restarts";;
   show)
+    echo "Job=$(get job)"; echo "LoadState=$([ -e "$loaded/$unit" ] && echo loaded || echo not-found)"
     echo "ActiveState=$(get active inactive)"; echo "SubState=$(get sub dead)"; echo "NRestarts=$(get restarts 0)"
     echo "FragmentPath=$([ -e "$loaded/$unit" ] && echo "$units/$unit")";;
   *) echo "Unknown command verb $verb." >&2; exit 1;;
@@ -111,6 +119,23 @@ impl Systemd {
     /// Makes every call fail from now on, as on a machine without systemd.
     pub fn break_down(&self) {
         fs::write(self.base.join("broken"), "").expect("our own folder");
+    }
+
+    /// Runs `systemctl` as an operator would, and returns its output.
+    pub fn systemctl(&self, arguments: &[&str]) -> String {
+        let output = Command::new("bash").arg(self.base.join("bin/systemctl")).args(arguments).output().expect("bash runs");
+        assert!(output.status.success(), "systemctl {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// Keeps starts in the queue, as a slow unit in `After=` does.
+    pub fn hold_starts(&self) {
+        fs::write(self.base.join("held"), "").expect("our own folder");
+    }
+
+    /// Ends [`Systemd::hold_starts`].
+    pub fn release_starts(&self) {
+        fs::remove_file(self.base.join("held")).expect("starts are held");
     }
 
     /// The units that are enabled.

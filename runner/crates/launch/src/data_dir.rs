@@ -10,6 +10,7 @@ use crate::wal::{self, WalError};
 use runner_core::Problem;
 use runner_core::pipeline::{DataDir, Identity};
 
+pub(super) use archive::archive;
 pub(super) use claim::{Claim, claimed};
 pub(super) use discard::discard_its;
 pub use path::resolved;
@@ -17,6 +18,7 @@ pub(super) use path::{guard, normal, writable};
 pub use room::free_space;
 use wal_dir::Log;
 
+mod archive;
 mod claim;
 mod database;
 mod discard;
@@ -234,7 +236,7 @@ fn names(path: &Path) -> Result<Vec<String>, Problem> {
     for entry in fs::read_dir(path).map_err(cannot)? {
         names.push(entry.map_err(cannot)?.file_name().to_string_lossy().into_owned());
     }
-    names.retain(|name| !NOT_COUNTED.contains(&name.as_str()));
+    names.retain(|name| !NOT_COUNTED.contains(&name.as_str()) && !name.starts_with(archive::INNER_PREFIX));
     names.sort();
     Ok(names)
 }

@@ -146,7 +146,7 @@ impl Launcher for ExternalLauncher {
         let path = self.config.data_dir.display();
         let what = if how.folder { format!("{path}") } else { format!("the contents of {path}") };
         (self.announce)(format!(
-            "once that etcd has stopped, move {what} aside: member {} can never start from this data again{}",
+            "first disable any unit or manifest that would start it again; once that etcd has stopped, move {what} aside: member {} can never start from this data again{}",
             whose.member_id,
             self.only_if(whose).await?
         ));
@@ -266,8 +266,7 @@ mod tests {
         );
         launcher.discard_data(&whose, Discard { folder: true, keep: false }).await.unwrap();
         let told = said.lock().unwrap().clone();
-        let what =
-            "once that etcd has stopped, move /var/lib/my etcd aside: member beef can never start from this data again";
+        let what = "first disable any unit or manifest that would start it again; once that etcd has stopped, move /var/lib/my etcd aside: member beef can never start from this data again";
         assert_eq!(told, format!("{what}{only_if}"));
         // A member that has run must keep its data, whoever starts it.
         launcher.start(&MemberSpec { started: true, ..spec }).await.unwrap();

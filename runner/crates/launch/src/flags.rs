@@ -74,6 +74,15 @@ const CORRUPT_CHECK: &str = "experimental-initial-corrupt-check";
 /// The flag for the directory of the write-ahead log. runner has to know it, so the operator may not set it as a variable.
 pub(super) const WAL_DIR: &str = "wal-dir";
 
+/// The flag for the members that an etcd without a log expects.
+pub(super) const INITIAL_CLUSTER: &str = "initial-cluster";
+
+/// The flag for whether an etcd without a log founds a cluster, which is the default.
+pub(super) const CLUSTER_STATE: &str = "initial-cluster-state";
+
+/// The value of [`CLUSTER_STATE`] with which it does not.
+pub(super) const EXISTING: &str = "existing";
+
 /// The flag for where etcd logs to. The operator may only set it if runner does not, and not as a variable.
 pub(super) const OUTPUTS: &str = "log-outputs";
 
@@ -87,13 +96,18 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("peer-auto-tls", "runner sets the certificates itself"),
 ];
 
+/// Returns the value of [`INITIAL_CLUSTER`].
+pub(super) fn initial_cluster(spec: &MemberSpec) -> String {
+    let list: Vec<_> = spec.initial_cluster.iter().map(|(name, url)| format!("{name}={url}")).collect();
+    list.join(",")
+}
+
 /// Returns the member's flags, in a fixed order, for every launcher.
 ///
 /// The operator may not set the same flag: either it is in [`owned::OWNED`], or its values become one (`MERGED`).
 /// Otherwise etcd would not start under systemd, where runner's flags are variables.
 pub(super) fn flags(spec: &MemberSpec, input: &FlagInput<'_>) -> Vec<Flag> {
     let listen = |own: Option<&[String]>, advertised: &[String]| own.unwrap_or(advertised).join(",");
-    let list: Vec<_> = spec.initial_cluster.iter().map(|(name, url)| format!("{name}={url}")).collect();
     let mut flags = vec![
         ("name", spec.name.clone()),
         ("data-dir", input.data_dir.display().to_string()),
@@ -101,8 +115,8 @@ pub(super) fn flags(spec: &MemberSpec, input: &FlagInput<'_>) -> Vec<Flag> {
         ("initial-advertise-peer-urls", spec.peer_urls.join(",")),
         ("listen-client-urls", listen(input.listen_client_urls, &spec.client_urls)),
         ("advertise-client-urls", spec.client_urls.join(",")),
-        ("initial-cluster", list.join(",")),
-        ("initial-cluster-state", if spec.existing { "existing" } else { "new" }.to_owned()),
+        (INITIAL_CLUSTER, initial_cluster(spec)),
+        (CLUSTER_STATE, if spec.existing { EXISTING } else { "new" }.to_owned()),
     ];
     if let (Some(token), false) = (input.cluster_token, spec.existing) {
         flags.push(("initial-cluster-token", token.to_owned()));
@@ -331,7 +345,8 @@ pub(super) fn split(argument: &str) -> Option<(&str, Option<&str>)> {
 
 fn allow(flag: &str, said: &str) -> Result<(), Problem> {
     if let Some((_, why)) = FORBIDDEN.iter().find(|(name, _)| *name == flag) {
-        return Err(refuse(format!("{said} cannot be used with runner: {why}"), &[]));
+        let hint = (flag == "config-file").then_some(super::ignored_settings::ETCD_FILE_HINT);
+        return Err(refuse(format!("{said} cannot be used with runner: {why}"), hint.as_slice()));
     }
     if owned(flag).is_some() {
         return Err(set_already(said));

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::data_dir::wal_dir;
 use super::flags::Flag;
 use super::url::{self, Listen};
-use super::{MemberConfig, ProcessConfig, data_dir, flags, refuse};
+use super::{MemberConfig, ProcessConfig, data_dir, flags, mounts, refuse};
 use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
@@ -30,6 +30,9 @@ pub(super) fn member(config: &MemberConfig, ours: Vec<Flag>) -> Result<(), Probl
     data_dir::guard(&config.data_dir)?;
     data_dir::writable(&config.data_dir)?;
     wal_dir::check(&config.directories())?;
+    if data_dir::are_new(&config.directories())? {
+        mounts::check_fstab(&config.directories())?;
+    }
     let made_later = config.tls.as_ref().is_some_and(|tls| tls.made_later);
     for file in config.tls_files().into_iter().filter(|file| !made_later || file.exists()) {
         readable(file)?;

@@ -220,6 +220,12 @@ pub(super) fn uses(pid: Pid, data_dir: &Path, program: &Path) -> bool {
     option(&proc, &arguments, "data-dir").is_some_and(|theirs| same_dir(&proc, Path::new(&theirs), data_dir))
 }
 
+/// Returns the value that an etcd process has for one of its options.
+pub(super) fn option_of(pid: Pid, flag: &str) -> Option<String> {
+    let proc = PathBuf::from(format!("/proc/{pid}"));
+    option(&proc, &arguments_of(&proc)?, flag)
+}
+
 fn arguments_of(proc: &Path) -> Option<Vec<String>> {
     let line = fs::read(proc.join("cmdline")).ok()?;
     Some(line.split(|b| *b == 0).map(|argument| String::from_utf8_lossy(argument).into_owned()).collect())

@@ -167,6 +167,15 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
     /// Opens a database. Both metas must be intact, and the file must be as long as the pages that are in use, as it is
     /// in a copy.
     pub(super) fn open(file: &'a F) -> Result<Self> {
+        Self::open_if(file, |in_use, length| in_use == length)
+    }
+
+    /// Opens a member's own database, whose file has room for more pages.
+    pub(super) fn open_preallocated(file: &'a F) -> Result<Self> {
+        Self::open_if(file, |in_use, length| in_use <= length)
+    }
+
+    fn open_if(file: &'a F, fits: fn(u64, u64) -> bool) -> Result<Self> {
         let first = Meta::read(file, 0)?;
         let page_size = first.page_size;
         if !PAGE_SIZES.contains(&page_size) || !page_size.is_power_of_two() {
@@ -178,7 +187,8 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
         }
         let newer = if second.transaction > first.transaction { second } else { first };
         let in_use = newer.end.checked_mul(u64::from(page_size));
-        if in_use != Some(file.length()?) {
+        let length = file.length()?;
+        if !in_use.is_some_and(|in_use| fits(in_use, length)) {
             return Err(BoltError::NotBolt("its length does not match its pages"));
         }
         Ok(Self { file, page_size: page_size as usize, end: newer.end, root: newer.root })

@@ -99,6 +99,15 @@ struct Written {
 }
 
 impl Contents {
+    /// Reads only the members, also from a member's own database and from one of etcd 3.4.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is not a database, or is damaged.
+    pub fn read_members<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<Member>, ContentsError> {
+        members(&Database::open_preallocated(file)?)
+    }
+
     /// Reads a database. The file may come from anyone.
     ///
     /// # Errors

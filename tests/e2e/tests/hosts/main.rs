@@ -1,8 +1,10 @@
 //! Tests with hosts: their networks, static pods, systemd, and the profiles of distributions.
 
+mod installed;
 mod network;
 mod peer_ports;
 mod profiles;
 mod static_pod;
 mod static_pod_hosts;
 mod systemd;
+mod unwell;

@@ -139,6 +139,14 @@ pub trait Launcher: Send + Sync {
     /// folders. Changes nothing.
     async fn preflight(&self) -> Result<(), Problem>;
 
+    /// Fails if the unit or manifest of an earlier member would start etcd during a join, in the
+    /// directory that is being prepared. `ours` is the joining member, if it has been added.
+    /// Changes nothing.
+    async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {
+        let _ = ours;
+        Ok(())
+    }
+
     /// Returns the version of the etcd that will be started, or `None` if it is not known.
     fn version(&self) -> Option<String>;
 

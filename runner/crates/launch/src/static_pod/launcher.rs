@@ -21,7 +21,10 @@ use crate::member_processes::MemberProcesses;
 use crate::process_table::{self, Process};
 use crate::{EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, log, mark, preflight, refuse};
 use runner_core::Problem;
+use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+
+mod installed;
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;
@@ -52,6 +55,8 @@ pub struct StaticPodLauncher {
     away: Mutex<Option<Instant>>,
     /// How many of the container's restarts runner itself has caused.
     asked_for: AtomicU64,
+    /// The lowest restart count that this command has seen.
+    earlier_restarts: AtomicU64,
     one_at_a_time: tokio::sync::Mutex<()>,
 }
 
@@ -68,6 +73,7 @@ impl StaticPodLauncher {
             made: SystemTime::now(),
             away: Mutex::default(),
             asked_for: AtomicU64::new(0),
+            earlier_restarts: AtomicU64::new(u64::MAX),
             one_at_a_time: tokio::sync::Mutex::default(),
         }
     }
@@ -94,7 +100,7 @@ impl StaticPodLauncher {
         Ok(Pods::of(kubelet.pod_logs(), &kubelet.manifests_dir(&self.config)?))
     }
 
-    pub(super) async fn runs(&self) -> bool {
+    pub(crate) async fn runs(&self) -> bool {
         self.processes.any().await
     }
 
@@ -261,6 +267,16 @@ impl Launcher for StaticPodLauncher {
         blocking(move || preflight::given_addresses(&member, !runs)).await
     }
 
+    async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {
+        let member = &self.config.member;
+        match self.own_file().filter(|file| !file.is_for(ours)) {
+            Some(file) if data_dir::are_new(&member.directories())? => {
+                Err(file.refuse_join(&member.data_dir, &self.manual_stop()))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn version(&self) -> Option<String> {
         self.etcd().ok().map(|version| version.to_string())
     }
@@ -283,7 +299,7 @@ impl Launcher for StaticPodLauncher {
             return Ok(Started::Already);
         }
         self.check()?;
-        let text = manifest(spec, &self.config, &self.etcd()?)?;
+        let text = self.choose_manifest(spec, manifest(spec, &self.config, &self.etcd()?)?).await?;
         let folder = self.folder()?;
         let on_its_data = spec.started && self.has_data_of(spec).await?;
         match folder.found()? {
@@ -292,9 +308,7 @@ impl Launcher for StaticPodLauncher {
             Found::Foreign { .. } if on_its_data => return Ok(Started::Already),
             Found::Foreign { what } => return Err(self.refuse_foreign(&folder, what)),
             // The kubelet already has this manifest, and would read it again for nothing if it were written again.
-            Found::Ours { text: there, .. }
-                if there == text || (on_its_data && manifest::same_but_for_others(&there, &text)) =>
-            {
+            Found::Ours { text: there, .. } if there == text => {
                 return Ok(Started::Already);
             }
             Found::Nothing | Found::Ours { .. } => {}
@@ -318,6 +332,7 @@ impl Launcher for StaticPodLauncher {
                 data_dir::remove_made(&directories);
             }
         });
+        self.earlier_restarts.store(0, Ordering::Relaxed);
         written.map(|()| Started::Now)
     }
 
@@ -366,7 +381,9 @@ impl Launcher for StaticPodLauncher {
         // is not in a back-off.
         let kubelet_began = || process_table::started(KUBELET).into_iter().max().unwrap_or(self.made);
         let away = self.stays_away(!runs && starts.written_since(kubelet_began()));
-        let restarts = starts.restarts.saturating_sub(asked_for);
+        // Restarts from before this command say nothing about a member that has recovered since.
+        let earlier = self.earlier_restarts.fetch_min(starts.restarts, Ordering::Relaxed);
+        let restarts = starts.restarts.saturating_sub(earlier).saturating_sub(asked_for);
         if runs && restarts < LOOP {
             return Running::Yes;
         }

@@ -66,6 +66,16 @@ impl Paths {
         place(&self.unit, &files.unit)
     }
 
+    /// Writes those of the files that differ. The others keep their mode and their time.
+    pub(super) fn update(&self, files: &Files) -> Result<(), Problem> {
+        for (path, text) in [(&self.environment, &files.environment), (&self.unit, &files.unit)] {
+            if read_own(path)?.as_ref() != Some(text) {
+                place(path, text)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes both files. Succeeds if they do not exist, and refuses a file that runner did not write.
     pub(super) fn remove(&self) -> Result<(), Problem> {
         for path in [&self.unit, &self.environment] {
@@ -75,6 +85,12 @@ impl Paths {
         }
         Ok(())
     }
+}
+
+/// Returns the file's text, or `None` if it does not exist. Refuses a file that runner did not write.
+pub(super) fn read_own(path: &Path) -> Result<Option<String>, Problem> {
+    let read = |_| fs::read_to_string(path).map_err(|e| refuse(format!("cannot read {}: {e}", path.display()), &[]));
+    ours(path)?.map(read).transpose()
 }
 
 /// Returns when runner wrote the file, or `None` if it does not exist. Refuses a file that runner did not write. Does

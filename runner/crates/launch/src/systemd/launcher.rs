@@ -1,6 +1,7 @@
 //! The launcher for systemd: writes the unit, has systemd run it, and removes it again.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
@@ -10,9 +11,12 @@ use super::{systemctl, unit};
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::program::EtcdProgram;
-use crate::{SystemdConfig, blocking, data_dir, flags, log, preflight, refuse};
+use crate::{SystemdConfig, blocking, data_dir, flags, log, mounts, preflight, refuse};
 use runner_core::Problem;
+use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+
+mod installed;
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;
@@ -27,6 +31,9 @@ pub struct SystemdLauncher {
     config: SystemdConfig,
     program: EtcdProgram,
     processes: MemberProcesses,
+    /// The lowest restart count that this command has seen. systemd's count does not fall when a
+    /// unit recovers, only when it is stopped and started.
+    earlier_restarts: AtomicU64,
     one_at_a_time: tokio::sync::Mutex<()>,
 }
 
@@ -39,7 +46,13 @@ impl SystemdLauncher {
         config.unit_dir = data_dir::normal(&config.unit_dir);
         config.member.make_absolute();
         let processes = MemberProcesses::new(&config.member.data_dir, &config.etcd);
-        Self { config, program, processes, one_at_a_time: tokio::sync::Mutex::default() }
+        Self {
+            config,
+            program,
+            processes,
+            earlier_restarts: AtomicU64::new(u64::MAX),
+            one_at_a_time: tokio::sync::Mutex::default(),
+        }
     }
 
     /// Remembers the program's version in this file, so that later runs need not ask for it.
@@ -125,8 +138,21 @@ impl Launcher for SystemdLauncher {
     async fn preflight(&self) -> Result<(), Problem> {
         self.check().await?;
         let (member, runs) = (self.config.member.clone(), self.runs().await);
+        if !runs {
+            mounts::check_units(&member.directories()).await?;
+        }
         blocking(move || preflight::given_addresses(&member, !runs)).await?;
         self.program.accepts(&self.config.member.extra_args).await
+    }
+
+    async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {
+        let member = &self.config.member;
+        let Some(file) = self.own_file().filter(|file| !file.is_for(ours)) else { return Ok(()) };
+        // A stopped unit is replaced before the new member starts.
+        if !data_dir::are_new(&member.directories())? || systemctl::show(&self.unit()).await?.is_stopped() {
+            return Ok(());
+        }
+        Err(file.refuse_join(&member.data_dir, &self.manual_stop()))
     }
 
     fn version(&self) -> Option<String> {
@@ -150,16 +176,24 @@ impl Launcher for SystemdLauncher {
         if self.runs().await {
             return Ok(Started::Already);
         }
-        self.check().await?;
         let paths = self.paths()?;
-        let files = unit::files(spec, &self.config, &self.program.version().await?, &paths.environment)?;
-        let (member, advertised) = (self.config.member.clone(), spec.clone());
-        blocking(move || {
-            preflight::its_addresses(&member, &advertised)?;
-            data_dir::ensure_all(&member.directories()).map(drop)
-        })
-        .await?;
-        paths.write(&files)?;
+        let directories = self.config.member.directories();
+        mounts::check_units(&directories).await?;
+        // The checks are about runner's settings, which the operator's edits may have replaced.
+        if let Some(files) = self.files_to_keep(spec).await? {
+            blocking(move || data_dir::ensure_all(&directories)).await?;
+            paths.update(&files)?;
+        } else {
+            self.check().await?;
+            let files = unit::files(spec, &self.config, &self.program.version().await?, &paths.environment)?;
+            let (member, advertised) = (self.config.member.clone(), spec.clone());
+            blocking(move || {
+                preflight::its_addresses(&member, &advertised)?;
+                data_dir::ensure_all(&directories).map(drop)
+            })
+            .await?;
+            paths.write(&files)?;
+        }
         systemctl::reload().await?;
         systemctl::start(&self.unit()).await.map(|()| Started::Now)
     }
@@ -185,14 +219,15 @@ impl Launcher for SystemdLauncher {
         let Ok(known) = systemctl::show(&self.unit()).await else {
             return if runs { Running::Yes } else { Running::Unknown };
         };
-        let looping = known.restarts >= LOOP;
+        let earlier = self.earlier_restarts.fetch_min(known.restarts, Ordering::Relaxed);
+        let looping = known.restarts.saturating_sub(earlier) >= LOOP;
         if runs && !looping {
             return Running::Yes;
         }
         let since = self.paths().ok().and_then(|paths| paths.since()).unwrap_or(SystemTime::UNIX_EPOCH);
         let (mut words, understood) = self.last_words(since).await;
         let ended = match known.active.as_str() {
-            "failed" | "inactive" => true,
+            "failed" | "inactive" => known.is_stopped(),
             // systemd may be about to start it again. If it is known why it ended, the next start will end in the same
             // way.
             _ => looping || (known.sub == "auto-restart" && understood),
@@ -208,7 +243,12 @@ impl Launcher for SystemdLauncher {
     }
 
     async fn where_to_look(&self) -> Vec<String> {
-        vec![format!("see `systemctl status {unit}` and `journalctl -u {unit}`", unit = self.unit())]
+        let unit = self.unit();
+        let mut hints = vec![format!("see `systemctl status {unit}` and `journalctl -u {unit}`")];
+        if systemctl::show(&unit).await.is_ok_and(|known| known.active == "inactive" && !known.is_stopped()) {
+            hints.push("its start waits for other units: see `systemctl list-jobs`".to_owned());
+        }
+        hints
     }
 
     async fn stop(&self, whose: &Identity) -> Result<Guarded, Problem> {

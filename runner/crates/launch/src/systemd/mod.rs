@@ -2,6 +2,7 @@
 
 pub use launcher::SystemdLauncher;
 
+mod edit;
 mod files;
 mod launcher;
 pub(super) mod systemctl;

@@ -27,11 +27,22 @@ pub(crate) struct Unit {
     pub(super) restarts: u64,
     /// The path of its file, or empty if there is none.
     pub(crate) file: String,
+    /// Whether it is masked, so that nothing starts it.
+    pub(crate) is_masked: bool,
+    /// Whether a job for it is queued or running.
+    has_job: bool,
+}
+
+impl Unit {
+    /// Whether it is down and stays so. A unit is also inactive while its start waits for others.
+    pub(super) fn is_stopped(&self) -> bool {
+        matches!(self.active.as_str(), "failed" | "inactive") && !self.has_job
+    }
 }
 
 /// Returns the state of a unit. A unit that does not exist is inactive and has no file.
 pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
-    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath";
+    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,Job";
     let text = systemctl(&["show", properties, unit], ANSWER).await?;
     let said: HashMap<_, _> = text.lines().filter_map(|line| line.split_once('=')).collect();
     let of = |name: &str| said.get(name).copied().unwrap_or_default().to_owned();
@@ -40,6 +51,8 @@ pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
         sub: of("SubState"),
         restarts: of("NRestarts").parse().unwrap_or(0),
         file: of("FragmentPath"),
+        is_masked: of("LoadState") == "masked",
+        has_job: !matches!(of("Job").as_str(), "" | "0"),
     })
 }
 

@@ -120,7 +120,7 @@ fn variable(name: &str, value: &str) -> Result<String, Problem> {
     Ok(format!("{name}={}", quoted(one_line(value)?)))
 }
 
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 

@@ -1,0 +1,95 @@
+//! Moves the data of a member that has left out of etcd's way. Unlike an undo, this deletes nothing:
+//! the data was a voter's.
+
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use super::{Directories, MEMBER, guard, look, names};
+use runner_core::Problem;
+
+/// How the name of an archive inside the data directory begins. etcd only warns about such a folder.
+pub(super) const INNER_PREFIX: &str = "member.left-";
+
+/// Moves the data to `<data directory>.left-<time>`, or to `member.left-<time>` in the directory if
+/// it cannot leave that, as on a disk of its own. A separate log is renamed in the same way. The
+/// data directory itself stays, with its owner and the links to it. Returns the new places.
+pub(crate) fn archive(dirs: &Directories) -> Result<Vec<PathBuf>, Problem> {
+    guard(&dirs.data)?;
+    let time = runner_core::clock::now().strftime("%Y%m%dT%H%M%S%3fZ").to_string();
+    let beside = |path: &Path| path.with_added_extension(format!("left-{time}"));
+    let outer = beside(&dirs.data);
+    let inner = dirs.data.join(format!("{INNER_PREFIX}{time}"));
+
+    let mut sources = vec![dirs.data.join(MEMBER)];
+    // The log comes last: it tells a repeated command whose data this is.
+    sources.extend(dirs.wal.clone());
+    let mut places = Vec::new();
+    for source in sources {
+        let Some(found) = look(&source)? else { continue };
+        if found.is_dir() && Some(&source) == dirs.wal.as_ref() && names(&source)?.is_empty() {
+            continue;
+        }
+        let rename = || fs::rename(&source, beside(&source)).map(|()| beside(&source));
+        let moved = match source.strip_prefix(&dirs.data) {
+            Ok(name) => move_into(&source, &outer, name).or_else(|_| move_into(&source, &inner, name)).or_else(|_| rename()),
+            Err(_) => rename(),
+        };
+        places.push(moved.map_err(|error| format!("cannot rename {}: {error}", source.display()))?);
+    }
+    places.dedup();
+    Ok(places)
+}
+
+/// Moves `source` to `name` in `folder`, and returns the folder.
+fn move_into(source: &Path, folder: &Path, name: &Path) -> io::Result<PathBuf> {
+    let target = folder.join(name);
+    let parent = target.parent().unwrap_or(folder);
+    DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
+    fs::rename(source, &target).map(|()| folder.to_owned()).inspect_err(|_| {
+        for created in parent.ancestors().take_while(|path| path.starts_with(folder)) {
+            let _ = fs::remove_dir(created);
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::data_dir::inspect;
+    use runner_core::pipeline::DataDir;
+
+    fn fill(folder: &Path) {
+        fs::create_dir_all(folder).unwrap();
+        fs::write(folder.join("file"), "kept").unwrap();
+    }
+
+    #[test]
+    fn data_and_log_are_kept_and_the_directories_count_as_empty() {
+        for (wal, moved) in [("fast/wal", "file"), ("data/logs/wal", "logs/wal/file")] {
+            let root = tempfile::tempdir().unwrap();
+            let dirs = Directories { data: root.path().join("data"), wal: Some(root.path().join(wal)) };
+            fill(&dirs.data.join(MEMBER));
+            fill(&root.path().join(wal));
+
+            let places = archive(&dirs).unwrap();
+            assert!(places[0].join("member/file").is_file());
+            assert!(places.last().unwrap().join(moved).is_file());
+            assert_eq!(inspect(&dirs).unwrap(), DataDir::Empty);
+            assert_eq!(archive(&dirs).unwrap(), Vec::<PathBuf>::new());
+        }
+    }
+
+    #[test]
+    fn data_that_cannot_leave_its_directory_is_kept_inside() {
+        let root = tempfile::tempdir().unwrap();
+        // No longer name is possible beside this one.
+        let dirs = Directories::of(&root.path().join("d".repeat(250)));
+        fill(&dirs.data.join(MEMBER));
+
+        let places = archive(&dirs).unwrap();
+        assert!(places[0].starts_with(&dirs.data) && places[0].join("member/file").is_file());
+        assert_eq!(inspect(&dirs).unwrap(), DataDir::Empty);
+    }
+}

@@ -1,0 +1,198 @@
+//! What stays on a node after a run: a member's unit, manifest or process, and its data.
+
+use std::path::{Path, PathBuf};
+
+use crate::kubeadm::shell;
+use crate::{MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
+use runner_core::Problem;
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
+
+pub use bootstrap::PodRestart;
+
+mod bootstrap;
+
+/// A member's etcd on this node, by what starts it.
+#[non_exhaustive]
+pub enum Installation {
+    /// A process, which nothing starts again.
+    Process(Box<ProcessLauncher>),
+    /// A static pod.
+    StaticPod(Box<StaticPodLauncher>),
+    /// A systemd unit.
+    Systemd(Box<SystemdLauncher>),
+}
+
+/// A unit or a manifest that runner has written.
+pub(crate) struct OwnFile {
+    pub(crate) path: PathBuf,
+    pub(crate) text: String,
+}
+
+impl Installation {
+    /// Returns the member's launcher.
+    pub fn launcher(&self) -> &dyn Launcher {
+        match self {
+            Self::Process(launcher) => &**launcher,
+            Self::StaticPod(launcher) => &**launcher,
+            Self::Systemd(launcher) => &**launcher,
+        }
+    }
+
+    /// Returns the path of runner's unit or manifest, or `None` if there is none.
+    pub fn own_path(&self) -> Option<PathBuf> {
+        self.own_file().map(|file| file.path)
+    }
+
+    /// Returns how an operator ends this etcd so that nothing starts it again, as a clause.
+    pub fn manual_stop(&self) -> String {
+        match self {
+            Self::Process(_) => "stop its etcd".to_owned(),
+            Self::StaticPod(launcher) => launcher.manual_stop(),
+            Self::Systemd(launcher) => launcher.manual_stop(),
+        }
+    }
+
+    /// Checks that neither the data nor runner's file is known to be another member's. Returns
+    /// whether the data is known to be this member's: damaged or lost data names nobody.
+    ///
+    /// # Errors
+    ///
+    /// Fails with what belongs to another member, or if the data cannot be read.
+    pub async fn check_owner(&self, whose: &Identity) -> Result<bool, Problem> {
+        let launcher = self.launcher();
+        let id = whose.member_id;
+        if let Some(file) = self.own_file()
+            && (file.owner().is_some_and(|owner| owner != *whose) || !file.uses(&self.member().data_dir))
+        {
+            let data = launcher.data_dir_name();
+            return Err(format!("{} does not start member {id} from {data}", file.path.display()).into());
+        }
+
+        let owner = match launcher.data_dir().await? {
+            DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
+            DataDir::Incomplete { owner, .. } => owner,
+            _ => None,
+        };
+        match owner {
+            Some(other) if other != *whose => Err(Problem::new(format!(
+                "{} holds the data of member {} of cluster {:x}, not of member {id}",
+                launcher.data_dir_name(),
+                other.member_id,
+                other.cluster_id
+            ))),
+            _ => Ok(owner.is_some()),
+        }
+    }
+
+    /// Stops a member that has left its cluster, removes runner's unit or manifest, and then moves
+    /// the data aside. Returns where it is now. Deletes no data, and can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// Fails before it touches the data if something else runs this etcd or would start it again.
+    pub async fn uninstall(&self, whose: &Identity) -> Result<Vec<PathBuf>, Problem> {
+        self.check_owner(whose).await?;
+        match self {
+            Self::Process(launcher) => {
+                if let Guarded::NotOurs(what) = launcher.stop(whose).await? {
+                    return Err(Problem::new(what).hint("stop that process, and disable what starts it"));
+                }
+            }
+            Self::StaticPod(launcher) => launcher.uninstall(whose).await?,
+            Self::Systemd(launcher) => launcher.uninstall().await?,
+        }
+
+        // The kubelet may have taken minutes.
+        self.check_owner(whose).await?;
+        let directories = self.member().directories();
+        blocking(move || data_dir::archive(&directories)).await
+    }
+
+    fn member(&self) -> &MemberConfig {
+        match self {
+            Self::Process(launcher) => &launcher.config().member,
+            Self::StaticPod(launcher) => &launcher.config().member,
+            Self::Systemd(launcher) => &launcher.config().member,
+        }
+    }
+
+    fn own_file(&self) -> Option<OwnFile> {
+        match self {
+            Self::Process(_) => None,
+            Self::StaticPod(launcher) => launcher.own_file(),
+            Self::Systemd(launcher) => launcher.own_file(),
+        }
+    }
+}
+
+impl OwnFile {
+    /// Returns the member that it was written for. A cluster's first member had no ids yet.
+    pub(crate) fn owner(&self) -> Option<Identity> {
+        mark::identity(&self.text)
+    }
+
+    /// Whether it names this member.
+    pub(crate) fn is_for(&self, member: Option<MemberId>) -> bool {
+        self.owner().is_some_and(|owner| Some(owner.member_id) == member)
+    }
+
+    /// Whether it starts etcd with this data directory.
+    pub(crate) fn uses(&self, data_dir: &Path) -> bool {
+        let plain = format!("-data-dir={}", data_dir.display());
+        let in_unit = plain.replace('%', "%%").replace('$', "$$");
+        let in_quotes = plain.replace('\\', "\\\\").replace('"', "\\\"");
+        let ends_word = |rest: &str| rest.chars().next().is_none_or(|c| c.is_whitespace() || "\"',]".contains(c));
+        [plain, in_unit, in_quotes].iter().any(|flag| self.text.split(flag.as_str()).skip(1).any(ends_word))
+    }
+
+    /// Whether it is this member's, and so may hold the operator's edits for it.
+    pub(crate) fn belongs_to(&self, spec: &MemberSpec, data_dir: &Path, has_data: bool) -> bool {
+        let is_owner = match self.owner() {
+            Some(owner) => Some(owner) == spec.identity,
+            // A first member does not begin with a copy.
+            None => has_data && spec.started && !spec.seeded,
+        };
+        is_owner && self.uses(data_dir)
+    }
+
+    /// Returns the problem for a join that finds this file of another member.
+    pub(crate) fn refuse_join(&self, data_dir: &Path, manual_stop: &str) -> Problem {
+        let path = self.path.display();
+        if !self.uses(data_dir) {
+            return Problem::new(format!("{path} starts another member of this node, with another data directory"))
+                .hint("if that member stays, give the new one another --unit-name or --launcher")
+                .hint("if it is to leave its cluster for good, run `runner leave` first");
+        }
+        Problem::new(format!("{path} still starts the etcd of an earlier member in {}", data_dir.display()))
+            .hint("if a disk of this node is not mounted, mount it")
+            .hint("if that member was removed or has lost its data, run `runner leave` here, and then join this node")
+            .hint(format!("if runner's state folder is lost, too: {manual_stop}"))
+    }
+}
+
+/// Quotes a path for a printed command.
+pub(crate) fn quote(path: &Path) -> String {
+    shell(&[path.display().to_string()])
+}
+
+/// Says that an existing file takes precedence over the settings that runner was given.
+pub(crate) fn warn_kept(path: &Path) {
+    tracing::warn!(
+        "{} differs from runner's settings for this member, and is used as it is: edit it to change a setting",
+        path.display()
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_uses_only_the_directory_that_it_names_in_full() {
+        let uses = |text: &str, dir: &str| OwnFile { path: PathBuf::new(), text: text.to_owned() }.uses(Path::new(dir));
+        assert!(uses("ExecStart=/bin/etcd --data-dir=/d/50%% --a=b\n", "/d/50%"));
+        assert!(uses("    - \"--data-dir=/d/my etcd\"\n", "/d/my etcd"));
+        assert!(!uses("    - --data-dir=/d/etcd-events\n", "/d/etcd"));
+    }
+}

@@ -1,0 +1,71 @@
+//! A manifest that an earlier command has written: keeps it, corrects it or removes it.
+
+use super::StaticPodLauncher;
+use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
+use crate::installation::{OwnFile, warn_kept};
+use crate::process_table;
+use crate::static_pod::edit::set_option;
+use crate::static_pod::folder::Found;
+use crate::static_pod::manifest::same_but_for_others;
+use runner_core::Problem;
+use runner_core::pipeline::{Identity, MemberSpec};
+
+impl StaticPodLauncher {
+    pub(crate) fn own_file(&self) -> Option<OwnFile> {
+        match self.found().ok()?? {
+            (folder, Found::Ours { text, .. }) => Some(OwnFile { path: folder.manifest(), text }),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn manual_stop(&self) -> String {
+        let path =
+            self.folder().map_or_else(|_| "its manifest".to_owned(), |folder| folder.manifest().display().to_string());
+        format!("take {path} out of the manifests folder, and wait until `crictl ps --name etcd` shows no container")
+    }
+
+    /// A manifest that runner cannot make sense of is judged by its text.
+    pub(crate) fn can_bootstrap(&self) -> bool {
+        self.own_file().is_some_and(|file| match set_option(&file.text, CLUSTER_STATE, EXISTING) {
+            Ok(corrected) => corrected != file.text,
+            Err(_) => !file.text.contains(&format!("--{CLUSTER_STATE}={EXISTING}")),
+        })
+    }
+
+    pub(crate) fn forbid_bootstrap(&self) -> Result<(), Problem> {
+        let Some(file) = self.own_file() else { return Ok(()) };
+        self.folder()?.write(&set_option(&file.text, CLUSTER_STATE, EXISTING)?)
+    }
+
+    /// Whether an etcd runs whose flags allow it to found a cluster.
+    pub(crate) async fn runs_bootstrapping_pod(&self) -> bool {
+        let processes = self.processes.all().await;
+        processes.into_iter().any(|pid| process_table::option_of(pid, CLUSTER_STATE).as_deref() != Some(EXISTING))
+    }
+
+    /// Removes the manifest and waits for the pod's end, whatever the state of its data.
+    pub(crate) async fn uninstall(&self, whose: &Identity) -> Result<(), Problem> {
+        match self.found()? {
+            Some((folder, Found::Foreign { what })) => {
+                let text = format!("{} is {what}, so the kubelet keeps starting etcd", folder.manifest().display());
+                return Err(Problem::new(text).hint(self.manual_stop()));
+            }
+            Some((folder, _)) => drop(folder.remove()?),
+            None => {}
+        }
+        // Also without a manifest: it may have been removed a moment ago, between two restarts.
+        self.let_go(whose, &self.pods()?).await
+    }
+
+    /// Returns the manifest to start the member with: its existing one, else the generated one.
+    pub(super) async fn choose_manifest(&self, spec: &MemberSpec, generated: String) -> Result<String, Problem> {
+        let has_data = self.has_data_of(spec).await?;
+        let own = self.own_file().filter(|file| file.belongs_to(spec, &self.config.member.data_dir, has_data));
+        let Some(file) = own else { return Ok(generated) };
+        if !same_but_for_others(&file.text, &generated) {
+            warn_kept(&file.path);
+        }
+        let text = if self.can_bootstrap() { set_option(&file.text, CLUSTER_STATE, EXISTING)? } else { file.text };
+        if has_data { Ok(text) } else { set_option(&text, INITIAL_CLUSTER, &flags::initial_cluster(spec)) }
+    }
+}

@@ -1,0 +1,65 @@
+//! The units, manifests and processes that runs have left on this node.
+
+use super::context::Context;
+use super::run_config::{ChosenLauncher, RunConfig};
+use super::state_dir::MemberState;
+use crate::Problem;
+use crate::launch::{Installation, PodRestart, ProcessLauncher, StaticPodLauncher, SystemdLauncher};
+use crate::pipeline::JoinPlan;
+
+impl ChosenLauncher {
+    /// Returns what this launcher leaves on the node, or `None` if runner does not start the member.
+    pub(super) fn installation(&self) -> Option<Installation> {
+        Some(match self.clone() {
+            Self::Process(config) => Installation::Process(ProcessLauncher::new(config).into()),
+            Self::StaticPod(config) => Installation::StaticPod(StaticPodLauncher::new(config).into()),
+            Self::Systemd(config) => Installation::Systemd(SystemdLauncher::new(config).into()),
+            Self::External(_) | Self::Unmanaged(_) => return None,
+        })
+    }
+}
+
+/// Corrects the units and manifests that could found a cluster again: those of the members in the
+/// state folder, and the one of the `current` command, whose journal may be missing. What cannot be
+/// corrected now is a warning, because the command itself may be urgent.
+pub(super) async fn forbid_bootstraps(
+    state: &MemberState,
+    current: (&JoinPlan, &RunConfig),
+    restart: PodRestart,
+    context: &Context,
+) {
+    let members = std::iter::once(state.clone()).chain(state.others());
+    let runs = members.flat_map(|member| member.member_runs().unwrap_or_default());
+    let stored: Vec<_> = runs.filter_map(|run| RunConfig::of_state(&run.state).ok()).collect();
+
+    let mut seen = Vec::new();
+    for (plan, config) in stored.iter().map(|(plan, config)| (plan, config)).chain([current]) {
+        let Some(installation) = config.launcher.installation() else { continue };
+        let Some(path) = installation.own_path().filter(|path| installation.can_bootstrap() && !seen.contains(path)) else {
+            continue;
+        };
+        let corrected = match config.cluster_without_quorum().or_else(|_| current.1.cluster_without_quorum()) {
+            Ok(cluster) => installation.forbid_bootstrap(&*cluster, &plan.client_urls, restart).await,
+            Err(failure) => Err(failure.problem),
+        };
+        match corrected {
+            Ok(_) => context.printer.say(&format!("corrected {}: it can no longer found a cluster", path.display())),
+            Err(problem) => warn_uncorrected(&installation, problem, context),
+        }
+        seen.push(path);
+    }
+}
+
+/// Warns that a correction was not made, or has not taken effect yet.
+pub(super) fn warn_uncorrected(installation: &Installation, mut problem: Problem, context: &Context) {
+    if installation.can_bootstrap() {
+        problem = problem.hint("run `runner start` here once all voters are healthy");
+    }
+    let text = format!(
+        "the etcd of {} would found a second cluster if it lost its data: {}; {}",
+        installation.own_path().unwrap_or_default().display(),
+        problem.message,
+        problem.hints.join("; ")
+    );
+    context.printer.print_warning(&context.commands.complete(&text));
+}
