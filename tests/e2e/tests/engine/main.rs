@@ -16,6 +16,7 @@ mod ownership;
 mod plan;
 mod proof;
 mod refusals;
+mod released;
 mod removal;
 mod replace;
 mod seed;

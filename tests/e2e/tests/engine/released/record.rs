@@ -1,0 +1,121 @@
+//! Records the fixtures of a release with its binary. `tests/released/record.sh` runs these.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+
+use flate2::read::GzDecoder;
+use runner_harness::{Registry, SOON, Tls, repository};
+
+use super::events::take_snapshots;
+use super::files::run_in;
+use super::site::{Site, SiteValues, copy_into, list, read, write_private};
+
+fn release_folder() -> PathBuf {
+    std::env::var_os("RECORD_INTO").expect("run tests/released/record.sh").into()
+}
+
+/// Copies what runner has written on the site, unchanged.
+fn save_run(site: &Site, name: &str, mut values: SiteValues) {
+    let folder = release_folder().join("runs").join(name);
+    let state = site.path("state/new");
+    for file in if state.exists() { list(&state) } else { Vec::new() } {
+        let saved_as = match file.file_name().unwrap().to_str().unwrap() {
+            "journal" => "journal",
+            name if name.starts_with("run-") => "record.json",
+            name if name.starts_with("decisions-") => "decisions.jsonl",
+            _ => continue,
+        };
+        write_private(&folder.join(saved_as), read(&file));
+    }
+    for file in site.launcher_files() {
+        copy_into(&file, &folder);
+    }
+
+    let member = site.stage.node.records().iter().find_map(|record| record["memberId"].as_str().map(str::to_owned));
+    values.extend(member.map(|id| ("memberId".to_owned(), id)));
+    write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(values)));
+}
+
+async fn record_run(name: &str, launcher: &'static str, subcommand: &str, args: &[&str]) {
+    let site = Site::start(launcher).await;
+    let values = site.values().await;
+    site.run(subcommand, args).await;
+    save_run(&site, name, values);
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn joins() {
+    record_run("join-process", "process", "join", &[]).await;
+    for launcher in ["systemd", "static-pod"] {
+        record_run(&format!("join-{launcher}"), launcher, "join", &[]).await;
+        let first = Site::init(launcher).await;
+        save_run(&first, &format!("init-{launcher}"), first.values().await);
+    }
+
+    let site = Site::start("process").await;
+    let mut join = site.spawn("join", &["--stability=10m"]);
+    join.event("step-started", "sync", SOON).await;
+    join.kill();
+    let values = site.values().await;
+    site.run("rollback", &[]).await;
+    save_run(&site, "rollback", values);
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn plugins() {
+    let site = Site::start("process").await;
+    let scratch = &site.stage.cluster.scratch;
+    let golden = File::open(repository().join("tests/golden/0.1.0/rust-version-window.wasm.gz")).unwrap();
+    std::io::copy(&mut GzDecoder::new(golden), &mut File::create(scratch.join("gate.wasm")).unwrap()).unwrap();
+    for key in ["key.pem", "key.pub"] {
+        copy_into(&repository().join("tests/e2e/tests/supply/keys").join(key), scratch.path());
+    }
+    let registry = Registry::start(scratch, "registry", Tls::Off, false).await;
+    let reference = registry.reference("plugins/gate:1.0");
+    let head = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: released}";
+    let policy = scratch.write("policy.yaml", format!("{head}\nspec:\n  plugins:\n  - source: {reference}\n"));
+
+    run_in(scratch.path(), &["plugin", "push", "gate.wasm", &reference, "--plain-http", "--sign-key=key.pem"]).await;
+    run_in(scratch.path(), &["plugin", "add", &reference, "--plain-http", "--key=key.pub"]).await;
+    run_in(scratch.path(), &["plugin", "bundle", "bundle.tar.gz", "--policy=policy.yaml"]).await;
+    let listed = run_in(scratch.path(), &["plugin", "list", "--output=json"]).await;
+    let store = scratch.join("store");
+    site.run("join", &["--plugins", policy.to_str().unwrap()]).await;
+
+    let folder = release_folder().join("plugins");
+    for file in list(&store) {
+        copy_into(&file, &folder.join("store"));
+    }
+    for file in ["bundle.tar.gz", "key.pub"] {
+        copy_into(&scratch.join(file), &folder);
+    }
+    fs::write(folder.join("list.json"), listed.stdout).unwrap();
+    save_run(&site, "policy", site.values().await);
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn copies_and_replacements() {
+    record_run("copy", "process", "join", &["--seed=always"]).await;
+    record_run("standby", "process", "join", &["--standby"]).await;
+    record_run("replace", "process", "replace", &["m1", "--yes"]).await;
+
+    // A member that does not run leaves before the new one is added.
+    let site = Site::start("process").await;
+    let learner = etcd_client::MemberAddOptions::new().with_is_learner();
+    let mut client = site.stage.cluster.client().await;
+    let added = client.member_add([site.stage.another("old").peer_url()], Some(learner)).await.unwrap();
+    site.run("replace", &[&format!("{:x}", added.member().unwrap().id()), "--yes"]).await;
+    save_run(&site, "replace-first", site.values().await);
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn events() {
+    let folder = release_folder();
+    for (name, snapshot) in take_snapshots(&folder).await {
+        write_private(&folder.join(format!("events/{name}.json")), format!("{snapshot:#}\n"));
+    }
+}

@@ -1,0 +1,211 @@
+//! The cluster and node on which fixtures are recorded, and on which they are used later.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use etcd_client::MemberAddOptions;
+use runner_harness::{Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, of_minor, repository};
+
+/// The values that differ from one site to another, by what they mean.
+pub(super) type SiteValues = BTreeMap<String, String>;
+
+/// A cluster of one voter, and a node with one of the launchers.
+pub(super) struct Site {
+    launcher: &'static str,
+    /// Whether the node has founded a cluster, and does not join that of `stage`.
+    has_own_cluster: bool,
+    _kubelet: Option<Kubelet>,
+    systemd: Systemd,
+    pub(super) stage: Stage,
+}
+
+/// Returns the folder of each release.
+pub(super) fn releases() -> Vec<PathBuf> {
+    let folders: Vec<_> = list(&repository().join("tests/released")).into_iter().filter(|path| path.is_dir()).collect();
+    assert!(folders.len() >= 2, "{folders:?}");
+    folders
+}
+
+pub(super) fn list(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+    let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    paths.sort();
+    paths
+}
+
+pub(super) fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Writes a file with the modes that runner demands, which Git does not keep.
+pub(super) fn write_private(path: &Path, content: impl AsRef<[u8]>) {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap()).unwrap();
+    fs::write(path, content).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o600)).unwrap();
+}
+
+pub(super) fn copy_into(file: &Path, folder: &Path) -> PathBuf {
+    let copy = folder.join(file.file_name().unwrap());
+    write_private(&copy, fs::read(file).unwrap());
+    copy
+}
+
+impl Site {
+    pub(super) async fn start(launcher: &'static str) -> Self {
+        let mut stage = Stage::set(1, &of_minor("3.6"), Tls::On).await;
+        let folder = stage.cluster.scratch.join("new");
+        // With this link, every path that runner stores is below the scratch folder.
+        symlink(&stage.node.binary.path, folder.join("etcd")).unwrap();
+        stage.node.binary.path = folder.join("etcd");
+
+        let kubelet = (launcher == "static-pod").then(|| Kubelet::start(KubeletOptions::under(&folder, "new")));
+        kubelet.iter().for_each(|kubelet| kubelet.write_config(&folder.join("kubelet.yaml")));
+        Self { launcher, has_own_cluster: false, _kubelet: kubelet, systemd: Systemd::under(&folder), stage }
+    }
+
+    /// Starts a site on whose node `runner init` has run.
+    pub(super) async fn init(launcher: &'static str) -> Self {
+        let site = Self { has_own_cluster: true, ..Self::start(launcher).await };
+        site.run("init", &[]).await;
+        site
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.stage.cluster.scratch.join("new").join(name)
+    }
+
+    /// Returns the files that the launcher writes.
+    pub(super) fn launcher_files(&self) -> Vec<PathBuf> {
+        match self.launcher {
+            "systemd" => vec![self.systemd.units.join("etcd.service"), self.systemd.units.join("etcd.env")],
+            "static-pod" => vec![self.path("manifests/etcd.yaml")],
+            _ => Vec::new(),
+        }
+    }
+
+    /// Starts a subcommand with the arguments that it needs on this site.
+    pub(super) fn spawn(&self, subcommand: &str, args: &[&str]) -> Spawned {
+        let node = &self.stage.node;
+        let endpoints = self.stage.cluster.endpoints();
+        let mut command = match subcommand {
+            "init" => self.with_launcher(node.init()),
+            "join" | "check" | "replace" => self.with_launcher(node.joining(subcommand, &endpoints)),
+            _ => node.command(subcommand),
+        };
+        if ["promote", "remove"].contains(&subcommand) {
+            command.args(["--endpoints", &endpoints[0]]).arg("--pki-dir").arg(&node.pki_dir);
+        }
+        command.args(args).arg("--output=json").env("RUNNER_CACHE_DIR", self.path("cache"));
+        command.env("RUNNER_PLUGIN_DIR", self.stage.cluster.scratch.join("store"));
+        self.systemd.serve(&mut command);
+        Spawned::start(command)
+    }
+
+    pub(super) async fn run(&self, subcommand: &str, args: &[&str]) -> Finished {
+        self.spawn(subcommand, args).finish(SOON).await.expect_code(0)
+    }
+
+    fn with_launcher(&self, mut command: Command) -> Command {
+        command.args(["--launcher", self.launcher]);
+        if self.launcher == "systemd" {
+            command.arg("--unit-dir").arg(&self.systemd.units);
+        } else if self.launcher == "static-pod" {
+            command.args(["--image", &self.image()]).arg("--kubelet-config").arg(self.path("kubelet.yaml"));
+        }
+        command
+    }
+
+    fn image(&self) -> String {
+        format!("registry.example/etcd:{}-0", self.stage.node.binary.version)
+    }
+
+    pub(super) async fn values(&self) -> SiteValues {
+        let Stage { node, cluster } = &self.stage;
+        let mut client = if self.has_own_cluster { node.client().await } else { cluster.client().await };
+        let list = client.member_list().await.unwrap();
+        let header = list.header().unwrap();
+        let ours = list.members().iter().find(|member| member.peer_urls() == [node.peer_url()]);
+        let values = [
+            ("folder", cluster.scratch.path().display().to_string()),
+            ("image", self.image()),
+            ("clusterId", header.cluster_id().to_string()),
+            ("clusterIdHex", format!("{:x}", header.cluster_id())),
+            ("voterId", format!("{:x}", header.member_id())),
+            ("voterPeerUrl", cluster.members[0].peer_url.clone()),
+            ("voterClientUrl", cluster.members[0].client_url.clone()),
+            ("peerUrl", node.peer_url()),
+            ("clientUrl", node.client_url()),
+            ("metricsUrl", node.metrics_url.clone()),
+            // A manifest has this port as `port` and as `containerPort`.
+            ("probePort", format!("ort: {}", node.metrics_url.rsplit(':').next().unwrap())),
+        ];
+        let member = ours.map(|member| ("memberId", format!("{:x}", member.id())));
+        values.into_iter().chain(member).map(|(key, value)| (key.to_owned(), value)).collect()
+    }
+
+    /// Brings the site into the state in which the recorded run had just written this record.
+    pub(super) async fn restore(&self, run: &Path, last_record: &str) {
+        let records = record_kinds(&run.join("journal"));
+        let count = records.iter().position(|kind| kind == last_record).expect("a record of this run") + 1;
+        let has = |kind: &str| records[..count].iter().any(|record| record == kind);
+        let node = &self.stage.node;
+
+        if has("promoted") {
+            self.run("join", &[]).await;
+        } else if has("promote-intended") || has("undo-intended") {
+            self.run("join", &["--standby"]).await;
+        } else {
+            let names = runner::pki::NodeNames { name: node.name.clone(), ips: vec![node.address], ..Default::default() };
+            runner::pki::Pki::at(node.pki_dir.clone()).issue_node(&names).unwrap();
+            if has("added") {
+                let learner = MemberAddOptions::new().with_is_learner();
+                self.stage.cluster.client().await.member_add([node.peer_url()], Some(learner)).await.unwrap();
+            }
+        }
+        self.restore_files(run, count).await;
+    }
+
+    /// Replaces the launcher's files by the recorded ones, and the journal by so many of its lines.
+    pub(super) async fn restore_files(&self, run: &Path, lines: usize) {
+        let values = self.values().await;
+        for file in self.launcher_files().iter().filter(|file| file.exists()) {
+            // The kubelet must not see half a file.
+            write_private(&self.path("draft"), relocate(&run.join(file.file_name().unwrap()), &values));
+            fs::rename(self.path("draft"), file).unwrap();
+        }
+
+        let journal = self.path("state/new/journal");
+        if run.join("journal").exists() {
+            let text = relocate(&run.join("journal"), &values);
+            write_private(&journal, text.lines().take(lines).map(renew_checksum).collect::<String>());
+        } else {
+            fs::remove_file(journal).unwrap();
+        }
+    }
+}
+
+pub(super) fn record_kinds(journal: &Path) -> Vec<String> {
+    let kind = |line: &str| {
+        let record: serde_json::Value = serde_json::from_str(line.split_once(' ').unwrap().1).unwrap();
+        record["record"].as_str().unwrap().to_owned()
+    };
+    read(journal).lines().map(kind).collect()
+}
+
+/// Returns a recorded file with another site's paths, ports and ids.
+fn relocate(file: &Path, values: &SiteValues) -> String {
+    let recorded: SiteValues = serde_json::from_str(&read(&file.with_file_name("site.json"))).unwrap();
+    // Two passes, because a new port may be another one of the old ports.
+    let marked = recorded.iter().fold(read(file), |text, (key, old)| text.replace(old, &format!("<{key}>")));
+    values.iter().fold(marked, |text, (key, new)| text.replace(&format!("<{key}>"), new))
+}
+
+fn renew_checksum(line: &str) -> String {
+    let (_, json) = line.split_once(' ').unwrap();
+    let mut checksum = flate2::Crc::new();
+    checksum.update(json.as_bytes());
+    format!("{:08x} {json}\n", checksum.sum())
+}

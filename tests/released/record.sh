@@ -1,0 +1,41 @@
+#!/bin/sh
+# Records the files of a release, for the tests in tests/e2e/tests/engine/released/.
+#
+#   tests/released/record.sh COMMIT BINARY [PART...]
+#
+# BINARY is the runner that was built from `git archive COMMIT`. Without a PART, all are recorded;
+# 580fe7d has only `joins plugins`. A recorded release is never changed.
+#
+#   runs/     journals, records, units and manifests as runner wrote them; site.json lists the
+#             paths, ports and ids that a test replaces by its own
+#   plugins/  a store with its lock file, and a bundle
+#   events/   the steps and fields of each operation's JSON events
+#   config/   the policy, profiles and cluster list that the release shipped or documented
+set -eu
+
+commit=${1:?the commit of the release}
+RUNNER_BIN=$(realpath "${2:?its binary}")
+shift 2
+[ $# -gt 0 ] || set -- joins plugins copies_and_replacements events
+cd "$(dirname "$0")/../.."
+RECORD_INTO=$PWD/tests/released/$commit
+# The fixtures contain the path of the temporary folder.
+export RUNNER_BIN RECORD_INTO TMPDIR=/tmp
+
+files=$(git ls-tree -r --name-only "$commit" runner)
+config=$RECORD_INTO/config
+mkdir "$RECORD_INTO" "$config"
+for file in $files; do
+    case $file in
+    runner/profiles/*.toml) git show "$commit:$file" >"$config/${file##*/}" ;;
+    */policy/tests/full.yaml) git show "$commit:$file" >"$config/policy.yaml" ;;
+    runner/WATCH.md)
+        echo 'apiVersion: runner.dev/v1alpha1' >"$config/clusters.yaml"
+        git show "$commit:$file" | sed -n '/^kind: ClusterList/,/^```/p' | sed '$d' >>"$config/clusters.yaml"
+        ;;
+    esac
+done
+
+for part; do
+    cargo test -p runner-e2e --test engine -- --ignored --exact "released::record::$part"
+done
