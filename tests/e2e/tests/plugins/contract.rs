@@ -9,13 +9,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use flate2::read::GzDecoder;
-use runner::capabilities::NoCapabilities;
+use runner::capabilities::{NoCapabilities, SystemProvider};
 use runner::event::{Event, EventKind, NullSink};
 use runner::pipeline::{PolicyEngine, Verdict};
 use runner::plugins::{PluginConfig, PluginSource, Plugins};
 use runner::terms::Step;
 use runner_harness::compiled_plugins;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
+use serde_json::json;
 use sha2::{Digest, Sha256};
 
 /// The digests of everything that was ever released: the contract's folders, and components built against them. Each
@@ -58,7 +59,7 @@ fn sums() -> String {
 #[test]
 fn what_was_released_is_as_it_was() {
     let hint = "a released contract and its golden components never change: make a new version instead. For a new version, \
-                add its lines: sha256sum wit/released/*/* tests/golden/*/*";
+                add its lines: sha256sum $(find tests/golden/*/ wit/released -type f | LC_ALL=C sort)";
     assert_eq!(sums(), RELEASED, "{hint}");
 }
 
@@ -82,11 +83,11 @@ fn a_released_version_is_not_developed_further() {
 /// Unpacks the golden components of a version into a folder.
 fn golden(version: &Path, into: &Path) -> Vec<PluginConfig> {
     let mut configs = Vec::new();
-    for packed in files(version) {
+    for packed in files(version).iter().filter(|file| file.parent() == Some(version)) {
         let name = packed.file_stem().unwrap();
         let path = into.join(name);
         let mut bytes = Vec::new();
-        GzDecoder::new(fs::File::open(&packed).unwrap()).read_to_end(&mut bytes).unwrap();
+        GzDecoder::new(fs::File::open(packed).unwrap()).read_to_end(&mut bytes).unwrap();
         fs::write(&path, bytes).unwrap();
         configs.push(PluginConfig::new(PluginSource { path, name: None }));
     }
@@ -99,7 +100,8 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
         let folder = tempfile::tempdir().unwrap();
         let configs = golden(&version, folder.path());
         let languages: Vec<_> = configs.iter().map(|c| c.name.split('-').next().unwrap().to_owned()).collect();
-        for language in ["rust", "js", "python"] {
+        // A Python component takes 6 MB, so only the first contract has one.
+        for language in ["rust", "js"].into_iter().chain(version.ends_with("0.1.0").then_some("python")) {
             assert!(languages.iter().any(|l| l == language), "{}: no component in {language}", version.display());
         }
         let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink));
@@ -123,4 +125,37 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
             assert_eq!(answer.result, Ok(()), "{}: {}", version.display(), answer.plugin);
         }
     }
+}
+
+/// Between them, the two components import every function of every capability, and loading checks
+/// the type of each.
+#[tokio::test]
+async fn the_capabilities_of_0_1_1_still_link_and_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut configs = golden(&top().join("tests/golden/0.1.1/capabilities"), folder.path());
+    let grants = json!({
+        "random": true,
+        "http": [{ "hosts": ["example.invalid"] }],
+        "kubernetes": [{ "apiVersion": "v1", "kind": "Node" }],
+        "probes": { "memory": true },
+        "etcd": { "status": true },
+        "secrets": { "token": { "env": "CARGO_PKG_NAME" } },
+    });
+    for config in &mut configs {
+        config.grants = serde_json::from_value(grants.clone()).unwrap();
+        config.settings = match config.name.as_str() {
+            "rust-curious" => json!({ "asks": [{ "random": 7 }, "memory", { "secret": "token" }, { "etcdGet": "/key" }] }),
+            _ => json!({ "ask": [{ "memory": {} }, { "diskSpace": { "path": folder.path() } }] }),
+        };
+    }
+    let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(SystemProvider::default()), Arc::new(NullSink));
+    plugins.ready().await.unwrap();
+
+    let answers = plugins.check(&view(), &newcomer()).await;
+    let findings = |name: &str| answers.iter().find(|answer| answer.plugin == name).unwrap().result.clone().unwrap();
+    let messages: Vec<_> = findings("rust-curious").into_iter().map(|finding| finding.message).collect();
+    assert_eq!(messages[..3], ["7", "true", &env!("CARGO_PKG_NAME").len().to_string()]);
+    assert!(messages[3].starts_with("denied"), "{messages:?}");
+    let codes: Vec<_> = findings("rust-prober").into_iter().map(|finding| finding.code).collect();
+    assert_eq!(codes, ["answer", "denied"]);
 }
