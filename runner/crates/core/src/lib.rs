@@ -10,6 +10,7 @@ pub mod clock;
 pub mod cluster;
 pub mod event;
 pub mod human;
+pub mod lockable_file;
 pub mod owned;
 pub mod pipeline;
 mod problem;

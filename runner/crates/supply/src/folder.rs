@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, flock, fsync, open, openat, renameat, unlinkat};
 
+use runner_core::lockable_file::LockableFile;
 use runner_core::owned::{ours, refused};
 
 /// The file that is locked while the folder is changed, by one process at a time.
@@ -25,7 +26,7 @@ pub(super) struct Folder {
 /// Keeps other processes from changing the folder until it is dropped. The kernel releases it when the process ends,
 /// however it ends.
 #[derive(Debug)]
-pub(super) struct Held(#[expect(dead_code, reason = "holding it is its use")] File);
+pub(super) struct Held(#[cfg_attr(not(test), expect(dead_code, reason = "holding it is its use"))] LockableFile);
 
 impl Folder {
     /// Opens the folder, and creates it (mode 0700) if it does not exist.
@@ -67,7 +68,7 @@ impl Folder {
         let file = File::from(openat(&self.handle, BUSY, flags, Mode::RUSR | Mode::WUSR)?);
         ours(&file, FileType::RegularFile)?;
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(Held(file))),
+            Ok(()) => Ok(Some(Held(file.into()))),
             Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
             Err(e) => Err(e.into()),
         }
@@ -180,6 +181,17 @@ mod tests {
         symlink(&good, scratch.path().join("link")).unwrap();
         assert!(Folder::create(&scratch.path().join("link")).unwrap_err().to_string().contains("link"));
         assert_eq!(Folder::open(&scratch.path().join("gone")).unwrap_err().kind(), io::ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn the_lock_ends_although_a_child_has_the_descriptor() {
+        let scratch = tempfile::tempdir().unwrap();
+        let folder = Folder::create(&scratch.path().join("s")).unwrap();
+        let held = folder.hold().unwrap().unwrap();
+        // A duplicate shares the lock exactly as a forked child's descriptor does.
+        let _inherited = held.0.try_clone().unwrap();
+        drop(held);
+        assert!(folder.hold().unwrap().is_some());
     }
 
     #[test]

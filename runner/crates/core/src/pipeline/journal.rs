@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::{DataDir, Identity, JoinPlan};
 use crate::clock;
 use crate::cluster::{MemberId, MemberList};
+use crate::lockable_file::LockableFile;
 use crate::owned::{ours, refused};
 use crate::terms::Outcome;
 
@@ -231,7 +232,7 @@ impl Journal {
         let mut options = OpenOptions::new();
         options.read(true).append(true).create(true).mode(0o600).custom_flags(OFlags::NOFOLLOW.bits() as i32);
         let mut file = loop {
-            let file = options.open(path).map_err(|error| match Errno::from_io_error(&error) {
+            let file = options.open(path).map(LockableFile::from).map_err(|error| match Errno::from_io_error(&error) {
                 Some(Errno::LOOP) => untrusted("", refused("it is a link")),
                 _ => failed(error),
             })?;
@@ -270,7 +271,7 @@ impl Journal {
         let failed = |error| JournalError::Io { path: path.display().to_string(), error };
         let mut options = OpenOptions::new();
         let mut file = match options.read(true).custom_flags(OFlags::NOFOLLOW.bits() as i32).open(path) {
-            Ok(file) => file,
+            Ok(file) => LockableFile::from(file),
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(failed(error)),
         };
@@ -401,7 +402,7 @@ fn decode(line: &[u8]) -> Result<Line, String> {
 }
 
 struct FileStore {
-    file: File,
+    file: LockableFile,
     path: PathBuf,
     /// The length of all complete lines in bytes.
     good: u64,
@@ -414,9 +415,9 @@ struct FileStore {
 const KEPT: u64 = 64 << 10;
 
 impl FileStore {
-    fn new(file: File, path: &Path, good: u64) -> Self {
+    fn new(file: LockableFile, path: &Path, good: u64) -> Self {
         // Some file systems cannot reserve space; the run goes on without it.
-        let _ = rustix::fs::fallocate(&file, FallocateFlags::KEEP_SIZE, 0, good + KEPT);
+        let _ = rustix::fs::fallocate(&*file, FallocateFlags::KEEP_SIZE, 0, good + KEPT);
         Self { file, path: path.to_owned(), good, spoilt: false }
     }
 

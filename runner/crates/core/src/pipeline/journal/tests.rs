@@ -90,11 +90,11 @@ fn a_line_that_was_written_in_part_is_taken_back() {
     // A failed write has left half a line, as on a full disk.
     let file = OpenOptions::new().read(true).append(true).open(&path).unwrap();
     (&file).write_all(b"0123").unwrap();
-    let mut store = FileStore::new(OpenOptions::new().read(true).open(&path).unwrap(), &path, good);
+    let mut store = FileStore::new(OpenOptions::new().read(true).open(&path).unwrap().into(), &path, good);
     assert!(store.write(b"a whole line\n").is_err(), "the handle is for reading only");
     assert!(store.spoilt, "and cannot cut anything off either");
     assert!(store.write(b"another\n").unwrap_err().to_string().contains("cannot be removed"));
-    let mut store = FileStore { file, path: path.clone(), good, spoilt: false };
+    let mut store = FileStore { file: file.into(), path: path.clone(), good, spoilt: false };
     store.file.set_len(good).unwrap();
     store.write(b"next\n").unwrap();
     assert_eq!(store.good, good + 5);
@@ -135,4 +135,21 @@ fn damage_in_the_middle_is_refused_with_its_line() {
     bytes[12] ^= 1;
     let error = read(&bytes, "journal").unwrap_err().to_string();
     assert_eq!(error, "the journal journal is damaged in line 1: its checksum does not match");
+}
+
+#[test]
+fn the_lock_ends_although_a_child_has_the_descriptor() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("journal");
+    let file = File::create(&path).unwrap();
+    patiently(&file).unwrap();
+    // A duplicate shares the lock exactly as a forked child's descriptor does.
+    let _inherited = file.try_clone().unwrap();
+    let store = FileStore::new(file.into(), &path, 0);
+
+    let is_busy = || Journal::peek(&path).unwrap().unwrap().busy;
+    assert!(is_busy());
+    assert!(is_busy(), "a reader has released the writer's lock");
+    drop(store);
+    assert!(!is_busy());
 }
