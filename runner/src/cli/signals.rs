@@ -37,7 +37,7 @@ struct Answers {
 pub(super) fn begin() {
     STARTED.call_once(|| {
         // Without a handler the default applies: the process ends, and its journal can be resumed.
-        let signals: Result<Vec<_>, _> = kinds().into_iter().map(signal).collect();
+        let signals: Result<Vec<_>, _> = kinds().into_iter().map(|kind| signal(kind).map(|stream| (kind, stream))).collect();
         if let Ok(signals) = signals {
             tokio::spawn(hear(signals));
         }
@@ -148,11 +148,16 @@ fn hangup_is_ignored(status: &str) -> bool {
 
 /// Handles signals until the program ends. A third signal does nothing, so that it cannot end the program in the middle
 /// of its work.
-async fn hear(mut signals: Vec<Signal>) {
+async fn hear(mut signals: Vec<(SignalKind, Signal)>) {
     loop {
-        let next = signals.iter_mut().map(|signal| Box::pin(signal.recv()));
-        futures::future::select_all(next).await;
+        let next = signals.iter_mut().map(|(_, signal)| Box::pin(signal.recv()));
+        let index = futures::future::select_all(next).await.1;
         let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+        // A closed terminal sends SIGHUP twice, from the shell and from the kernel, and nobody is
+        // left to resume the run: it must not cut off an undo.
+        if now.heard > 0 && signals[index].0 == SignalKind::hangup() {
+            continue;
+        }
         now.heard += 1;
         HEARD.notify_waiters();
         if now.quiet {

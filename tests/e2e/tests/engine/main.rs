@@ -7,6 +7,7 @@ mod demo;
 mod etcd_adapter;
 mod etcd_lock;
 mod external;
+mod hangup;
 mod harness;
 mod joins;
 mod kill9;

@@ -437,7 +437,7 @@ impl Unpromoted {
                     let stuck = self.unknown(unread);
                     let outcome =
                         if self.run.cancel.is_cancelled() || interrupted { Outcome::Interrupted } else { stuck.outcome };
-                    let message = format!("{}; {}", failure.message, stuck.message);
+                    let message = join_reasons(&failure.message, &stuck.message);
                     return self.end(Problem { message, hints: stuck.problem.hints }.ends(outcome));
                 }
             }
@@ -447,7 +447,7 @@ impl Unpromoted {
         }
         let failed = |UndoError { error, remedy }, interrupted| {
             let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-            Failure::new(outcome, format!("{}; {error}", failure.message)).hint(remedy)
+            Failure::new(outcome, join_reasons(&failure.message, &error)).hint(remedy)
         };
         let (mut stuck, mut listed) = (copy_left.map(|error| failed(error, false)), false);
         for step in UNDO {
@@ -579,4 +579,9 @@ async fn undo_step(run: &mut Run, step: &dyn Reversible) -> Result<(), UndoError
             Err(error)
         }
     }
+}
+
+/// Says why a run and its undo ended. After two signals, both have the same reason.
+fn join_reasons(run: &str, undo: &str) -> String {
+    if run == undo { run.to_owned() } else { format!("{run}; {undo}") }
 }
