@@ -34,6 +34,7 @@ mod lock;
 mod metrics;
 mod peer_port;
 mod peers;
+mod quota;
 mod read;
 mod snapshot;
 mod user;

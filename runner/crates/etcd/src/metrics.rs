@@ -15,6 +15,13 @@ pub(super) async fn connected(http: &reqwest::Client, url: &str, other: MemberId
     page(http, url).await.map(|page| connection(&page, other))
 }
 
+/// Returns the quota of the member at this URL, or `None` if it does not say.
+pub(super) async fn quota(http: &reqwest::Client, url: &str) -> Option<i64> {
+    let page = page(http, url).await.ok()?;
+    let line = page.lines().find(|line| line.starts_with("etcd_server_quota_backend_bytes "))?;
+    sample(line).map(|(_, bytes)| bytes as i64).filter(|bytes| *bytes != 0)
+}
+
 /// Reads whether there is an active connection to this member.
 pub(super) fn connection(page: &str, other: MemberId) -> Option<bool> {
     let label = format!("Remote=\"{other}\"");

@@ -12,6 +12,7 @@ use super::StreamCheck;
 use super::copier::{not_copied, unreached};
 use super::source_watch::given_up;
 use runner_core::cluster::{AlarmKind, MemberStatus};
+use runner_core::lockable_file::LockableFile;
 use runner_core::pipeline::{CopyError, Source, Tell};
 use runner_core::{Problem, human};
 use runner_etcd::EtcdCluster;
@@ -48,32 +49,40 @@ pub async fn save(cluster: &EtcdCluster, source: &Source, file: &Path, tell: Tel
         return Err(Problem::new(format!("{} exists already", file.display())).hint("give another name"));
     }
     let before = cluster.status_and_quota(&source.endpoint).await.map_err(|error| unreached(&error).problem)?;
-    // If it was full already, nobody can write, and the database does not grow.
-    let (size_before, full_before) = (before.0.db_size, nospace(&before.0));
-    let grows = |status: MemberStatus, quota: Option<u64>| match quota {
-        _ if full_before || status.db_size <= size_before => Ok(()),
-        Some(quota) if nospace(&status) || u128::from(status.db_size) * 100 >= u128::from(quota) * u128::from(FULL) => {
-            let size = human::bytes_of(status.db_size, quota);
-            let text = format!("{} is running out of space ({size}), and saving its database makes it grow", source.name);
-            let problem = Problem::new(text).hint("compact and defragment the database first");
-            Err(CopyError { again: false, problem })
-        }
-        _ => Ok(()),
-    };
+    let quota = cluster.quota(&source.endpoint).await.and_then(|bytes| u64::try_from(bytes).ok());
+    let watch = given_up(cluster, source, |now, reported| check_space(source, &before.0, &now, reported.or(quota)));
     let cannot = |error: io::Error| Problem::new(format!("cannot write {}: {error}", file.display()));
     let (draft, length) = tokio::select! {
         biased;
         received = receive(cluster, source, file, tell, &cannot) => received?,
-        error = given_up(cluster, source, grows) => return Err(error.problem),
+        error = watch => return Err(error.problem),
     };
     let (path, folder) = (file.to_owned(), folder(file));
     let kept = blocking(move || {
         draft.as_file().sync_all()?;
-        draft.persist_noclobber(path).map_err(|error| error.error)?;
+        // etcd's tools lock a database that they open.
+        drop(LockableFile::from(draft.persist_noclobber(path).map_err(|error| error.error)?));
         File::open(folder)?.sync_all()
     });
     kept.await.map_err(cannot)?;
     Ok(length)
+}
+
+/// Fails if the source has run out of space since the copy began, or is about to.
+fn check_space(source: &Source, before: &MemberStatus, now: &MemberStatus, quota: Option<u64>) -> Result<(), CopyError> {
+    let is_near_quota = quota.is_some_and(|quota| u128::from(now.db_size) * 100 >= u128::from(quota) * u128::from(FULL));
+    let is_filling_up = nospace(now) || (is_near_quota && now.db_size > before.db_size);
+    // If it was full already, nobody can write, and the database does not grow.
+    if nospace(before) || !is_filling_up {
+        return Ok(());
+    }
+
+    let size = quota.map_or_else(|| human::bytes(now.db_size), |quota| human::bytes_of(now.db_size, quota));
+    let text = match is_near_quota {
+        true => format!("{} is running out of space ({size}), and saving its database makes it grow", source.name),
+        false => format!("the alarm NOSPACE was raised while the database of {} ({size}) was being saved", source.name),
+    };
+    Err(CopyError { again: false, problem: Problem::new(text).hint("compact and defragment the database first") })
 }
 
 fn folder(file: &Path) -> PathBuf {

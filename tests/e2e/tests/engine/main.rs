@@ -23,6 +23,7 @@ mod replace;
 mod seed;
 mod silent_learner;
 mod snapshot;
+mod snapshot_space;
 mod standby;
 mod users;
 mod wal_dir;
