@@ -13,6 +13,7 @@ use super::context::{CommandResult, Context};
 use super::defaults::Defaults;
 use super::execution::execute_run;
 use super::kubeadm_args::KubeadmArgs;
+use super::kubeadm_config_map;
 use super::kubernetes_args::Found;
 use super::launcher_args::LauncherArgs;
 use super::limit_args::{LimitArgs, RunLimits};
@@ -25,8 +26,8 @@ use super::state_dir::{MemberState, StateArgs};
 use super::urls::host;
 use crate::config::kubeadm::NodeKind;
 use crate::config::policy::PolicyFile;
-use crate::kubernetes::KubernetesSettings;
-use crate::launch::{ExternalConfig, MemberExit, ProcessLauncher, source_toward};
+use crate::kubernetes::{Api, KubernetesSettings};
+use crate::launch::{ClusterQuota, ExternalConfig, MemberExit, ProcessLauncher, source_toward};
 use crate::pipeline::{Failure, JoinPlan, Operation, Outcome, Purpose};
 use crate::terms::LauncherKind;
 
@@ -112,10 +113,10 @@ pub(super) fn warn_insecure(args: &JoinArgs, context: &Context) {
 impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
-    /// this `joins`, in a temporary folder. Finds the cluster's endpoints, but does not connect to them.
+    /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
     pub(super) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
-        let defaults = &self.kubeadm.on_top_of(&context.defaults, NodeKind::Join, api.as_ref(), context).await?;
+        let defaults = &self.resolve_defaults(api.as_ref(), context).await?;
         let plain = self.cluster.trust.plain();
         let member = self.member.resolve(defaults, plain)?;
         let kubernetes = self.cluster.kubernetes.settings(defaults, &member.planned.name, self.mark_control_plane)?;
@@ -143,8 +144,12 @@ impl JoinArgs {
         }
         // Only now, as the client certificate may be one of those that were just issued.
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
-        trust.cluster()?;
+        let quotas = trust.cluster()?.voter_quotas(&found.endpoints).await;
         notes.extend(found.notes);
+        notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
+        if let Some(api) = api.filter(|_| !self.uses_config_map()) {
+            notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
+        }
         launcher.run_as_the_others(found.images);
         let run_config = RunConfig {
             notes,
@@ -153,6 +158,24 @@ impl JoinArgs {
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
         Ok(Prepared { plan: plan(member.planned, found.endpoints, limits), run_config, state })
+    }
+
+    /// Whether the etcd to join is known to be that of the Kubernetes cluster.
+    fn uses_config_map(&self) -> bool {
+        self.kubeadm.config.is_some() || !self.cluster.has_endpoints()
+    }
+
+    /// Returns the defaults with kubeadm's documents applied, from the file and from the cluster.
+    async fn resolve_defaults(&self, api: Option<&Api>, context: &Context) -> Result<Defaults, Failure> {
+        let api = api.filter(|_| self.uses_config_map());
+        let resolved = self.kubeadm.on_top_of(&context.defaults, NodeKind::Join, api, context).await;
+        if resolved.is_err() && self.kubeadm.config.is_none() {
+            // A wrong argument, or an etcd that cannot be found at all, is the more useful error.
+            let member = self.member.resolve(&context.defaults, self.cluster.trust.plain())?;
+            let kubernetes = self.cluster.kubernetes.settings(&context.defaults, &member.planned.name, false)?;
+            self.cluster.found(kubernetes.as_ref()).await?;
+        }
+        resolved
     }
 
     /// Checks the arguments and files that concern the cluster. Arguments about a member are not needed.

@@ -1,21 +1,16 @@
 //! `--config`: applies what kubeadm's own documents say about this node to the defaults.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::context::Context;
 use super::defaults::Defaults;
+use super::kubeadm_config_map::{self, CONFIG_MAP};
 use super::paths::absolute;
-use crate::config::kubeadm::{ClusterDocument, Documents, NodeDocument, NodeKind, San};
-use crate::kubernetes::{Api, cluster_configuration};
+use crate::config::kubeadm::{Documents, IMAGE_REPOSITORY, NodeDocument, NodeKind, Notice, San};
+use crate::kubernetes::Api;
+use crate::launch::etcd_file_hint;
 use crate::pipeline::Failure;
-
-/// Where kubeadm keeps the cluster's configuration, for messages.
-const CONFIG_MAP: &str = "ConfigMap kube-system/kubeadm-config, ClusterConfiguration";
-
-/// The default registry of etcd's image, the same as kubeadm's.
-pub(super) const IMAGE_REPOSITORY: &str = "registry.k8s.io";
 
 /// Arguments about kubeadm's configuration.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -24,9 +19,9 @@ pub(super) struct KubeadmArgs {
     /// kubeadm's configuration of this node; the command line and a policy override its values
     #[arg(long, value_name = "FILE")]
     pub(super) config: Option<PathBuf>,
-    /// Whether the documents' notices were printed. A command may read the same documents twice.
+    /// The notices that were printed. A command may read the same documents twice.
     #[arg(skip)]
-    told: Arc<AtomicBool>,
+    told: Arc<Mutex<Vec<Notice>>>,
 }
 
 impl KubeadmArgs {
@@ -34,7 +29,11 @@ impl KubeadmArgs {
     /// this node begins a cluster or joins one.
     pub(super) fn documents(&self, kind: NodeKind) -> Result<Option<Documents>, Failure> {
         let Some(file) = &self.config else { return Ok(None) };
-        let documents = Documents::read(&absolute(file.clone()), kind).map_err(Failure::bad_input)?;
+        let documents = Documents::read(&absolute(file.clone()), kind).map_err(|diagnostic| {
+            let mut failure = Failure::bad_input(diagnostic);
+            failure.hints.extend(etcd_file_hint(file).map(str::to_owned));
+            failure
+        })?;
         if let Some(node) = &documents.node {
             fits(node, kind, &documents.path)?;
         }
@@ -43,8 +42,8 @@ impl KubeadmArgs {
 
     /// Returns these defaults with the documents applied.
     ///
-    /// If the node joins and the file has no ClusterConfiguration, reads the cluster's own. An API that does not answer
-    /// causes a warning, not an error.
+    /// With an `api`, the cluster's own ClusterConfiguration replaces the file's, as in `kubeadm
+    /// join`. It is then also used without a file.
     pub(super) async fn on_top_of(
         &self,
         defaults: &Defaults,
@@ -52,51 +51,57 @@ impl KubeadmArgs {
         api: Option<&Api>,
         context: &Context,
     ) -> Result<Defaults, Failure> {
-        let Some(mut documents) = self.documents(kind)? else { return Ok(defaults.clone()) };
-        let fresh = !self.told.swap(true, Ordering::Relaxed);
-        let warn = |text: String| {
-            if fresh {
-                context.printer.print_warning(&text);
-            }
+        let mut documents = match self.documents(kind)? {
+            Some(documents) => documents,
+            None if api.is_none() => return Ok(defaults.clone()),
+            None => Documents { path: CONFIG_MAP.into(), node: None, cluster: None, notices: Vec::new() },
         };
-        if documents.cluster.is_none() && kind == NodeKind::Join {
-            let asked = match api {
-                Some(api) => of_cluster(api).await,
-                None => Err(Unread::Away("no kubeconfig was found, or --kubernetes off was given".to_owned())),
-            };
-            match asked {
-                Ok((cluster, notices)) => {
-                    documents.cluster = Some(cluster);
-                    documents.notices.extend(notices);
-                }
-                Err(Unread::Diagnostic(failure)) => return Err(failure),
-                Err(Unread::Away(why)) => warn(format!(
-                    "{} has no ClusterConfiguration, and the cluster's own could not be read: {why}; the command \
-                     line and the defaults are used instead",
-                    documents.path.display()
-                )),
-            }
+        if kind == NodeKind::Join {
+            let warning = use_config_map(&mut documents, api).await?;
+            documents.notices.extend(warning.map(|text| Notice { text, hints: Vec::new() }));
         }
-        for notice in documents.notices.iter().filter(|_| fresh) {
+
+        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+        for notice in documents.notices.iter().filter(|notice| !told.contains(notice)) {
             context.printer.print_warning(&notice.to_string());
             notice.hints.iter().for_each(|hint| context.printer.say(&format!("hint: {hint}")));
         }
+        told.clone_from(&documents.notices);
         Ok(layered(defaults, &documents))
     }
 }
 
-/// Why the cluster's own configuration is not available.
-pub(super) enum Unread {
-    /// It cannot be read now.
-    Away(String),
-    /// It was read, but cannot be used.
-    Diagnostic(Failure),
-}
+/// Puts the cluster's own ClusterConfiguration into the documents. Returns a warning if there is
+/// none, or if the file's differs.
+async fn use_config_map(documents: &mut Documents, api: Option<&Api>) -> Result<Option<String>, Failure> {
+    let file = documents.path.display();
+    let Some(api) = api else {
+        return Ok(documents.cluster.is_none().then(|| {
+            format!(
+                "{file} has no ClusterConfiguration, and the cluster's own could not be read: no \
+                 kubeconfig was found, or --kubernetes off was given; the command line and the \
+                 defaults are used instead"
+            )
+        }));
+    };
+    let Some((cluster, notices)) = kubeadm_config_map::read(api).await? else {
+        let source = if documents.cluster.is_some() { file.to_string() } else { "the defaults".to_owned() };
+        return Ok(Some(format!(
+            "the cluster has no ClusterConfiguration in a {CONFIG_MAP}; the command line and \
+             {source} are used instead"
+        )));
+    };
 
-/// Reads the ClusterConfiguration that kubeadm keeps in the cluster.
-pub(super) async fn of_cluster(api: &Api) -> Result<(ClusterDocument, Vec<crate::config::kubeadm::Notice>), Unread> {
-    let text = cluster_configuration(api).await.map_err(|error| Unread::Away(error.to_string()))?;
-    ClusterDocument::from_text(CONFIG_MAP, &text).map_err(|diagnostic| Unread::Diagnostic(Failure::bad_input(diagnostic)))
+    let keys = documents.cluster.as_ref().map(|own| own.differing_keys(Some(&cluster))).unwrap_or_default();
+    documents.cluster = Some(cluster);
+    documents.notices.extend(notices);
+    Ok((!keys.is_empty()).then(|| {
+        format!(
+            "the ClusterConfiguration in {file} is ignored, as by `kubeadm join`: the \
+             {CONFIG_MAP} is used, which differs in {}",
+            keys.join(", ")
+        )
+    }))
 }
 
 /// Refuses a document that is for another node or another command.

@@ -11,14 +11,13 @@ use super::defaults::Defaults;
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
 use super::join::{JoinArgs, Prepared, warn_insecure};
-use super::kubeadm_args::{IMAGE_REPOSITORY, Unread, layered, of_cluster};
+use super::kubeadm_args::layered;
 use super::purpose_args::PurposeArgs;
 use super::run_config::RunConfig;
 use super::state_dir::MemberState;
-use super::{reset, signals};
-use crate::config::kubeadm::{ClusterDocument, Documents, NodeKind};
+use super::{kubeadm_config_map, reset, signals};
+use crate::config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY, NodeKind};
 use crate::kubeadm::{CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, shell};
-use crate::kubernetes::Api;
 use crate::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use crate::terms::LauncherKind;
 
@@ -50,6 +49,10 @@ struct NodeJoin<'a> {
     state: MemberState,
     /// Whether kubeadm's files existed when the command began.
     prepared_before: bool,
+    /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
+    needs_image: bool,
+    /// Whether `documents` has the cluster's own ClusterConfiguration.
+    has_config_map: bool,
     /// The replacement to which the operator has agreed.
     confirmed: Option<Replaced>,
     context: Context,
@@ -78,10 +81,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     // The printed `runner join` names kubeadm's choice of image if the file has a ClusterConfiguration or `--endpoints`
     // is given. Otherwise the join finds the image through etcd's pods, as kubeadm's choice may differ from what all
     // other members run.
-    let by_endpoints = args.join.cluster.endpoints.iter().any(|e| !e.trim().is_empty());
+    let by_endpoints = args.join.cluster.has_endpoints();
     let untold = documents.cluster.is_some() || by_endpoints;
-    let named = args.join.launcher.image_given() || args.join.launcher.kind(&defaults) != LauncherKind::StaticPod;
-    if args.print && untold && !named {
+    let named_image = args.join.launcher.image_given() || args.join.launcher.kind(&defaults) != LauncherKind::StaticPod;
+    if args.print && untold && !named_image {
         own.extend(image(&program, documents.cluster.as_ref()).await?.map(|image| format!("--image={image}")));
     }
     let input = PlanInput {
@@ -120,6 +123,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         folder,
         state,
         prepared_before: done.prepared,
+        needs_image: !named_image && context.defaults.node.image.is_none(),
+        has_config_map: false,
         confirmed: None,
         context,
     };
@@ -217,7 +222,7 @@ impl NodeJoin<'_> {
     }
 
     async fn check(&mut self) -> Result<Outcome, Failure> {
-        self.choose_image().await?;
+        self.load_cluster_settings().await?;
         signals::between()?;
         // Never removes a voter. If one has lost its data, the check says what to do.
         if self.state.peek()?.is_some_and(|seen| !seen.state.promoted) {
@@ -239,7 +244,7 @@ impl NodeJoin<'_> {
     }
 
     async fn joined(&mut self) -> Result<Outcome, Failure> {
-        self.choose_image().await?;
+        self.load_cluster_settings().await?;
         let mut prepared = self.join.prepare(true, &self.context).await?;
         signals::between()?;
         self.undo_what_was_reset().await?;
@@ -269,27 +274,23 @@ impl NodeJoin<'_> {
         self.purpose.apply(prepared, earlier, &mut self.confirmed, &self.context).await
     }
 
-    /// Asks kubeadm which etcd image it would use, if no image is given. Its choice changes with every patch release.
-    async fn choose_image(&mut self) -> Result<(), Failure> {
-        let given = self.join.launcher.image_given() || self.context.defaults.node.image.is_some();
-        if given || self.join.launcher.kind(&self.context.defaults) != LauncherKind::StaticPod {
+    /// Reads the cluster's ClusterConfiguration as soon as this node has a kubeconfig, and asks
+    /// kubeadm which etcd image it would use with it. Its choice changes with every patch release.
+    async fn load_cluster_settings(&mut self) -> Result<(), Failure> {
+        if self.has_config_map {
             return Ok(());
         }
-        let cluster = match self.documents.cluster.clone() {
-            Some(cluster) => Some(cluster),
-            None => self.of_cluster().await?,
-        };
-        self.context.defaults.node.image = image(&self.program, cluster.as_ref()).await?;
-        Ok(())
-    }
-
-    async fn of_cluster(&self) -> Result<Option<ClusterDocument>, Failure> {
-        match of_cluster(&Api::new(self.context.defaults.kubeconfig())).await {
-            Ok((cluster, _)) => Ok(Some(cluster)),
-            // A warning is printed where the documents are applied to the defaults.
-            Err(Unread::Away(_)) => Ok(None),
-            Err(Unread::Diagnostic(failure)) => Err(failure),
+        // Warnings are printed where the documents are applied to the defaults.
+        if let Some(api) = self.join.cluster.kubernetes.api(&self.context.defaults)?
+            && let Some((cluster, _)) = kubeadm_config_map::read(&api).await?
+        {
+            self.documents.cluster = Some(cluster);
+            self.has_config_map = true;
         }
+        if self.needs_image {
+            self.context.defaults.node.image = image(&self.program, self.documents.cluster.as_ref()).await?;
+        }
+        Ok(())
     }
 
     /// Undoes an earlier run if the node was reset since.

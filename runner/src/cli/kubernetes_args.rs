@@ -27,7 +27,8 @@ pub(super) struct KubernetesArgs {
 /// Whether the API is used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 enum Use {
-    /// If a kubeconfig is found; if the API does not answer, the join warns and continues without it
+    /// If a kubeconfig is found; if the API does not answer, the join warns and continues without it,
+    /// unless it needs the API to find etcd or, with --config, to read the cluster's settings
     #[default]
     Auto,
     /// Never

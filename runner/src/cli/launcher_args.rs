@@ -72,13 +72,15 @@ impl LauncherArgs {
         if kind == LauncherKind::External {
             let version = self.etcd_version.clone();
             let config = ExternalConfig { version, ..member.external(pki)? };
-            return Ok((ChosenLauncher::External(config), Vec::new()));
+            return Ok((ChosenLauncher::External(config), defaults.node.warn_if_unused(kind).into_iter().collect()));
         }
         let mut config = member.config(pki);
         if kind == LauncherKind::StaticPod {
             config.listen_client_urls = config.listen_client_urls.map(|urls| listen_client_urls(&urls));
         }
         let mut notes = member.add_args(&mut config, existing)?;
+        notes.extend(config.find_ignored_variables());
+        notes.extend(defaults.node.warn_if_unused(kind));
         notes.extend(link(&config.data_dir));
         let launcher = match kind {
             LauncherKind::StaticPod => {

@@ -1,5 +1,7 @@
 //! The ConfigMap in which kubeadm records how the cluster was made.
 
+use std::time::Duration;
+
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::names::KUBE_SYSTEM;
@@ -9,6 +11,9 @@ use super::{Api, ApiError};
 const CONFIG_MAP: &str = "kubeadm-config";
 const KEY: &str = "ClusterConfiguration";
 
+/// The pauses between attempts. An API server that sheds load asks for a second or more.
+const RETRY_DELAYS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(3)];
+
 /// Returns the cluster's `ClusterConfiguration` as YAML text, without parsing it.
 ///
 /// # Errors
@@ -17,4 +22,19 @@ pub async fn cluster_configuration(api: &Api) -> Result<String, ApiError> {
     let map: ConfigMap = api.get(Some(KUBE_SYSTEM), CONFIG_MAP).await?;
     let missing = || ApiError::NotFound { what: format!("the key {KEY} of the ConfigMap {KUBE_SYSTEM}/{CONFIG_MAP}") };
     map.data.and_then(|mut data| data.remove(KEY)).ok_or_else(missing)
+}
+
+/// Like [`cluster_configuration`], but asks again for some seconds if the API is busy or silent.
+///
+/// # Errors
+/// The error of the last attempt.
+pub async fn cluster_configuration_with_retries(api: &Api) -> Result<String, ApiError> {
+    for delay in RETRY_DELAYS {
+        match cluster_configuration(api).await {
+            Err(error) if error.passing() => tokio::time::sleep(delay).await,
+            answer => return answer,
+        }
+        api.try_anew();
+    }
+    cluster_configuration(api).await
 }

@@ -2,13 +2,14 @@
 //! reports progress.
 //!
 //! Membership work does not depend on it: an unreachable API server costs a warning and a few seconds, and refuses a
-//! join only if the run requires the node checks ([`KubernetesSettings::required`]).
+//! join only if the run requires the node checks ([`KubernetesSettings::required`]), or takes the
+//! member's settings from kubeadm's ConfigMap.
 
 pub use api::{Api, Change, Kind};
 pub use discovery::{ADVERTISE_CLIENT_URLS, EtcdPods, discover};
 pub use error::ApiError;
 pub use joins::{Joins, joins};
-pub use kubeadm_config::cluster_configuration;
+pub use kubeadm_config::{cluster_configuration, cluster_configuration_with_retries};
 pub use lease::Holder;
 pub use locks::Locks;
 pub use names::{CONTROL_PLANE, CONTROLLER, KUBE_SYSTEM, Names};

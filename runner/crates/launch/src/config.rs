@@ -265,10 +265,10 @@ impl MemberConfig {
 
 /// The flag `--quota-backend-bytes`. For etcd, zero or no value means the default, and a negative number means no quota
 /// (`NewBackendQuota`, server/storage/quota.go).
-const QUOTA: &str = "quota-backend-bytes";
+pub(super) const QUOTA: &str = "quota-backend-bytes";
 
 /// etcd's `DefaultQuotaBytes`, the same from 3.4 to 3.7.
-const DEFAULT_QUOTA: u64 = 2 << 30;
+pub(super) const DEFAULT_QUOTA: u64 = 2 << 30;
 
 impl MemberConfig {
     /// Returns the size of the database in bytes at which the member raises NOSPACE, or `None` if it never does. A

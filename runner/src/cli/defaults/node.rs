@@ -5,6 +5,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::kubeadm::shell;
+use crate::pipeline::{Finding, Severity};
+use crate::terms::LauncherKind;
+
 /// The values of a kubeadm document that have no built-in default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::cli) struct FromKubeadm {
@@ -31,6 +35,30 @@ pub(in crate::cli) struct FromKubeadm {
 }
 
 impl FromKubeadm {
+    /// Returns a warning if the documents have settings that this launcher cannot give the member.
+    pub(in crate::cli) fn warn_if_unused(&self, launcher: LauncherKind) -> Option<Finding> {
+        let mut unused = Vec::new();
+        if launcher == LauncherKind::External {
+            unused.extend((!self.etcd_args.is_empty()).then(|| shell(&self.etcd_args)));
+            // Their values may be secrets.
+            unused.extend(self.etcd_env.keys().map(|name| format!("the variable {name}")));
+        }
+        if launcher != LauncherKind::StaticPod {
+            unused.extend(self.patches.iter().map(|folder| format!("the patches in {}", folder.display())));
+        }
+        (!unused.is_empty()).then(|| Finding {
+            severity: Severity::Warning,
+            code: "kubeadm-setting-ignored".to_owned(),
+            message: format!(
+                "--launcher {} does not apply these settings of kubeadm: {}",
+                launcher.name(),
+                unused.join(", ")
+            ),
+            remedy: Some("set them where etcd is started, or use --launcher static-pod".to_owned()),
+            member: None,
+        })
+    }
+
     /// Returns the document's arguments for etcd, without those that the command line has, too: there, the command
     /// line's count.
     pub(in crate::cli) fn args_besides(&self, command_line: &[String]) -> Vec<String> {

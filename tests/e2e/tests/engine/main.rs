@@ -21,6 +21,7 @@ mod released;
 mod removal;
 mod replace;
 mod seed;
+mod settings;
 mod silent_learner;
 mod snapshot;
 mod snapshot_space;

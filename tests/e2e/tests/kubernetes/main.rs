@@ -1,4 +1,5 @@
 //! Tests of Kubernetes' part in a join.
 
+mod config_map;
 mod joins;
 mod side;

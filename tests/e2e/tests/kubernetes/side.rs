@@ -87,7 +87,7 @@ impl Scene {
     }
 }
 
-fn node(name: &str, ready: bool) -> Value {
+pub(super) fn node(name: &str, ready: bool) -> Value {
     json!({
         "apiVersion": "v1", "kind": "Node",
         "metadata": { "name": name, "labels": { "node-role.kubernetes.io/control-plane": "" } },
@@ -95,7 +95,7 @@ fn node(name: &str, ready: bool) -> Value {
     })
 }
 
-fn pod(node: &str, url: &str) -> Value {
+pub(super) fn pod(node: &str, url: &str) -> Value {
     json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {

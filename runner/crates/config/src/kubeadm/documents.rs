@@ -19,7 +19,7 @@ const OTHERS: [(&str, &str, &str); 4] = [
     ("kubelet.config.k8s.io", "KubeletConfiguration", "is for kubeadm; runner does not use it"),
     ("kubeproxy.config.k8s.io", "KubeProxyConfiguration", "is for kubeadm; runner does not use it"),
     ("kubelet.config.k8s.io", "CredentialProviderConfig", "is for the kubelet; runner does not use it"),
-    ("runner.dev", "JoinPolicy", "is used only if you also give the file with --policy"),
+    ("runner.dev", "JoinPolicy", "is used only if you also give the file with --plugins"),
 ];
 
 /// What a kubeadm configuration file says about this node and its cluster.

@@ -15,6 +15,7 @@ pub use reader::Notice;
 pub use version::{DocumentVersion, KubernetesVersion};
 
 mod cluster;
+mod differences;
 mod documents;
 mod keys;
 mod node;
@@ -24,3 +25,6 @@ mod since;
 #[cfg(test)]
 mod tests;
 mod version;
+
+/// The default registry of etcd's image, the same as kubeadm's.
+pub const IMAGE_REPOSITORY: &str = "registry.k8s.io";

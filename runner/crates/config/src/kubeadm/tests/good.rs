@@ -137,7 +137,7 @@ fn documents_of_others_are_named() {
     kubeadm.yaml:4:1: this KubeProxyConfiguration is for kubeadm; runner does not use it
     kubeadm.yaml:7:1: this ResetConfiguration is for other kubeadm commands; runner does not use it
     kubeadm.yaml:11:1: this UpgradeConfiguration is for other kubeadm commands; runner does not use it
-    kubeadm.yaml:14:1: this JoinPolicy is used only if you also give the file with --policy
+    kubeadm.yaml:14:1: this JoinPolicy is used only if you also give the file with --plugins
     ");
 }
 
