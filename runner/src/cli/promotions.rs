@@ -40,6 +40,8 @@ pub(super) struct Promotions {
     pub(super) limits: RunLimits,
     /// The number of voters with which nobody gets a vote any more, or `None` for no limit.
     pub(super) most_voters: Option<usize>,
+    /// The peer URLs of this node, if its own member is removed.
+    pub(super) own_peer_urls: Vec<String>,
     /// What the policy says about `runner watch`.
     pub(super) watch: Watch,
     /// The folder of the runs' records.
@@ -70,7 +72,18 @@ impl PromotionArgs {
         let run_config = RunConfig { kubernetes: None, ..run_config };
         let state = self.state.resolve(defaults)?.promotions(None);
         let (cluster, endpoints) = (self.cluster.clone(), Vec::new());
-        Ok(Promotions { trust, endpoints, limits, most_voters: None, watch, state, kubernetes, cluster, run_config })
+        Ok(Promotions {
+            trust,
+            endpoints,
+            limits,
+            most_voters: None,
+            own_peer_urls: Vec::new(),
+            watch,
+            state,
+            kubernetes,
+            cluster,
+            run_config,
+        })
     }
 
     /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig.
@@ -142,7 +155,7 @@ impl Promotions {
         let _ = self.state.create();
         let name = run_name(&chosen.member);
         let plan = join::plan(Planned::nobody(name), self.endpoints.clone(), self.limits);
-        let plan = JoinPlan { purpose, replaces: Some(chosen), ..plan };
+        let plan = JoinPlan { purpose, peer_urls: self.own_peer_urls.clone(), replaces: Some(chosen), ..plan };
         self.execute(plan, &self.run_config, |_| interrupt, context).await
     }
 

@@ -73,6 +73,12 @@ pub fn newest() -> EtcdBinary {
     etcd_versions().pop().expect("etcd_versions is never empty")
 }
 
+/// The newest installed etcdctl. Panics if there is none.
+pub fn etcdctl() -> PathBuf {
+    let mut beside_etcd = etcd_versions().into_iter().rev().map(|etcd| etcd.path.with_file_name("etcdctl"));
+    beside_etcd.find(|path| path.is_file()).unwrap_or_else(|| panic!("no etcdctl: {SETUP}"))
+}
+
 /// The newest installed etcd of this minor version (`3.5`). Panics if there is none; the message names the command that
 /// installs it.
 pub fn of_minor(minor: &str) -> EtcdBinary {

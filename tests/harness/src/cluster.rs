@@ -83,6 +83,12 @@ impl RealCluster {
         eventually("a leader", SERVE, async || self.ask_leader().await).await
     }
 
+    /// Makes this member the leader.
+    pub async fn make_leader(&self, member: usize) {
+        let id = self.client_of(member).await.status().await.expect("it answers").header().expect("a header").member_id();
+        eventually("the handover", SERVE, async || self.client_of(self.leader().await).await.move_leader(id).await).await;
+    }
+
     /// Kills a member with SIGKILL.
     pub fn kill(&mut self, member: usize) {
         self.members[member].kill();
@@ -118,11 +124,16 @@ impl RealCluster {
     /// Raises a NOSPACE alarm in this member's name, with the call that etcd itself makes when its quota is reached.
     /// The cluster refuses writes from then on.
     pub async fn raise_nospace(&self, member: usize) {
+        self.raise_alarm(member, AlarmType::Nospace).await;
+    }
+
+    /// Raises an alarm in this member's name.
+    pub async fn raise_alarm(&self, member: usize, kind: AlarmType) {
         let mut client = self.client_of(member).await;
         let id = client.status().await.expect("the member answers").header().expect("a header").member_id();
         let mut options = AlarmOptions::new();
         options.with_member(id);
-        client.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.expect("the alarm is raised");
+        client.alarm(AlarmAction::Activate, kind, Some(options)).await.expect("the alarm is raised");
     }
 
     /// Adds a learner as an operator does with etcdctl, and returns it with its id. Its etcd is not started.

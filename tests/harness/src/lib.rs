@@ -9,8 +9,8 @@ pub mod running;
 
 pub use at_once::at_once;
 pub use binaries::{
-    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, every_minor, guest, newest, of_minor, reference,
-    repository, runner_bin, target_dir,
+    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, guest, newest, of_minor,
+    reference, repository, runner_bin, target_dir,
 };
 pub use cluster::{ClusterOptions, RealCluster, connect};
 pub use control_plane::{ControlPlane, Parts, RealNode, note};

@@ -33,6 +33,21 @@ impl Host {
         });
     }
 
+    /// Makes this host's connections to a port of the other one fail at once. IPv4 only.
+    pub fn reject_connections_to(&self, other: &Self, port: u16) {
+        self.inside(|| ip(&format!("rule add to {} ipproto tcp dport {port} prohibit", other.address())));
+    }
+
+    /// Leaves connections to this port without an answer, as a firewall that drops them. IPv4 only.
+    pub fn ignore_connections(&self, port: u16) {
+        self.inside(|| ip(&format!("rule add ipproto tcp sport {port} blackhole")));
+    }
+
+    /// Limits what the host receives to this many kilobits per second.
+    pub fn limit_inbound(&self, kilobits: u32) {
+        network_tool("tc", &format!("qdisc replace dev {} root tbf rate {kilobits}kbit burst 16kb limit 32kb", self.port));
+    }
+
     /// Ends [`Host::cut_port`].
     pub fn mend_port(&self, port: u16) {
         self.inside(|| {

@@ -1,0 +1,167 @@
+//! Changes of the voters while the network between the members has a fault.
+
+use std::process::Command;
+
+use runner_harness::{
+    EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
+    eventually, in_a_network_of_its_own, newest, of_minor,
+};
+use rustix::process::Signal;
+use serde_json::Value;
+
+/// Voters on hosts of their own, of which m1 leads, and a node on a further host.
+struct Site {
+    cluster: RealCluster,
+    hosts: Vec<Host>,
+    node: Node,
+    node_host: Host,
+    _network: Network,
+}
+
+impl Site {
+    async fn start(voters: usize, binary: &EtcdBinary) -> Self {
+        let scratch = Scratch::new();
+        let mut network = Network::enter(&scratch, Family::V4);
+        let hosts: Vec<_> = (1..=voters).map(|number| network.host(&scratch, &format!("m{number}"))).collect();
+        let members = hosts.iter().map(|host| RealMember::on(host, binary, scratch.path(), Tls::Off)).collect();
+        let node_host = network.host(&scratch, "new");
+        let node = Node::on(&node_host, &scratch, binary, Tls::Off);
+
+        let mut cluster = RealCluster { members, tls: None, scratch };
+        let list = cluster.initial_cluster();
+        for (member, host) in cluster.members.iter_mut().zip(&hosts) {
+            member.bootstrap(&list, "new");
+            member.start_on(host);
+        }
+        for member in 0..voters {
+            cluster.serves(member).await;
+        }
+        cluster.make_leader(0).await;
+        Self { cluster, hosts, node, node_host, _network: network }
+    }
+
+    fn spawn(&self, mut command: Command, args: &[&str]) -> Spawned {
+        command.args(args).env("RUNNER_STATE_DIR", &self.node.state_dir);
+        Spawned::start(self.node_host.command(&command))
+    }
+
+    async fn run(&self, subcommand: &str, args: &[&str]) -> Finished {
+        let mut command = self.node.stateless(subcommand);
+        command.args(["--insecure", "--endpoints", &self.cluster.endpoints()[0]]);
+        self.spawn(command, args).finish(SOON).await
+    }
+
+    /// Lets m3 fall minutes behind. Heartbeats and questions still get through.
+    async fn congest_last_voter(&self) {
+        self.hosts[2].limit_inbound(2000);
+        let mut client = self.cluster.client_of(0).await;
+        for number in 0..300 {
+            client.put(format!("fill/{number}"), vec![b'x'; 100_000], None).await.expect("two voters are a quorum");
+        }
+    }
+
+    async fn assert_works_with(&self, names: &[&str]) {
+        let mut client = self.cluster.client_of(0).await;
+        client.put("written", "x", None).await.expect("the cluster has its quorum");
+        let list = client.member_list().await.expect("it answers");
+        let mut found: Vec<_> = list.members().iter().map(|member| member.name()).collect();
+        found.sort_unstable();
+        assert_eq!(found, names);
+    }
+}
+
+fn on_both_versions(test: impl AsyncFn(EtcdBinary) + Sync) {
+    if in_a_network_of_its_own() {
+        at_once([of_minor("3.5"), newest()], test);
+    }
+}
+
+#[test]
+fn a_voter_that_answers_but_lags_counts_for_no_quorum() {
+    on_both_versions(async |binary| {
+        let site = Site::start(3, &binary).await;
+        site.congest_last_voter().await;
+
+        let refused = site.run("remove", &["m2", "--yes"]).await.expect_code(10);
+        assert!(refused.stderr.contains("m3"), "{}", refused.stderr);
+        site.assert_works_with(&["m1", "m2", "m3"]).await;
+        site.run("plan", &["--remove", "m2"]).await.expect_code(10);
+        // On such a link, a single question may get lost.
+        let status = eventually("m3 answers", SOON, async || {
+            let shown = site.run("status", &["-o", "json"]).await.expect_code(0).stdout;
+            if shown.contains("does not apply new entries") { Ok(shown) } else { Err(shown) }
+        });
+        let status: Value = serde_json::from_str(&status.await).unwrap();
+        assert_eq!((&status["healthyVoters"], &status["faultTolerance"]), (&2.into(), &0.into()));
+    });
+}
+
+#[test]
+fn a_voter_that_answers_but_lags_is_replaced_first() {
+    on_both_versions(async |binary| {
+        let site = Site::start(3, &binary).await;
+        site.congest_last_voter().await;
+
+        let replace = site.node.joining("replace", &site.cluster.endpoints()[..1]);
+        let replaced = site.spawn(replace, &["m3", "--yes", "-o", "json"]).finish(SOON).await.expect_code(0);
+        let steps = replaced.events_of("step-finished");
+        let position = |name: &str| steps.iter().position(|event| event["step"] == name).expect(name);
+        assert!(position("replace") < position("add-learner"));
+        site.assert_works_with(&["m1", "m2", "new"]).await;
+    });
+}
+
+#[test]
+fn a_leader_stays_if_the_others_cannot_reach_each_other() {
+    on_both_versions(async |binary| {
+        let site = Site::start(3, &binary).await;
+        site.hosts[1].lose_to(&site.hosts[2]);
+        site.hosts[2].lose_to(&site.hosts[1]);
+
+        let refused = site.run("remove", &["m1", "--yes"]).await.expect_code(10);
+        assert!(refused.stderr.contains("the cluster would stop"), "{}", refused.stderr);
+        site.assert_works_with(&["m1", "m2", "m3"]).await;
+        assert_eq!(site.cluster.leader().await, 0);
+    });
+}
+
+async fn assert_gets_no_vote(site: &Site) {
+    let mut join = site.spawn(site.node.join(&site.cluster.endpoints()), &[]);
+    let cause = format!("m1 cannot connect to the learner's peer URL {}", site.node.peer_url());
+    join.event_that(&cause, SOON, |event| event["reason"].as_str().is_some_and(|reason| reason.contains(&cause))).await;
+    join.signal(Signal::INT);
+    join.finish(SOON).await.expect_code(130);
+    site.assert_works_with(&["m1"]).await;
+}
+
+#[test]
+fn a_learner_behind_a_rejecting_firewall_gets_no_vote() {
+    on_both_versions(async |binary| {
+        let site = Site::start(1, &binary).await;
+        site.hosts[0].reject_connections_to(&site.node_host, 2380);
+        assert_gets_no_vote(&site).await;
+    });
+}
+
+/// The leader counts such a learner as connected until its first attempt has timed out.
+#[test]
+fn a_learner_behind_a_dropping_firewall_gets_no_vote() {
+    on_both_versions(async |binary| {
+        let site = Site::start(1, &binary).await;
+        site.node_host.ignore_connections(2380);
+        assert_gets_no_vote(&site).await;
+    });
+}
+
+/// The leader's connection to a machine without power stays open for a minute.
+#[test]
+fn a_standby_takes_the_place_of_a_voter_that_has_just_lost_its_power() {
+    on_both_versions(async |binary| {
+        let site = Site::start(3, &binary).await;
+        site.spawn(site.node.join(&site.cluster.endpoints()), &["--standby"]).finish(SOON).await.expect_code(0);
+        site.hosts[2].partition();
+
+        site.run("promote", &["new", "--replace", "m3", "--yes"]).await.expect_code(0);
+        site.assert_works_with(&["m1", "m2", "new"]).await;
+    });
+}
