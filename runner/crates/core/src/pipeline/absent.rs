@@ -145,7 +145,7 @@ impl Absent {
 pub(super) struct Returns {
     task: AbortOnDropHandle<()>,
     looked: Arc<Mutex<Moment>>,
-    was_listening: Arc<AtomicBool>,
+    was_hanging: Arc<AtomicBool>,
 }
 
 impl Returns {
@@ -153,21 +153,25 @@ impl Returns {
     pub(super) fn watch(cluster: Arc<dyn Cluster>, endpoints: Vec<String>, member: Member) -> Self {
         let looked = Arc::new(Mutex::new(Moment::present()));
         let now = Arc::clone(&looked);
-        let was_listening = Arc::new(AtomicBool::new(false));
-        let first_look = Arc::clone(&was_listening);
+        let was_hanging = Arc::new(AtomicBool::new(false));
+        let first_look = Arc::clone(&was_hanging);
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
+            if listens(&*cluster, &member).await {
+                let connected = join_all(endpoints.iter().map(|other| cluster.connected(other, member.id))).await;
+                first_look.store(connected.contains(&Ok(Some(true))), Ordering::Relaxed);
+            }
             while !runs(&*cluster, &endpoints, &member).await {
                 *now.lock().unwrap_or_else(PoisonError::into_inner) = Moment::present();
                 sleep(EVERY).await;
             }
         }));
-        Self { task, looked, was_listening }
+        Self { task, looked, was_hanging }
     }
 
-    /// Whether something listened at its peer port already when it was chosen.
-    pub(super) fn was_listening(&self) -> bool {
-        self.was_listening.load(Ordering::Relaxed)
+    /// Whether its etcd listened and had connections when it was chosen as down. One that loads its
+    /// data has no connection yet.
+    pub(super) fn was_hanging(&self) -> bool {
+        self.was_hanging.load(Ordering::Relaxed)
     }
 
     /// Whether it may have run since, if only for a moment: it was seen to, or nobody has looked for a while.

@@ -135,6 +135,10 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     let voter = matches!(adoption, Adoption::Voter(_));
     let known = || adoption.member().filter(|_| voter || run.plan.purpose == Purpose::Promotion);
     let ours = run.ours(&list).or_else(known);
+    if !run.journal.state().start_intended && list.by_peer_urls(&run.plan.peer_urls).is_none_or(|member| !member.started()) {
+        let checked = run.services.launcher.check_former_member(adoption.member()).await;
+        checked.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
+    }
     // A member that has its data, or a copy, needs no room for it.
     let room = match adoption {
         Adoption::Fresh if run.copied.is_none() => run.services.launcher.free_space().await,

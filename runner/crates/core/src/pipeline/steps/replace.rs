@@ -82,14 +82,13 @@ impl Reversible for Replace {
                 let text = format!("{} stays, as the cluster has {voters} voters", member.label());
                 return Err(Failure::new(Outcome::CheckRefused, text));
             }
-            // A process that hangs cannot be told from one that is starting, so only an operator may
-            // choose to replace it. A watcher has a limit of voters.
+            // Only an operator may choose a voter whose etcd hangs. A watcher has a limit of voters.
             let is_chosen_as_hanging =
-                run.plan.most_voters.is_none() && run.returns.as_ref().is_some_and(Returns::was_listening);
+                run.plan.most_voters.is_none() && run.returns.as_ref().is_some_and(Returns::was_hanging);
             // It was down when it was chosen, which may be minutes ago.
             if !is_chosen_as_hanging && listens(&*run.services.cluster, &member).await {
                 let text = format!("{} may be starting: something listens at its peer port", member.label());
-                return Err(Failure::new(Outcome::CheckRefused, text));
+                return Err(Failure::new(Outcome::CheckRefused, text).hint("look at its etcd; if that hangs, stop it first"));
             }
             if !is_chosen_as_hanging && run.returns.as_ref().is_some_and(Returns::possible) {
                 let text = format!("{} may have been started since it was chosen, and stays", member.label());
