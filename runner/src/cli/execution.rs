@@ -46,7 +46,7 @@ pub(super) async fn execute_until(
 ) -> Result<Outcome, Failure> {
     let mut commands = context.commands.for_run(&plan.endpoints, &run_config.trust);
     if let Some((_, setup)) = &journal.state().begun {
-        commands.restore(setup, run_config.policy.is_some() || !run_config.plugins.is_empty());
+        commands.restore(setup, run_config.has_policy());
     }
     let readers = Readers::new(context, &commands);
     let printer = context.printer;

@@ -69,6 +69,11 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.trust.fall_back_to(&member.config.trust);
     let has_endpoints = args.cluster.endpoints.iter().any(|url| !url.trim().is_empty());
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    if member.config.has_policy() && !cluster.has_policy() {
+        context
+            .printer
+            .print_warning("this member joined under a policy; its backup and its notifiers apply here only with --plugins");
+    }
     let removed = member.remove(cluster, has_endpoints, args.yes, &mut held.journal, context).await;
     let left = match removed {
         Ok(Outcome::Removed) => member.uninstall(context).await.map(|()| Outcome::Removed),
@@ -104,7 +109,7 @@ fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<Membe
         let text = format!("runner has set up no member on this node ({})", folder.path.display());
         return Err(Failure::bad_input(text)
             .hint("if it has, give the --state-dir that it used; if `runner init` was killed, repeat that first")
-            .hint("if kubeadm or another tool has, remove the member with `runner remove`")
+            .hint("if kubeadm or another tool has, remove the member with `runner remove MEMBER`")
             .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")));
     }
     Ok(Some(folder.member(&folder.the_member(name)?)))

@@ -157,7 +157,7 @@ Exit status:
    10  a built-in check refused
    11  a plugin refused
    12  a plugin failed to answer
-   13  the cluster (or a registry) could not be reached
+   13  the cluster (or a registry) could not be reached or read
    14  something took too long
    15  something failed
    16  stuck: an operator must act; the message says what to do

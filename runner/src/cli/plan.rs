@@ -48,12 +48,16 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
     for voter in view.voters().filter(|voter| voter.status.is_ok() && !voter.healthy()) {
         context.printer.print_warning(&format!(
-            "{} answers but does not apply new entries: it counts as down here, although etcd may count it as connected",
+            "{} answers but does not work with the leader: it counts as down here, although etcd may count it as connected",
             voter.member.label()
         ));
     }
     let down = args.down.iter().map(|who| member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
-    let forecasts = forecasts(Situation::of(&view).without(&down), &args.changes(&view)?);
+    let mut forecasts = forecasts(Situation::of(&view).without(&down), &args.changes(&view)?);
+    let commands = context.commands.for_run(&endpoints, &args.cluster.trust.trust(&context.defaults));
+    for fix in forecasts.iter_mut().filter_map(|forecast| forecast.fix.as_mut()) {
+        *fix = commands.complete(fix);
+    }
     let shown = match context.global.output {
         Output::Text => plan::text(&forecasts, context.printer.stdout.style),
         Output::Json => format!("{:#}", plan::json(&forecasts)),

@@ -158,6 +158,7 @@ impl PrintedCommands {
             EventKind::Finding { source, message, remedy, .. } if source == "runner" => {
                 remedy.iter_mut().chain([message]).collect()
             }
+            EventKind::Forecast(forecast) => forecast.fix.iter_mut().collect(),
             EventKind::Waiting { reason, .. } => vec![reason],
             EventKind::StepFailed { error, .. } => vec![error],
             EventKind::UndoFailed { error, remedy, .. } => vec![error, remedy],

@@ -76,7 +76,10 @@ async fn agreed(
     }
     if surely_takes_part(cluster, view, seen).await? {
         let hint = match seen.healthy() {
-            true => format!("promote {new} without --replace, and then `runner remove {}`", seen.member.id),
+            true => format!(
+                "once all voters are healthy, promote {new} without --replace, and then `runner remove {}`",
+                seen.member.id
+            ),
             false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
                 .to_owned(),
         };

@@ -109,6 +109,10 @@ impl PromotionArgs {
 }
 
 impl Promotions {
+    pub(super) fn has_policy(&self) -> bool {
+        self.run_config.has_policy()
+    }
+
     /// Finds the cluster's endpoints. Asks Kubernetes for them only if none were given.
     pub(super) async fn find(&mut self) -> Result<(), Failure> {
         let found = self.cluster.found(self.kubernetes.as_ref()).await?;

@@ -57,7 +57,7 @@ pub(super) async fn agreed(
     let replaced = plan_replacement(&*cluster, view, id).await?;
     let state_of_it = match replaced.first {
         _ if replaced.member.learner => "is a learner",
-        true if seen.status.is_ok() => "does not apply new entries",
+        true if seen.status.is_ok() => "answers, but does not work with the leader",
         true => "is down",
         false if view.leader == Some(id) => "is running, and as the leader hands over before it leaves",
         false => "is running",

@@ -102,6 +102,11 @@ pub(super) enum ChosenLauncher {
 }
 
 impl RunConfig {
+    /// Whether the run has a policy file or plugins.
+    pub(super) fn has_policy(&self) -> bool {
+        self.policy.is_some() || !self.plugins.is_empty()
+    }
+
     /// Creates the configuration for a member that was started without a join: without plugins and without Kubernetes.
     pub(super) fn of(trust: Trust, launcher: ChosenLauncher) -> Self {
         Self {

@@ -299,6 +299,10 @@ impl Cluster for EtcdCluster {
         links::hears_from(&self.http, endpoint, other).await
     }
 
+    async fn received_bytes(&self, endpoint: &str, from: MemberId) -> Option<u64> {
+        metrics::page(&self.http, endpoint).await.ok().map(|page| links::read_received(&page, from))
+    }
+
     async fn has_dialled(&self, endpoint: &str, voter: &Member, learner: &Member) -> bool {
         links::has_dialled(&self.http, endpoint, voter, learner).await
     }

@@ -20,15 +20,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const MISSED_READINGS: usize = 4;
 /// How long to listen at most: three heartbeats of a cluster that is tuned for a slow network.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
+const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
 /// The state of an established connection in the kernel's tables.
 const TCP_ESTABLISHED: &str = "01";
 
 /// Whether the bytes that the member at this URL has received from another one grow.
 pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberId) -> Result<Option<bool>> {
-    let received = |page: &str, from: &str| sum(page, &format!("etcd_network_peer_received_bytes_total{{From=\"{from}"));
-    let from_other = |page: &str| received(page, &format!("{other}\""));
     // The keep-alive messages of connections have the sender 0.
-    let from_all = |page: &str| received(page, "") - received(page, "0\"");
+    let from_all = |page: &str| (sum(page, RECEIVED_BYTES) as u64).saturating_sub(read_received(page, MemberId(0)));
 
     let mut last = page(http, url).await?;
     if connection(&last, other).is_none() {
@@ -40,7 +39,7 @@ pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberI
     while began.elapsed() < LISTEN_TIMEOUT && !(has_led && missed >= MISSED_READINGS) {
         sleep(POLL_INTERVAL).await;
         let now = page(http, url).await?;
-        if from_other(&now) > from_other(&last) {
+        if read_received(&now, other) > read_received(&last, other) {
             return Ok(Some(true));
         }
         missed += usize::from(from_all(&now) > from_all(&last));
@@ -66,6 +65,11 @@ pub(super) async fn has_dialled(http: &reqwest::Client, url: &str, voter: &Membe
     }
     let round_trips = format!("etcd_network_peer_round_trip_time_seconds_sum{{To=\"{}\"", learner.id);
     page(http, url).await.is_ok_and(|page| sum(&page, &round_trips) > 0.0)
+}
+
+/// Reads the bytes that were received from this member.
+pub(super) fn read_received(page: &str, from: MemberId) -> u64 {
+    sum(page, &format!("{RECEIVED_BYTES}{{From=\"{from}\"")) as u64
 }
 
 fn is_leader(page: &str) -> bool {

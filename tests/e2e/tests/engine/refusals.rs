@@ -94,7 +94,7 @@ async fn a_dead_voter_of_three() {
         refusal.expect(
             "if the new voter fails, 2 of 4 voters remain healthy and 3 are needed; silent now: m3",
             "bring the silent voter back; if the member's machine or data is permanently lost, not just unreachable from \
-             this host: etcdctl member remove",
+             this host: `runner remove ",
         );
         stage.assert_baseline().await;
     }
@@ -177,7 +177,7 @@ async fn a_peer_url_or_a_name_that_is_taken() {
     let mut client = stage.cluster.client_of(0).await;
     let id = client.member_list().await.expect("it answers").members()[0].id();
     for (urls, reason, hint) in [
-        (vec![elsewhere.clone()], "is a voter with these peer URLs, but", "etcdctl member remove"),
+        (vec![elsewhere.clone()], "is a voter with these peer URLs, but", "`runner remove "),
         (vec![elsewhere.clone(), url.clone()], "already uses one of this node's peer URLs", "give this node's own address"),
     ] {
         client.member_update(id, urls).await.expect("it takes changes");
@@ -336,6 +336,6 @@ async fn an_add_that_etcd_can_never_accept() {
     let reason = format!("adds a member only while all voters have been connected for 5 s; not connected: {name}");
     refusal.expect(&reason, &format!("bring {name} back"));
     let checked = Spawned::start(stage.node.check(&stage.cluster.endpoints())).finish(SOON).await;
-    Refusal::of(checked, 10, "check-refused").expect(&format!("not connected: {name}"), "etcdctl member remove");
+    Refusal::of(checked, 10, "check-refused").expect(&format!("not connected: {name}"), "`runner remove ");
     stage.assert_baseline().await;
 }

@@ -165,3 +165,32 @@ fn a_standby_takes_the_place_of_a_voter_that_has_just_lost_its_power() {
         site.assert_works_with(&["m1", "m2", "new"]).await;
     });
 }
+
+/// A member sends its messages over the connections that others have opened to it.
+#[test]
+fn a_voter_whose_peer_port_was_closed_counts_for_no_quorum() {
+    on_both_versions(async |binary| {
+        let site = Site::start(3, &binary).await;
+        site.hosts[2].ignore_connections(2380);
+
+        site.run("remove", &["m2", "--yes"]).await.expect_code(10);
+        site.assert_works_with(&["m1", "m2", "m3"]).await;
+    });
+}
+
+#[test]
+fn a_learner_whose_peer_port_was_closed_gets_no_vote() {
+    on_both_versions(async |binary| {
+        let site = Site::start(1, &binary).await;
+        site.cluster.write_entries(300).await;
+        site.spawn(site.node.join(&site.cluster.endpoints()), &["--standby"]).finish(SOON).await.expect_code(0);
+        site.node_host.ignore_connections(2380);
+
+        let args = ["new", "-o", "json", "--insecure", "--endpoints", &site.cluster.endpoints()[0]];
+        let mut promote = site.spawn(site.node.stateless("promote"), &args);
+        promote.event("waiting", "promote", SOON).await;
+        promote.signal(Signal::INT);
+        assert!(promote.finish(SOON).await.expect_code(130).stdout.contains("nothing was changed"));
+        site.assert_works_with(&["m1", "new"]).await;
+    });
+}

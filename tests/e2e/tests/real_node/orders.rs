@@ -32,7 +32,7 @@ fn text(ended: &Finished) -> String {
 /// Asserts that the output does not advise to remove, stop or empty a voter.
 fn assert_no_harm_advised(ended: &Finished) {
     let said = text(ended);
-    for advice in ["member remove", "stop the member", "remove /var/lib/etcd", " aside"] {
+    for advice in ["member remove", "runner remove", "stop the member", "remove /var/lib/etcd", " aside"] {
         assert!(!said.contains(advice), "{said}");
     }
 }

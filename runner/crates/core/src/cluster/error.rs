@@ -185,8 +185,8 @@ pub fn advice(reason: Reason) -> Option<&'static str> {
         }
         Reason::NoSpace => "compact and defragment the database, then disarm the alarm: `etcdctl alarm disarm`",
         Reason::Corrupt => {
-            "a member's data differs from the other members': find that member with etcdctl endpoint hashkv, stop its etcd, \
-             remove it, run `etcdctl alarm disarm`, and join its node again; with only two members, remove neither until you know which one is right"
+            "a member's data differs from the other members': find that member with etcdctl endpoint hashkv, stop its etcd \
+             unless the quorum needs it, remove it, run `etcdctl alarm disarm`, and join its node again; with only two members, remove neither until you know which one is right"
         }
         Reason::TooManyLearners => {
             "the cluster already has a learner, which etcdctl member list shows: wait until it has joined, or remove it if no join is in \

@@ -80,6 +80,11 @@ pub trait Cluster: Send + Sync {
         self.connected(endpoint, other).await
     }
 
+    /// Returns how many bytes the member at this endpoint has received from another one, if known.
+    async fn received_bytes(&self, _endpoint: &str, _from: MemberId) -> Option<u64> {
+        None
+    }
+
     /// Whether the `voter` at this endpoint is known to have opened a connection to the learner.
     /// If not, [`connected`](Self::connected) may be true only because the voter's first attempt
     /// has not timed out yet. By default, that answer is trusted at once.

@@ -1,5 +1,5 @@
-//! Finds voters that answer but do not apply the log. etcd answers `Status` from memory, so a
-//! member with a hanging disk or a congested link still reports a leader and no error.
+//! Finds voters that answer but cannot help a quorum. etcd answers `Status` from memory, so a
+//! member with a hanging disk, or a link that is congested or works one way, reports no error.
 
 use std::time::Duration;
 
@@ -11,25 +11,41 @@ use super::{Cluster, MemberStatus};
 /// write to its log that takes half as long (`warnSyncDuration`, server/storage/wal/wal.go).
 pub(crate) const VOTER_APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The beginning of the error that runner adds to the status of such a voter.
-pub(super) const STALLED_ERROR: &str = "does not apply new entries";
+/// The beginnings of the errors that runner adds to the status of such a voter.
+const BEHIND_ERROR: &str = "does not apply new entries";
+const UNHEARD_ERROR: &str = "is not heard by the leader";
 
-/// Adds an error to a voter's status if the voter does not reach the index `committed` in time.
-/// Writes nothing, and sends no request to a voter that is not behind.
-pub(super) async fn mark_if_stalled(cluster: &dyn Cluster, endpoint: &str, status: &mut MemberStatus, committed: u64) {
+/// Returns why this status is a stalled voter's, or `None` if it is not.
+pub(super) fn find_stall(status: &MemberStatus) -> Option<&'static str> {
+    [BEHIND_ERROR, UNHEARD_ERROR].into_iter().find(|stall| status.errors.iter().any(|error| error.starts_with(stall)))
+}
+
+/// Adds an error to a voter's status if the voter does not reach the index `committed` in time, or
+/// if its messages do not reach the `leader` (an endpoint). Writes nothing.
+pub(super) async fn mark_if_stalled(
+    cluster: &dyn Cluster,
+    endpoint: &str,
+    status: &mut MemberStatus,
+    leader: &str,
+    committed: u64,
+) {
     // The leader answers a proposal right before it counts the entry as applied.
-    let wanted = committed.saturating_sub(u64::from(status.leader == Some(status.member_id)));
-    if status.leader.is_none() || status.raft_applied_index >= wanted {
+    let wanted = committed.saturating_sub(u64::from(endpoint == leader));
+    if status.leader.is_none() || (endpoint == leader && status.raft_applied_index >= wanted) {
         return;
     }
-    // Such a read returns as soon as the member has applied everything that is committed.
-    if timeout(VOTER_APPLY_TIMEOUT, cluster.linearizable_read(endpoint)).await.is_ok() {
+    // For such a read, a member asks the leader for the commit index, and applies the log up to it.
+    let read = |endpoint| timeout(VOTER_APPLY_TIMEOUT, cluster.linearizable_read(endpoint));
+    if read(endpoint).await.is_ok() {
         return;
     }
+
     // It also waits during an election, which is not this voter's fault.
     let applied = cluster.status(endpoint).await.map_or(status.raft_applied_index, |now| now.raft_applied_index);
     if applied < wanted {
         let seconds = VOTER_APPLY_TIMEOUT.as_secs();
-        status.errors.push(format!("{STALLED_ERROR}: still at entry {applied} of {committed} after {seconds} s"));
+        status.errors.push(format!("{BEHIND_ERROR}: still at entry {applied} of {committed} after {seconds} s"));
+    } else if read(leader).await == Ok(Ok(())) && read(endpoint).await.is_err() {
+        status.errors.push(format!("{UNHEARD_ERROR}: it has the log, but serves no read; its peer port may be closed"));
     }
 }

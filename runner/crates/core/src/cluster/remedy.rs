@@ -20,7 +20,7 @@ pub enum Remedy {
         /// The condition for abandoning the run.
         only: Only,
     },
-    /// `etcdctl member remove ID`
+    /// `runner remove ID` for a lost member, which may have a vote; otherwise `etcdctl member remove ID`
     RemoveMember {
         /// The member's id.
         id: MemberId,
@@ -93,6 +93,7 @@ impl Only {
 
 const ABANDON: &str = "`runner rollback --abandon`";
 const REMOVE: &str = "etcdctl member remove ";
+const REMOVE_WITH_PROOF: &str = "`runner remove ";
 const MOVE: &str = "move ";
 const ASIDE: &str = " aside";
 
@@ -103,6 +104,9 @@ impl fmt::Display for Remedy {
             Self::Rollback => f.write_str("`runner rollback`"),
             Self::Start => f.write_str("`runner start`"),
             Self::Abandon { only } => write!(f, "{}{ABANDON}", only.clause()),
+            Self::RemoveMember { id, only: only @ Only::GoneForGood } => {
+                write!(f, "{}{REMOVE_WITH_PROOF}{id}`", only.clause())
+            }
             Self::RemoveMember { id, only } => write!(f, "{}{REMOVE}{id}", only.clause()),
             Self::MoveAside { path, only } => write!(f, "{}{MOVE}{path}{ASIDE}", only.clause()),
         }
@@ -129,8 +133,9 @@ impl Remedy {
         for (at, _) in text.match_indices(ABANDON) {
             found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));
         }
-        for (at, _) in text.match_indices(REMOVE) {
-            let rest = &text[at + REMOVE.len()..];
+        let of_lost = text.match_indices(REMOVE_WITH_PROOF).filter(|(at, _)| Only::said(&text[..*at]) == Only::GoneForGood);
+        for (at, command) in text.match_indices(REMOVE).chain(of_lost) {
+            let rest = &text[at + command.len()..];
             let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
             if let Ok(id) = rest[..end].parse() {
                 found.push((at, Self::RemoveMember { id, only: Only::said(&text[..at]) }));

@@ -10,10 +10,11 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::member::same_url;
-use super::progress::{STALLED_ERROR, mark_if_stalled};
+use super::progress::{find_stall, mark_if_stalled};
 use super::split::Reference;
 use super::{
-    Alarm, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result, leads_here, quorum,
+    Alarm, AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result, leads_here,
+    quorum,
 };
 use crate::clock;
 
@@ -114,16 +115,15 @@ impl View {
             observed_at: clock::now(),
             silent,
         };
-        view.membership_endpoint()?;
+        let leader_endpoint = view.membership_endpoint()?.to_owned();
         // The alarms as the leader has applied them. Asking etcd for them would write an entry with every observation.
         let leader = view.leader_view().and_then(|m| m.status.as_ref().ok());
         let committed = leader.map_or(0, |status| status.raft_index);
         view.alarms = leader.map(MemberStatus::alarms).unwrap_or_default();
         let voters = view.members.iter_mut().filter(|m| m.member.voter());
-        join_all(
-            voters
-                .filter_map(|m| Some(mark_if_stalled(cluster, m.endpoint.as_deref()?, m.status.as_mut().ok()?, committed))),
-        )
+        join_all(voters.filter_map(|m| {
+            Some(mark_if_stalled(cluster, m.endpoint.as_deref()?, m.status.as_mut().ok()?, &leader_endpoint, committed))
+        }))
         .await;
         view.observed_at = clock::now();
         Ok(view)
@@ -159,6 +159,11 @@ impl View {
         self.healthy_voters().saturating_sub(self.quorum())
     }
 
+    /// Whether a CORRUPT alarm names this member.
+    pub(crate) fn is_corrupt(&self, id: MemberId) -> bool {
+        self.alarms.contains(&Alarm { member: id, kind: AlarmKind::Corrupt })
+    }
+
     /// Returns the leader's entry.
     pub fn leader_view(&self) -> Option<&MemberView> {
         self.leader.and_then(|id| self.get(id))
@@ -186,16 +191,16 @@ impl MemberView {
         self.status.as_ref().is_ok_and(|s| s.leader.is_some()) && !self.is_stalled()
     }
 
-    /// Whether this is a voter that answers, but did not apply in time what the leader had committed.
+    /// Whether this is a voter that answers, but did not apply in time what the leader had committed,
+    /// or whose messages do not reach the leader.
     pub fn is_stalled(&self) -> bool {
-        self.status.as_ref().is_ok_and(|s| s.errors.iter().any(|error| error.starts_with(STALLED_ERROR)))
+        self.status.as_ref().is_ok_and(|s| find_stall(s).is_some())
     }
 
     /// Says why a member that is not healthy is so.
     pub(crate) fn describe_fault(&self) -> String {
         match &self.status {
-            Ok(_) if self.is_stalled() => STALLED_ERROR.to_owned(),
-            Ok(_) => "knows of no leader".to_owned(),
+            Ok(status) => find_stall(status).unwrap_or("knows of no leader").to_owned(),
             Err(error) => error.to_string(),
         }
     }

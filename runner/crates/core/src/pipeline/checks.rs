@@ -309,11 +309,15 @@ fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) 
             None if alarm.member != MemberId(0) && Some(alarm.member) != replaced => {
                 Some("that member has left, and an alarm outlives its member: run `etcdctl alarm disarm` once no other alarm is raised".to_owned())
             }
-            _ if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => Some(format!(
-                "make sure with etcdctl endpoint hashkv that {label} differs from the majority; then stop its etcd, run `runner remove {}`, \
-                 then `etcdctl alarm disarm`, and join a node in its place",
-                alarm.member
-            )),
+            seen if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => {
+                let is_needed = seen.is_some_and(|seen| seen.member.voter() && seen.healthy()) && view.fault_tolerance() == 0;
+                let first = if is_needed { "keep its etcd running, as the quorum needs it" } else { "stop its etcd" };
+                Some(format!(
+                    "make sure with etcdctl endpoint hashkv that {label} is the one that differs; then {first}, run `runner remove {}`, \
+                     then `etcdctl alarm disarm`, and join a node in its place",
+                    alarm.member
+                ))
+            }
             _ => advice(reason).map(str::to_owned),
         };
         findings.push(found);

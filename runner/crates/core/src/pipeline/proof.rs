@@ -7,7 +7,7 @@ use futures::future::join_all;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::cluster::{AlarmKind, Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
+use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.
@@ -97,15 +97,22 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     };
     match unreachable {
         Some(reason) => Ok(Proof::Missing { reason }),
-        None if change.leaves == Some(leader.member.id) => future.hand_over(leader, followers).await,
+        None if change.leaves == Some(leader.member.id) => {
+            // A voter that only the old leader reaches would stop serving its clients.
+            FutureCluster { needed: followers.len(), voters: followers, ..future }.hand_over(leader).await
+        }
         None => Ok(Proof::Given { leader: leader.endpoint.to_owned() }),
     }
 }
 
 impl<'a> FutureCluster<'a> {
-    /// Writes an entry at this leader. Returns the voters that were the first to apply it, or what
-    /// the proof lacks.
+    /// Writes an entry at this leader. Returns the voters that follow it, or what the proof lacks.
+    /// Waits for more of them than needed only if this leader is to leave.
     async fn apply_entry(&self, leader: Voter<'_>) -> Result<Result<Vec<Voter<'a>>, String>> {
+        let received_before = match self.candidate {
+            Some(learner) => self.cluster.received_bytes(leader.endpoint, learner.id).await,
+            None => None,
+        };
         self.cluster.propose(leader.endpoint).await?;
         let written = self.cluster.status(leader.endpoint).await?;
         if written.leader != Some(leader.member.id) {
@@ -117,56 +124,55 @@ impl<'a> FutureCluster<'a> {
 
         let mut waits = FuturesUnordered::new();
         for &voter in &self.voters {
-            waits.push(async move {
-                let id = voter.member.id;
-                (voter, id == leader.member.id || self.applies(id, voter.endpoint, entry, VOTER_APPLY_TIMEOUT).await)
-            });
+            waits.push(async move { (voter, voter.member.id == leader.member.id || self.follows(voter, entry).await) });
         }
-        let mut applied = Vec::new();
-        let mut late = Vec::new();
-        while applied.len() < self.needed {
+        let leader_stays = self.voters.iter().any(|voter| voter.member.id == leader.member.id);
+        let mut followers = Vec::new();
+        let mut late = String::new();
+        while !(leader_stays && followers.len() >= self.needed) {
             match waits.next().await {
-                Some((voter, true)) => applied.push(voter),
-                Some((voter, false)) => late.push(format!("; {} does not", voter.member.label())),
-                None => {
-                    return Ok(Err(format!(
-                        "with {} as leader, {} of the voters that stay must apply new entries, and only {} did{}",
-                        leader.member.label(),
-                        self.needed,
-                        applied.len(),
-                        late.concat()
-                    )));
-                }
+                Some((voter, true)) => followers.push(voter),
+                Some((voter, false)) => late.push_str(&format!("; {} does not", voter.member.label())),
+                None => break,
             }
         }
         drop(waits);
+        if followers.len() < self.needed {
+            return Ok(Err(format!(
+                "with {} as leader, {} of the voters that stay must apply and acknowledge new entries, and only {} did{late}",
+                leader.member.label(),
+                self.needed,
+                followers.len()
+            )));
+        }
 
         // The learner comes last, because etcd would also promote one that has just died.
-        if let Some(learner) = self.candidate
-            && !self.applies(learner.id, &learner.client_url, entry, LEARNER_APPLY_TIMEOUT).await
-        {
+        let Some(learner) = self.candidate else { return Ok(Ok(followers)) };
+        // It serves no linearizable read, so the leader's metrics must show its acknowledgement.
+        let has_grown = || async { self.cluster.received_bytes(leader.endpoint, learner.id).await > received_before };
+        let is_heard = received_before.is_none() || poll(VOTER_APPLY_TIMEOUT, has_grown).await;
+        if !poll(LEARNER_APPLY_TIMEOUT, || self.has_applied(learner.id, &learner.client_url, entry)).await {
             let seconds = LEARNER_APPLY_TIMEOUT.as_secs();
             return Ok(Err(format!(
                 "the learner does not apply new entries: it has not applied entry {entry} within {seconds} s"
             )));
         }
-        Ok(Ok(applied))
+        let unheard = "the leader receives nothing from the learner: open the learner's peer port for the voters";
+        Ok(if is_heard { Ok(followers) } else { Err(unheard.to_owned()) })
     }
 
-    /// Whether this member applies the entry within the limit.
-    async fn applies(&self, id: MemberId, endpoint: &str, entry: u64, limit: Duration) -> bool {
-        let began = Instant::now();
-        let poll = async {
-            while !self
-                .cluster
-                .status(endpoint)
-                .await
-                .is_ok_and(|own| own.member_id == id && own.raft_applied_index >= entry)
-            {
-                sleep(MIN_POLL_INTERVAL.max(began.elapsed() / 8)).await;
-            }
+    /// Whether this voter applies the entry, and the leader hears it. Others may have committed the
+    /// entry, so only the read, for which the voter asks the leader, shows the way back.
+    async fn follows(&self, voter: Voter<'_>, entry: u64) -> bool {
+        let is_following = || async {
+            self.cluster.linearizable_read(voter.endpoint).await.is_ok()
+                && self.has_applied(voter.member.id, voter.endpoint, entry).await
         };
-        timeout(limit, poll).await.is_ok()
+        poll(VOTER_APPLY_TIMEOUT, is_following).await
+    }
+
+    async fn has_applied(&self, id: MemberId, endpoint: &str, entry: u64) -> bool {
+        self.cluster.status(endpoint).await.is_ok_and(|own| own.member_id == id && own.raft_applied_index >= entry)
     }
 
     /// Says which voters cannot connect to the learner, if any. Entries still reach such a learner
@@ -193,23 +199,18 @@ impl<'a> FutureCluster<'a> {
         })
     }
 
-    /// Makes one of these followers the leader, and repeats the proof under it. They have just
+    /// Makes one of the voters the leader, and repeats the proof under it. They have just
     /// applied an entry: a leader accepts no writes while it waits for its successor to catch up.
-    async fn hand_over(&self, old: Voter<'_>, followers: Vec<Voter<'a>>) -> Result<Proof> {
-        let mut successors = Vec::new();
-        for follower in followers {
-            successors.push((follower, self.list_disconnected(follower).await));
-        }
-        successors.sort_by_key(|(_, disconnected)| disconnected.len());
-
+    async fn hand_over(&self, old: Voter<'_>) -> Result<Proof> {
         let mut reasons = Vec::new();
-        for (successor, disconnected) in successors {
+        for &successor in &self.voters {
             let label = successor.member.label();
-            if self.view.alarms.iter().any(|alarm| alarm.member == successor.member.id && alarm.kind == AlarmKind::Corrupt) {
+            if self.view.is_corrupt(successor.member.id) {
                 reasons.push(format!("{label} has a CORRUPT alarm"));
                 continue;
             }
-            if self.voters.len() - disconnected.len() < self.needed {
+            let disconnected = self.list_disconnected(successor).await;
+            if !disconnected.is_empty() {
                 reasons.push(format!("{label} has no connection to {}", disconnected.join(", ")));
                 continue;
             }
@@ -246,4 +247,15 @@ impl<'a> FutureCluster<'a> {
         }
         disconnected
     }
+}
+
+/// Whether the condition holds within the limit.
+async fn poll<F: Future<Output = bool>>(limit: Duration, holds: impl Fn() -> F) -> bool {
+    let began = Instant::now();
+    let wait = async {
+        while !holds().await {
+            sleep(MIN_POLL_INTERVAL.max(began.elapsed() / 8)).await;
+        }
+    };
+    timeout(limit, wait).await.is_ok()
 }

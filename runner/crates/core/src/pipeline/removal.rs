@@ -95,6 +95,14 @@ pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
         failure.hints.extend(forecast.fix);
         return Err(failure);
     }
+    let is_sound = |voter: &&MemberView| voter.healthy() && !view.is_corrupt(voter.member.id);
+    if view.voters().filter(is_sound).any(|voter| voter.member.id == id)
+        && others().filter(is_sound).count() < quorum(others().count())
+        && let Some(corrupt) = others().find(|other| view.is_corrupt(other.member.id))
+    {
+        let text = format!("the quorum would depend on {}, which has a CORRUPT alarm", corrupt.member.label());
+        return Err(refused(text).hint("remove that member first; if etcd blames the wrong one, disarm the alarm first"));
+    }
     Ok(forecast)
 }
 
@@ -154,10 +162,18 @@ async fn locked(
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
     let view = observe_led(cluster, endpoints).await?;
-    let (leader, began) = (leader(&view)?, Instant::now());
+    let mut leader = leader(&view)?;
+    let began = Instant::now();
     let ahead = loop {
-        match lock.try_acquire(&leader).await {
-            Ok(Some(_)) if began.elapsed() < QUEUE_TIMEOUT && !cancel.is_cancelled() => sleep(PAUSE).await,
+        let answer = lock.try_acquire(&leader).await;
+        let may_retry = began.elapsed() < QUEUE_TIMEOUT && !cancel.is_cancelled();
+        match answer {
+            Ok(Some(_)) if may_retry => sleep(PAUSE).await,
+            // In an idle cluster, a leader whose disk hangs loses its place with this very write.
+            Err(error) if may_retry && error.class() != Class::Fatal => {
+                sleep(PAUSE).await;
+                leader = observe_led(cluster, &view.endpoints()).await.and_then(|now| self::leader(&now)).unwrap_or(leader);
+            }
             ahead => break ahead,
         }
     };
@@ -178,6 +194,13 @@ async fn locked(
     };
     let ended = ended.map_err(|mut failure| {
         if requested {
+            // The cluster answered a moment ago, so a voter that it needs may have failed since.
+            if failure.outcome == Outcome::Unreachable {
+                failure.outcome = Outcome::Stuck;
+                failure.hints = vec![
+                    "the cluster may have stopped: make sure that the other voters run and reach each other".to_owned(),
+                ];
+            }
             failure
                 .message
                 .push_str("; its removal was requested, and may take effect all the same: look at `runner status`");
@@ -285,7 +308,7 @@ pub(super) async fn under_lock(
             }
             Ok(Proof::Missing { reason }) => reason,
             Ok(Proof::Refused { reason }) => {
-                return Err(refused(format!("the cluster would stop: {reason}"))
+                return Err(refused(format!("the cluster would stop or lose a voter: {reason}"))
                     .hint("make sure that the other voters are healthy and reach each other at their peer URLs"));
             }
             Err(error) => error.to_string(),

@@ -24,7 +24,7 @@ impl State {
             Change::Promote(id) => {
                 let leader = self.node_of(self.leader?)?;
                 match self.node_of(*id).filter(|learner| self.linked(leader, *learner)) {
-                    None => Some("gave a vote to a learner that applies nothing"),
+                    None => Some("gave a vote to a learner that acknowledges nothing"),
                     Some(learner) if !self.is_connected(leader, learner) => {
                         Some("gave a vote to a learner that the leader cannot connect to")
                     }

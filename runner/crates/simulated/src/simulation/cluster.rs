@@ -155,6 +155,12 @@ impl Cluster for SimulatedCluster {
         self.read_link(endpoint, other, State::is_connected)
     }
 
+    /// The leader hears of every entry, so the index stands for the bytes.
+    async fn received_bytes(&self, endpoint: &str, from: MemberId) -> Option<u64> {
+        let is_heard = self.read_link(endpoint, from, State::linked).ok()??;
+        Some(if is_heard { self.caller.shared.with(|s| s.index as u64) } else { 0 })
+    }
+
     async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
         self.read_link(endpoint, other, State::linked)
     }

@@ -110,6 +110,8 @@ pub enum Incident {
     Cut(String, String),
     /// No member can connect to this node. The connections that it opens itself still work.
     BlockInbound(String),
+    /// This node still receives the log, but no member receives its messages.
+    Mute(String),
     /// A supervisor starts this node's etcd again whenever it ends, until a launcher stops it. With
     /// `founds`, it has a first member's flags: without data, it founds a cluster with the same ids.
     Supervise {

@@ -34,6 +34,11 @@ impl State {
                 let node = self.machine(&name);
                 self.nodes[node].blocks_inbound = true;
             }
+            Incident::Mute(name) => {
+                let node = self.machine(&name);
+                self.nodes[node].is_mute = true;
+                self.reconsider();
+            }
             Incident::Supervise { node, founds } => {
                 let node = self.machine(&node);
                 self.nodes[node].is_supervised = true;
@@ -41,7 +46,10 @@ impl State {
             }
             Incident::Heal => {
                 self.cuts.clear();
-                self.nodes.iter_mut().for_each(|n| n.blocks_inbound = false);
+                for node in &mut self.nodes {
+                    node.blocks_inbound = false;
+                    node.is_mute = false;
+                }
                 self.divide(&[]);
             }
             Incident::Alarm(name, kind) => {

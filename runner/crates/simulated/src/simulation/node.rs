@@ -75,6 +75,8 @@ pub(super) struct Node {
     pub(super) hidden: bool,
     /// Whether no member can connect to it.
     pub(super) blocks_inbound: bool,
+    /// Whether no member receives its messages.
+    pub(super) is_mute: bool,
     /// Whether its etcd is started again when it ends.
     pub(super) is_supervised: bool,
     /// The id with which it founds a cluster if it starts without data.
@@ -122,6 +124,7 @@ impl Node {
             side_since: Duration::ZERO,
             hidden: false,
             blocks_inbound: false,
+            is_mute: false,
             is_supervised: false,
             founds_as: None,
             frozen: false,

@@ -53,7 +53,7 @@ fn a_harmful_removal_is_rejected() {
 #[test]
 fn a_harmful_promotion_is_rejected() {
     for (fault, rule) in
-        [(Incident::Freeze(NODE.into()), "applies nothing"), (Incident::BlockInbound(NODE.into()), "cannot connect")]
+        [(Incident::Freeze(NODE.into()), "acknowledges nothing"), (Incident::BlockInbound(NODE.into()), "cannot connect")]
     {
         let world = standing_by(VERSIONS[3]);
         world.simulation.incident(fault);

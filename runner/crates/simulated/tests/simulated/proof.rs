@@ -36,8 +36,6 @@ fn whatever_takes_the_learner_away_before_it_has_applied_the_entry_costs_no_quor
             };
             let start = calls.iter().find(|call| call.op == Op::Start).expect("it is started").number;
             let promote = calls.iter().find(|call| call.op == Op::Promote).expect("it is promoted").number;
-            // The simulated learner has the entry when the leader has told its index.
-            let written = calls.iter().rfind(|call| call.op == Op::Propose).expect("there is a proof").number + 1;
             for k in start + 1..=promote {
                 for hurt in hurts() {
                     let faults = Faults::none().when(When::AnyCall(k as usize), hurt.clone());
@@ -47,7 +45,7 @@ fn whatever_takes_the_learner_away_before_it_has_applied_the_entry_costs_no_quor
                     let context = format!("{version}, {voters} voters, {hurt:?} before call {k} of {promote}");
                     let lost = world.simulation.quorum_lost();
                     // Between the applied entry and the completed promotion, the loss of the learner cannot be noticed.
-                    let applied = k > written && hurt != Incident::CrashNewcomer;
+                    let applied = k == promote - 1 && hurt != Incident::CrashNewcomer;
                     if k < promote && !applied {
                         tried += 1;
                         assert_eq!(lost, Duration::ZERO, "{context}: {end:?}\n{}", world.story());

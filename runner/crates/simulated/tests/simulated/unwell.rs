@@ -58,6 +58,8 @@ fn faults() -> Vec<Vec<Incident>> {
         vec![Incident::Cut(node(2), NODE.to_owned())],
         vec![Incident::BlockInbound(NODE.to_owned())],
         vec![Incident::BlockInbound(node(3))],
+        vec![Incident::Mute(node(3))],
+        vec![Incident::Mute(NODE.to_owned())],
         vec![Incident::Alarm(node(3), AlarmKind::Corrupt)],
         vec![Incident::Alarm(node(2), AlarmKind::Nospace)],
         vec![supervise(node(3)), Incident::Crash(node(3))],
@@ -83,7 +85,7 @@ fn run_with_fault(world: &World, command: Command, fault: &[Incident], call: u64
     let is_true = match end.outcome {
         Outcome::Joined => has_joined && has_left != Some(false),
         Outcome::Removed => has_left == Some(true),
-        Outcome::Stuck => !matches!(command, Command::Remove(_)) && !end.hints.is_empty(),
+        Outcome::Stuck => !end.hints.is_empty(),
         _ => (!has_joined && has_left != Some(true)) || end.message.contains("was requested"),
     };
     assert!(is_true, "{}", context());
@@ -180,4 +182,50 @@ fn a_removal_that_has_queued_behind_another_one_is_refused() {
     second.plan_mut().replaces = Some(Replaced { member: voter(&first, 3), first: false });
     let ends = virtually(async { tokio::join!(first.run(Operation::Join), second.run(Operation::Join)) });
     assert_eq!(first.simulation.members().voters().count(), 2, "{ends:?}");
+}
+
+#[test]
+fn a_removal_that_strands_a_voter_or_relies_on_a_corrupt_one_is_refused() {
+    let stranding = prepare(Command::Remove(1), VERSIONS[3], 5, 0);
+    (3..=5).for_each(|other| stranding.simulation.incident(Incident::Cut(node(2), node(other))));
+    let relying = prepare(Command::Remove(2), VERSIONS[3], 3, 0);
+    relying.simulation.incident(Incident::Alarm(node(3), AlarmKind::Corrupt));
+    for (world, cause) in [(stranding, "no connection to node-2"), (relying, "would depend on node-3")] {
+        let end = run(&world);
+        assert!(end.message.contains(cause) && world.simulation.at_baseline(), "{end:?}");
+    }
+}
+
+#[test]
+fn a_removal_takes_the_lock_at_the_next_leader() {
+    let world = prepare(Command::Remove(1), VERSIONS[1], 3, 0);
+    world.simulation.schedule(When::Call(Op::Acquire, 1), Incident::Freeze(node(1)));
+    assert_eq!(run(&world).outcome, Outcome::Removed, "{}", world.story());
+}
+
+#[test]
+fn a_cluster_that_stops_after_the_proof_is_reported_as_stuck() {
+    let world = prepare(Command::Remove(2), VERSIONS[1], 3, 0);
+    world.simulation.schedule(When::Call(Op::Remove, 1), Incident::Freeze(node(3)));
+    assert_eq!(run(&world).outcome, Outcome::Stuck, "{}", world.story());
+}
+
+#[test]
+fn a_join_behind_a_firewall_ends_with_that_cause() {
+    let world = prepare(Command::Join, VERSIONS[1], 3, 0);
+    world.simulation.incident(Incident::BlockInbound(NODE.to_owned()));
+    let end = run(&world);
+    assert!(end.message.contains("cannot connect to the learner's peer URL") && world.simulation.at_baseline(), "{end:?}");
+}
+
+#[test]
+fn two_nodes_do_not_both_take_one_place() {
+    let world = prepare(Command::Replace(3), VERSIONS[1], 3, 0);
+    *world.verdicts().takes.lock().unwrap() = Duration::from_secs(2);
+    let other_node = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        world.cluster().remove(&world.simulation.endpoints()[0], voter(&world, 3).id).await.unwrap();
+    };
+    let (end, ()) = virtually(async { tokio::join!(world.run(Operation::Join), other_node) });
+    assert!(end.outcome == Outcome::CheckRefused && world.simulation.added().is_empty(), "{end:?}");
 }

@@ -89,7 +89,7 @@ async fn a_run_whose_member_votes_is_not_closed() {
         let ended = site.on(joiner, subcommand).await.expect_code(2);
         assert!(ended.stderr.contains("restore the file"), "{}", ended.stderr);
         assert!(
-            ended.stderr.contains("permanently lost, not just unreachable from this host: etcdctl member remove"),
+            ended.stderr.contains("permanently lost, not just unreachable from this host: `runner remove "),
             "{}",
             ended.stderr
         );

@@ -109,6 +109,9 @@ pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Opt
             let id = learner.member.id;
             Some(format!("wait until the learner has joined; {}", Remedy::remove(id, Only::NobodyJoins)))
         }
+        (Reason::NotEnoughStarted, Change::Remove(_)) if situation.voters().count() == 1 => {
+            Some("join another node first".to_owned())
+        }
         (Reason::LearnerNotReady, _) => Some("wait until it has caught up".to_owned()),
         (reason, _) => advice(reason).map(str::to_owned),
     }

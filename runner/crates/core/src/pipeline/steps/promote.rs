@@ -28,6 +28,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
         return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
     };
     let candidate = run.candidate(id);
+    let mut last_missing: Option<String> = None;
     loop {
         run.check_interrupt()?;
         match is_voter(run, id).await {
@@ -64,7 +65,8 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
             }
         }
         if let Some(reason) = not_steady(run, id).await? {
-            backoff.wait(run, &reason).await?;
+            // The gate is closed after every failed proof, whose reason is the one that matters.
+            backoff.wait(run, last_missing.as_ref().unwrap_or(&reason)).await?;
             continue;
         }
         if !run.journal.state().promote_intended {
@@ -76,7 +78,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
             Ok(Proof::Missing { reason } | Proof::Refused { reason }) => {
                 // The steady period before this has ended, and the leader may be another one.
                 (run.window, run.view) = (Window::default(), None);
-                backoff.wait(run, &reason).await?;
+                backoff.wait(run, last_missing.insert(reason)).await?;
                 continue;
             }
             Err(error) => {
