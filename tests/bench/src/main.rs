@@ -23,6 +23,7 @@ mod machine;
 mod plugin;
 mod report;
 mod results;
+mod rolling;
 mod starts;
 mod startup;
 mod stats;
@@ -60,6 +61,9 @@ struct Arguments {
     /// Measure only `runner watch`, for 1 to 1000 clusters
     #[arg(long, conflicts_with_all = ["short", "results", "json"])]
     watcher: bool,
+    /// Measure only the replacement of all three voters in turn, under writes
+    #[arg(long, conflicts_with_all = ["short", "results", "json", "watcher"])]
+    rolling: bool,
     /// Megabytes in the database besides 400 small keys, in values of 1 KiB; may be given several times
     #[arg(long, value_name = "N", default_values_t = [0])]
     megabytes: Vec<usize>,
@@ -106,6 +110,15 @@ async fn main() -> Result<()> {
     if arguments.watcher {
         println!("{}\n", machine.line(&[runner_harness::newest().version]));
         return watcher::measure(&arguments.runner).await;
+    }
+    if arguments.rolling {
+        let binaries = if arguments.etcd.is_empty() {
+            ["3.5", "3.7"].map(runner_harness::of_minor).to_vec()
+        } else {
+            chosen(&arguments.etcd)?
+        };
+        println!("{}\n", machine.line(&binaries.iter().map(|binary| binary.version.clone()).collect::<Vec<_>>()));
+        return rolling::measure(&arguments.runner, &binaries, arguments.rounds).await;
     }
     let scratch = Scratch::new();
     let binaries = if arguments.no_joins { Vec::new() } else { chosen(&arguments.etcd)? };
