@@ -6,7 +6,6 @@ use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
     eventually, in_a_network_of_its_own, newest, of_minor,
 };
-use rustix::process::Signal;
 use serde_json::Value;
 
 /// Voters on hosts of their own, of which m1 leads, and a node on a further host.
@@ -126,11 +125,10 @@ fn a_leader_stays_if_the_others_cannot_reach_each_other() {
 }
 
 async fn assert_gets_no_vote(site: &Site) {
-    let mut join = site.spawn(site.node.join(&site.cluster.endpoints()), &[]);
+    let join = site.spawn(site.node.join(&site.cluster.endpoints()), &[]);
     let cause = format!("m1 cannot connect to the learner's peer URL {}", site.node.peer_url());
-    join.event_that(&cause, SOON, |event| event["reason"].as_str().is_some_and(|reason| reason.contains(&cause))).await;
-    join.signal(Signal::INT);
-    join.finish(SOON).await.expect_code(130);
+    let end = join.finish(SOON).await.expect_code(10).events().pop().expect("events");
+    assert!(end["message"].as_str().is_some_and(|message| message.contains(&cause)), "{end}");
     site.assert_works_with(&["m1"]).await;
 }
 
@@ -186,11 +184,8 @@ fn a_learner_whose_peer_port_was_closed_gets_no_vote() {
         site.spawn(site.node.join(&site.cluster.endpoints()), &["--standby"]).finish(SOON).await.expect_code(0);
         site.node_host.ignore_connections(2380);
 
-        let args = ["new", "-o", "json", "--insecure", "--endpoints", &site.cluster.endpoints()[0]];
-        let mut promote = site.spawn(site.node.stateless("promote"), &args);
-        promote.event("waiting", "promote", SOON).await;
-        promote.signal(Signal::INT);
-        assert!(promote.finish(SOON).await.expect_code(130).stdout.contains("nothing was changed"));
+        let said = site.run("promote", &["new"]).await.expect_code(10).stderr;
+        assert!(said.contains("for the voters; nothing was changed"), "{said}");
         site.assert_works_with(&["m1", "new"]).await;
     });
 }

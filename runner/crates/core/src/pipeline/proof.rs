@@ -20,6 +20,10 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// (`PeerDialTimeout`, server/config/config.go), and a margin for the pause between two attempts.
 const DIAL_TIME: Duration = Duration::from_millis(1500);
 
+/// The time between the two entries under a new leader. Its links to the other voters were idle, and
+/// TCP delivers without acknowledgements until its retransmission timeout, at least 200 ms.
+const HANDOVER_SETTLE_TIME: Duration = Duration::from_secs(1);
+
 /// A change of the voters. If one leaves and one joins, the proof is for both in this order.
 #[derive(Clone, Copy)]
 pub(super) struct VoterChange<'a> {
@@ -49,6 +53,8 @@ pub(super) enum Proof {
     Given { leader: String },
     /// Not now, for this reason.
     Missing { reason: String },
+    /// The learner has the entry, but its links to the voters work only one way.
+    OneWay { reason: String },
     /// No voter can take over from the leader. More tries would only disturb the clients.
     Refused { reason: String },
 }
@@ -93,10 +99,10 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     // A learner that is cut off has both faults, and this one says more.
     let followers = match future.apply_entry(leader).await? {
         Ok(followers) => followers,
-        Err(reason) => return Ok(Proof::Missing { reason }),
+        Err(failed) => return Ok(failed),
     };
     match unreachable {
-        Some(reason) => Ok(Proof::Missing { reason }),
+        Some(reason) => Ok(Proof::OneWay { reason }),
         None if change.leaves == Some(leader.member.id) => {
             // A voter that only the old leader reaches would stop serving its clients.
             FutureCluster { needed: followers.len(), voters: followers, ..future }.hand_over(leader).await
@@ -108,7 +114,8 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
 impl<'a> FutureCluster<'a> {
     /// Writes an entry at this leader. Returns the voters that follow it, or what the proof lacks.
     /// Waits for more of them than needed only if this leader is to leave.
-    async fn apply_entry(&self, leader: Voter<'_>) -> Result<Result<Vec<Voter<'a>>, String>> {
+    async fn apply_entry(&self, leader: Voter<'_>) -> Result<Result<Vec<Voter<'a>>, Proof>> {
+        let missing = |reason| Ok(Err(Proof::Missing { reason }));
         let received_before = match self.candidate {
             Some(learner) => self.cluster.received_bytes(leader.endpoint, learner.id).await,
             None => None,
@@ -116,7 +123,7 @@ impl<'a> FutureCluster<'a> {
         self.cluster.propose(leader.endpoint).await?;
         let written = self.cluster.status(leader.endpoint).await?;
         if written.leader != Some(leader.member.id) {
-            return Ok(Err("the leader has changed".to_owned()));
+            return missing("the leader has changed".to_owned());
         }
         // The committed index covers the entry. The applied one may not yet: etcd answers a proposal
         // right before it counts the entry as applied (`apply` in server/etcdserver/server.go).
@@ -138,12 +145,12 @@ impl<'a> FutureCluster<'a> {
         }
         drop(waits);
         if followers.len() < self.needed {
-            return Ok(Err(format!(
+            return missing(format!(
                 "with {} as leader, {} of the voters that stay must apply and acknowledge new entries, and only {} did{late}",
                 leader.member.label(),
                 self.needed,
                 followers.len()
-            )));
+            ));
         }
 
         // The learner comes last, because etcd would also promote one that has just died.
@@ -153,12 +160,12 @@ impl<'a> FutureCluster<'a> {
         let is_heard = received_before.is_none() || poll(VOTER_APPLY_TIMEOUT, has_grown).await;
         if !poll(LEARNER_APPLY_TIMEOUT, || self.has_applied(learner.id, &learner.client_url, entry)).await {
             let seconds = LEARNER_APPLY_TIMEOUT.as_secs();
-            return Ok(Err(format!(
+            return missing(format!(
                 "the learner does not apply new entries: it has not applied entry {entry} within {seconds} s"
-            )));
+            ));
         }
         let unheard = "the leader receives nothing from the learner: open the learner's peer port for the voters";
-        Ok(if is_heard { Ok(followers) } else { Err(unheard.to_owned()) })
+        Ok(if is_heard { Ok(followers) } else { Err(Proof::OneWay { reason: unheard.to_owned() }) })
     }
 
     /// Whether this voter applies the entry, and the leader hears it. Others may have committed the
@@ -219,9 +226,15 @@ impl<'a> FutureCluster<'a> {
                 Err(error) if error.class() == Class::Retry => return Err(error),
                 moved => moved.err().map(|error| format!("{label} did not take over: {error}")),
             };
-            let reason = match self.apply_entry(successor).await {
+            let mut applied = self.apply_entry(successor).await;
+            if matches!(applied, Ok(Ok(_))) {
+                sleep(HANDOVER_SETTLE_TIME).await;
+                applied = self.apply_entry(successor).await;
+            }
+            let reason = match applied {
                 Ok(Ok(_)) => return Ok(Proof::Given { leader: successor.endpoint.to_owned() }),
-                Ok(Err(reason)) => reason,
+                Ok(Err(Proof::Missing { reason })) => reason,
+                Ok(Err(about_learner)) => return Ok(about_learner),
                 Err(error) => error.to_string(),
             };
             reasons.push(failed_move.unwrap_or(reason));

@@ -192,30 +192,32 @@ async fn locked(
         }
         Err(error) => Err(Failure::cluster("cannot take the join lock", &error)),
     };
-    let ended = ended.map_err(|mut failure| {
+    // If this fails, the lease expires by itself soon after the command has ended.
+    let mut answers = true;
+    for _ in 0..RELEASES {
+        let leads = observe_led(cluster, &others).await.and_then(|view| self::leader(&view));
+        answers = leads.is_ok();
+        if lock.release(&leads.unwrap_or_else(|_| leader.clone())).await.is_ok() {
+            answers = true;
+            break;
+        }
+        sleep(PAUSE).await;
+    }
+
+    // A voter that the cluster needs may have failed after the proof.
+    if requested && !answers && chosen.voter() {
+        let text = format!("the removal of {} was requested, and the cluster has stopped answering", chosen.label());
+        return Err(Failure::new(Outcome::Stuck, text)
+            .hint("make sure that the other voters run and reach each other, then look at `runner status`"));
+    }
+    ended.map_err(|mut failure| {
         if requested {
-            // The cluster answered a moment ago, so a voter that it needs may have failed since.
-            if failure.outcome == Outcome::Unreachable {
-                failure.outcome = Outcome::Stuck;
-                failure.hints = vec![
-                    "the cluster may have stopped: make sure that the other voters run and reach each other".to_owned(),
-                ];
-            }
             failure
                 .message
                 .push_str("; its removal was requested, and may take effect all the same: look at `runner status`");
         }
         failure
-    });
-    // If this fails, the lease expires by itself soon after the command has ended.
-    for _ in 0..RELEASES {
-        let leads = observe_led(cluster, &others).await.and_then(|view| self::leader(&view));
-        if lock.release(&leads.unwrap_or_else(|_| leader.clone())).await.is_ok() {
-            break;
-        }
-        sleep(PAUSE).await;
-    }
-    ended
+    })
 }
 
 /// Whether a voter that is down makes way for a learner in a cluster of this many voters. It does if no more are wanted.
@@ -306,7 +308,7 @@ pub(super) async fn under_lock(
                     Err(error) => error.to_string(),
                 }
             }
-            Ok(Proof::Missing { reason }) => reason,
+            Ok(Proof::Missing { reason } | Proof::OneWay { reason }) => reason,
             Ok(Proof::Refused { reason }) => {
                 return Err(refused(format!("the cluster would stop or lose a voter: {reason}"))
                     .hint("make sure that the other voters are healthy and reach each other at their peer URLs"));

@@ -244,7 +244,9 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
         let view = run.observe().await?;
         match prove(&*run.services.cluster, &view, VoterChange { leaves: Some(id), joins: None }).await? {
             Proof::Given { leader } => leader,
-            Proof::Missing { reason } => return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new())),
+            Proof::Missing { reason } | Proof::OneWay { reason } => {
+                return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new()));
+            }
             Proof::Refused { reason } => return Err(ClusterError::new(Reason::Other, reason, String::new())),
         }
     };

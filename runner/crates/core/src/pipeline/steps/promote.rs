@@ -1,6 +1,10 @@
 //! The step promote: makes the learner a voter. This is the point of no return: once requested, the promotion may take
 //! effect, whatever the answer.
 
+use std::time::Duration;
+
+use tokio::time::Instant;
+
 use super::add_learner::removed_by_other;
 use super::look::look_again;
 use super::{Sync, check, lock};
@@ -15,6 +19,10 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
 use crate::terms::{Outcome, Step};
 
+/// How long a link may work only one way. A longer wait would not help: after about a minute, the
+/// learner sends over connections of its own, and looks well until the leader has noticed, too.
+const ONE_WAY_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// Promotes our member. Returns when etcd or the member list has confirmed that it is a voter.
 ///
 /// etcd also promotes a learner that has caught up but died since, or cannot be reached any more: its rule checks
@@ -28,6 +36,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
         return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
     };
     let candidate = run.candidate(id);
+    let mut one_way_since: Option<Instant> = None;
     let mut last_missing: Option<String> = None;
     loop {
         run.check_interrupt()?;
@@ -75,7 +84,10 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
         let proven = prove(run, &candidate).await;
         let endpoint = match run.noted(proven) {
             Ok(Proof::Given { leader }) => leader,
-            Ok(Proof::Missing { reason } | Proof::Refused { reason }) => {
+            Ok(Proof::OneWay { reason }) if one_way_since.get_or_insert_with(Instant::now).elapsed() >= ONE_WAY_TIMEOUT => {
+                return Err(Failure::new(Outcome::CheckRefused, reason));
+            }
+            Ok(Proof::Missing { reason } | Proof::OneWay { reason } | Proof::Refused { reason }) => {
                 // The steady period before this has ended, and the leader may be another one.
                 (run.window, run.view) = (Window::default(), None);
                 backoff.wait(run, last_missing.insert(reason)).await?;
