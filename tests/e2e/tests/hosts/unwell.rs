@@ -101,8 +101,13 @@ fn a_voter_that_answers_but_lags_is_replaced_first() {
         let site = Site::start(3, &binary).await;
         site.congest_last_voter().await;
 
-        let replace = site.node.joining("replace", &site.cluster.endpoints()[..1]);
-        let replaced = site.spawn(replace, &["m3", "--yes", "-o", "json"]).finish(SOON).await.expect_code(0);
+        // If a question to m3 gets lost, it is rightly taken for a voter behind a firewall.
+        let replaced = eventually("m3 answers", SOON, async || {
+            let replace = site.node.joining("replace", &site.cluster.endpoints()[..1]);
+            let ended = site.spawn(replace, &["m3", "--yes", "-o", "json"]).finish(SOON).await;
+            if ended.code() == Some(10) { Err(format!("{ended:?}")) } else { Ok(ended) }
+        });
+        let replaced = replaced.await.expect_code(0);
         let steps = replaced.events_of("step-finished");
         let position = |name: &str| steps.iter().position(|event| event["step"] == name).expect(name);
         assert!(position("replace") < position("add-learner"));
