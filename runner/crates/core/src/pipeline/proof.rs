@@ -157,8 +157,13 @@ impl<'a> FutureCluster<'a> {
         let Some(learner) = self.candidate else { return Ok(Ok(followers)) };
         // It serves no linearizable read, so the leader's metrics must show its acknowledgement.
         let has_grown = || async { self.cluster.received_bytes(leader.endpoint, learner.id).await > received_before };
+        let began = Instant::now();
         let is_heard = received_before.is_none() || poll(VOTER_APPLY_TIMEOUT, has_grown).await;
-        if !poll(LEARNER_APPLY_TIMEOUT, || self.has_applied(learner.id, &learner.client_url, entry)).await {
+        // A late acknowledgement counts against its time. Without one, the wait only finds the cause.
+        let spent = if is_heard { began.elapsed() } else { Duration::ZERO };
+        if !poll(LEARNER_APPLY_TIMEOUT.saturating_sub(spent), || self.has_applied(learner.id, &learner.client_url, entry))
+            .await
+        {
             let seconds = LEARNER_APPLY_TIMEOUT.as_secs();
             return missing(format!(
                 "the learner does not apply new entries: it has not applied entry {entry} within {seconds} s"
