@@ -100,8 +100,7 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
         let folder = tempfile::tempdir().unwrap();
         let configs = golden(&version, folder.path());
         let languages: Vec<_> = configs.iter().map(|c| c.name.split('-').next().unwrap().to_owned()).collect();
-        // A Python component takes 6 MB, so only the first contract has one.
-        for language in ["rust", "js"].into_iter().chain(version.ends_with("0.1.0").then_some("python")) {
+        for language in ["rust", "js", "python"] {
             assert!(languages.iter().any(|l| l == language), "{}: no component in {language}", version.display());
         }
         let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink));
