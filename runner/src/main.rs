@@ -2,6 +2,11 @@
 
 use std::process::ExitCode;
 
+/// musl's allocator has one lock for all threads, and plugins are compiled on all cores.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     runner::cli::main()
 }

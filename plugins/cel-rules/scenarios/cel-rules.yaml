@@ -1,4 +1,4 @@
-# runner plugin test target/guests/cel-rules.wasm plugins/cel-rules/scenarios
+# runner plugin test builtin:cel-rules plugins/cel-rules/scenarios
 name: every member runs the same minor version
 settings:
   checks:

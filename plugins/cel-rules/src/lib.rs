@@ -1,30 +1,4 @@
-//! Rules in [CEL](https://cel.dev), the expression language that Kubernetes uses for admission policies.
-//!
-//! | setting | meaning |
-//! | --- | --- |
-//! | `checks` | each must be true before the join |
-//! | `promotion` | each must be true before the learner gets its vote |
-//!
-//! | of each rule | default | meaning |
-//! | --- | --- | --- |
-//! | `expression` | | what must be true |
-//! | `message` | the expression | what is said if it is not |
-//! | `messageExpression` | | the same as an expression, which gives a text |
-//! | `code` | `cel` | a check's identifier, for waivers |
-//! | `severity` | `error` | of a check that is not true: `error` refuses the join, `warning` and `info` do not |
-//! | `remedy` | | what an operator can do about a check that is not true |
-//! | `reject` | false | a promotion rule that is not true undoes the join, instead of waiting |
-//! | `retryAfterMs` | the next sample | when a promotion rule that is not true is asked again |
-//!
-//! Expressions see `cluster` and `now` (milliseconds since 1970), checks also `newcomer`, promotion rules also `candidate`
-//! and `window`: the samples so far, at most 200, with the newest last. `window.newest(5)` are the five newest, or fewer if
-//! there are fewer. The fields are those of `src/facts.rs`. There are CEL's standard functions and its extensions for
-//! texts, lists and numbers, but no timestamps and no optional syntax.
-//!
-//! What is not known is absent. A rule that needs it cannot be judged, unless it asks `has(member.version)` first: a check
-//! then fails, and a promotion waits.
-//!
-//! Expressions are checked when the plugin is loaded: their syntax, fields and functions, and what is compared with what.
+#![doc = include_str!("../README.md")]
 
 use cel::{Context, ExecutionError, Value};
 use runner_plugin::prelude::*;

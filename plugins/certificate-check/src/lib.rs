@@ -1,32 +1,4 @@
-//! Health check: the certificates of this node and of the members stay valid for a while, and name the hosts that they
-//! are reached by.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `peer` | `/etc/kubernetes/pki/etcd/peer.crt` | the certificate for other members; `null`: not checked |
-//! | `server` | `/etc/kubernetes/pki/etcd/server.crt` | the certificate for clients; `null`: not checked |
-//! | `ca` | `/etc/kubernetes/pki/etcd/ca.crt` | the CA's certificate; `null`: not checked |
-//! | `members` | true | check the certificates that the members present at their peer URLs, too |
-//! | `warnDays` | 30 | a certificate that expires within so many days is a warning |
-//! | `errorDays` | 7 | one of this node's that expires within so many days refuses the join |
-//!
-//! The peer certificate must name every host of the new member's `https` peer URLs, and the server certificate those of
-//! its client URLs: otherwise the members and clients refuse it. The defaults are kubeadm's files.
-//!
-//! A member's certificate that expires soon is only a warning, because the join may be meant to replace that member.
-//! One that has expired refuses the join. Nothing is checked if the new member has no `https` URL.
-//!
-//! It needs this grant (without `members` if that setting is false):
-//!
-//! ```yaml
-//! grants:
-//!   probes:
-//!     certificates: [/etc/kubernetes/pki/etcd]
-//!     members: true
-//! ```
-//!
-//! It does *not* check that the certificates are signed by the CA and fit their keys (etcd does when it starts), and it
-//! never sees a key.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Certificate};

@@ -1,27 +1,4 @@
-//! Health check: the disk below etcd's data directory syncs small writes fast enough.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `directory` | `/var/lib/etcd` | where to write: the data directory, or another existing directory on the same disk |
-//! | `writes` | 100 | how many writes are timed (10 to 1000) |
-//! | `warnMs` | 10 | a 99th percentile above this is a warning |
-//! | `errorMs` | 50 | a 99th percentile above this refuses the join |
-//!
-//! etcd's FAQ (<https://etcd.io/docs/v3.5/faq/>, "failed to send out heartbeat on time") asks for a p99 of
-//! `wal_fsync_duration_seconds` below 10 ms. 50 ms is half of etcd's default heartbeat interval: a member that takes
-//! longer to write is late for the leader.
-//!
-//! It needs this grant, for the directory that it writes to:
-//!
-//! ```yaml
-//! grants:
-//!   probes:
-//!     fsync: [/var/lib/etcd]
-//! ```
-//!
-//! Runner writes records of etcd's typical size to a new file, one after another, and removes the file. The check does
-//! *not* tell how the disk performs under a load that begins later, or how much space it has. A thousand writes to a
-//! slow disk take longer than a call's default 10 s: raise the plugin's time limit, too.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Latency};

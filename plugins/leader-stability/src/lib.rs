@@ -1,22 +1,4 @@
-//! Promotion criterion and health check: the cluster keeps its leader, and does not hold one election after another.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `quietSeconds` | 5 | promotion: how long the leader and the raft term must have stayed the same |
-//! | `maxElections` | 3 | promotion: more elections than this in `withinSeconds` undo the join; each new raft term is one |
-//! | `withinSeconds` | 60 | promotion: the period in which elections are counted |
-//! | `commitSeconds` | none | promotion: the leader must have committed an entry within the last so many seconds |
-//!
-//! As a promotion criterion, it judges runner's samples. If a cluster has trouble keeping its leader, a new voter makes
-//! it worse, because the leader must hear from one more member in time. `commitSeconds` checks that a majority still
-//! agrees with the leader. Leave it out if the cluster may have no writes for a while; under Kubernetes it always has
-//! some.
-//!
-//! As a health check, before anything is changed, it refuses a join if there is no leader, or if the members that
-//! answer are in different raft terms: then an election is under way, or one of them is cut off from the others.
-//!
-//! It needs no grants. It does *not* check how well the candidate keeps up (`steady-sync` does), and it does not know
-//! of elections before the first sample.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use serde::Deserialize;

@@ -1,26 +1,4 @@
-//! Health check: a join may begin only inside a maintenance window and outside a change freeze.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `timeZone` | `UTC` | IANA name, for example `Europe/Berlin`, for windows and freezes that have none of their own |
-//! | `windows` | none: any time | weekly windows: `days` (`mon` … `sun`; default all), `from`, `to` (`HH:MM`), `timeZone` |
-//! | `freezes` | none | periods in which no join may begin: `from`, `to`, `reason`, `timeZone` |
-//! | `minutesLeft` | 0 | refuse also if fewer minutes are left before the window closes or a freeze begins |
-//!
-//! `windows`, `freezes` or both must be given.
-//!
-//! A window whose `to` is not after its `from` ends on the following day; its `days` are those on which it begins.
-//! `24:00` is midnight at the end of the day. A freeze's `from` and `to` are days (`2026-12-20`; the freeze includes
-//! the day `to`) or local times (`2026-12-20T18:00`).
-//!
-//! When clocks go forward, a window that would begin or end in the skipped hour begins or ends when the clocks change.
-//! When clocks go back, a window begins and ends the first time that the clock shows the time. A freeze begins the
-//! first time and ends the second time.
-//!
-//! It needs no grants: runner gives it the time. The time zones are part of the component, so that every node uses the
-//! same ones. If a country changes its rules, a newer component is needed.
-//!
-//! It does *not* end a running join when the window closes. It has no exceptions: the policy has waivers for them.
+#![doc = include_str!("../README.md")]
 
 use jiff::Timestamp;
 use runner_plugin::prelude::*;

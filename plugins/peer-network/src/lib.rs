@@ -1,32 +1,4 @@
-//! Health check: every member's peer URL can be reached from this node, fast enough, and with the same packet size.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `connections` | 10 | how many connections to each peer URL are timed (1 to 100); below 100 the p99 is the longest |
-//! | `medianWarnMs` | 50 | a median above this is a warning |
-//! | `medianErrorMs` | 100 | a median above this refuses the join |
-//! | `p99WarnMs` | 100 | a 99th percentile above this is a warning |
-//! | `p99ErrorMs` | 500 | a 99th percentile above this refuses the join |
-//! | `minMtu` | 1280 | a path whose largest packet is smaller (in bytes) refuses the join; 1280 is the least that IPv6 allows |
-//! | `sameMtu` | true | warn if the paths to two members carry packets of different sizes |
-//!
-//! Connections are timed as etcd makes them: one round trip for TCP, two or three with TLS. etcd asks for a heartbeat
-//! interval of about the round trip between members, and an election timeout of ten round trips; the defaults are 100
-//! ms and 1000 ms (<https://etcd.io/docs/v3.5/tuning/>). So this check warns by default at half a heartbeat interval,
-//! and refuses at a whole one, or if single connections take half an election timeout.
-//!
-//! It needs this grant:
-//!
-//! ```yaml
-//! grants:
-//!   probes:
-//!     members: true
-//! ```
-//!
-//! A member that cannot be reached by its peer URLs refuses the join. If it did not answer runner either, it is only a
-//! warning, because runner's own checks decide whether the cluster can do without that member. The check does *not*
-//! tell whether the members can reach this node (nothing listens here yet), or how much bandwidth there is. The packet
-//! size is what this node's kernel knows of the path.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Latency};

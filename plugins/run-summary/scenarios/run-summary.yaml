@@ -1,4 +1,4 @@
-# runner plugin test target/guests/run-summary.wasm plugins/run-summary/scenarios
+# runner plugin test builtin:run-summary plugins/run-summary/scenarios
 name: a joined run is told step by step
 events:
   - { kind: run-started, run: "0199", operation: join, member: cp-4 }

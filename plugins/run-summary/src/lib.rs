@@ -1,19 +1,4 @@
-//! Notifier: writes how a run ended to the plugin's log, as one readable message.
-//!
-//! ```text
-//! join of node-3: joined in 4.2 s: node-3 is a voter
-//!   check       12 ms  3 members, leader node-0
-//!   promote     3.1 s
-//!   waited: steady-sync, 3 times, last: lag 120 > 100
-//!   warning: version-window: the etcd version of node-2 is unknown: it does not answer (bring it back)
-//! ```
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `detail` | `full` | `short`: the first line only; `full`: steps, waits, findings and undos too |
-//!
-//! It writes the message once the run has ended (`run-finished`). The message's level is `info` if the run ended well,
-//! `error` if the operator must act, and `warn` otherwise. Unknown kinds of events are ignored.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::events::Details;
 use runner_plugin::prelude::*;

@@ -1,4 +1,4 @@
-# runner plugin test target/guests/steady-sync.wasm plugins/steady-sync/scenarios
+# runner plugin test builtin:steady-sync plugins/steady-sync/scenarios
 name: close for long enough is approved
 samples: { lag: [5000, 100, 3, 0, 0, 0], every: 500ms }
 expect: { verdict: approve }

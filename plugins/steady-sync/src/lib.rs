@@ -1,17 +1,4 @@
-//! Promotion criterion: the candidate has been close to the leader for a while, without a new leader or raft term.
-//!
-//! It approves if, in at least `samples` consecutive samples up to now that span at least `forMs` milliseconds, the
-//! candidate answered and was at most `maxLag` entries behind, and the leader and the raft term stayed the same.
-//! Otherwise it waits and says for what.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `maxLag` | 100 | how many entries behind is close enough |
-//! | `samples` | 5 | how many samples in a row |
-//! | `forMs` | 200 | how many milliseconds they must span; 5 samples, one every 50 ms, are just enough |
-//! | `rejectAfterMs` | none | undo the join if the candidate is still not steady so long after it first was close |
-//!
-//! Without `rejectAfterMs` it never rejects: runner limits how long a join may take.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use serde::Deserialize;

@@ -1,26 +1,4 @@
-//! Health check: this node's clock and the members' clocks agree.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `maxMs` | 1000 | how many milliseconds two clocks may be apart |
-//! | `atMost` | 4 | how many members are compared, the leader first (1 to 100) |
-//!
-//! etcd's elections do not depend on the clock. But its peers warn of each other if their clocks are more than 1 s
-//! apart ("prober found high clock drift"), certificates and Kubernetes' timestamps depend on the clock, and without it
-//! the logs of different members cannot be put in order.
-//!
-//! It needs this grant:
-//!
-//! ```yaml
-//! grants:
-//!   probes:
-//!     members: true
-//! ```
-//!
-//! A comparison gives an interval that contains the offset. A join is refused only if the whole interval is beyond
-//! `maxMs`; if a part of it is, there is a warning. Members that do not answer are left out. A member whose clock
-//! cannot be compared is a warning; if that is so for all members, the check fails. A comparison may take two seconds,
-//! so more than four need a larger `limits.wall` than the default 10 s. The check does *not* ask a time server.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, ClockOffset};

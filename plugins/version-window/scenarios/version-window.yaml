@@ -1,4 +1,4 @@
-# runner plugin test target/guests/version-window.wasm plugins/version-window/scenarios
+# runner plugin test builtin:version-window plugins/version-window/scenarios
 name: a cluster in the window has no findings
 cluster: 3.5.16 x 3
 newcomer: { name: cp-4, version: 3.6.1 }

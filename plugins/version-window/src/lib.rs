@@ -1,14 +1,4 @@
-//! Health check: every member, and the new one, runs an etcd version inside a window and close to the others.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `minimum` | `3.4.0` | the lowest version allowed (3.4 is the first etcd that knows learners) |
-//! | `maximum` | none | the highest version allowed; `3.6` allows every 3.6.x |
-//! | `maxMinorSkew` | 1 | how many minor versions the oldest and the newest may be apart; etcd supports one |
-//!
-//! A version outside the window, or too far from the others, refuses the join. An unknown version is a warning (the
-//! member does not answer, or runner was not told what the new member will run): this check cannot judge it, and
-//! runner's own checks decide whether the cluster can do without an absent member.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use serde::Deserialize;

@@ -1,35 +1,4 @@
-//! Notifier: posts how a run ended to a URL, as JSON for a program, or as a message to Slack or Microsoft Teams.
-//!
-//! | setting | default | meaning |
-//! | --- | --- | --- |
-//! | `format` | `json` | `json`, `slack` (incoming webhook) or `teams` (a workflow's webhook; an Adaptive Card) |
-//! | `urlSecret` | `url` | the name of the granted secret that holds the URL |
-//! | `authorizationSecret` | none | the name of a secret for the header `authorization`, for example `Bearer …` |
-//! | `when` | `always` | `trouble`: report only runs that did not end well |
-//! | `kinds` | see below | `json`: the kinds of events to include |
-//! | `cluster` | none | the cluster's name in messages |
-//! | `attempts` | 3 | how many times to try (1 to 5) |
-//! | `timeoutMs` | 1000 | the time limit of the first attempt; it doubles with each further one |
-//!
-//! The default `kinds` are `run-started`, `finding`, `step-failed`, `undone`, `undo-failed` and `run-finished`.
-//!
-//! Runner calls notifiers once, at the end of a run, so each run gets one message. The URL is a secret, because nothing
-//! else is needed to post. So it comes from the grants, and it never appears in a log, an error or a message. The
-//! plugin needs these grants:
-//!
-//! ```yaml
-//! grants:
-//!   http:
-//!     - hosts: [hooks.slack.com]
-//!       methods: [POST]
-//!   secrets:
-//!     url: { file: /etc/runner/slack-url }
-//! ```
-//!
-//! Failures that may be temporary are retried: no connection, no answer in time, and the statuses 429 and 5xx. A plugin
-//! cannot sleep, and its clock stands still during a call. So the attempts follow each other at once, and only their
-//! time limits grow. With the defaults they take at most 7 s, below the 10 s of a call. `Retry-After` is *not* waited
-//! for. A message that could not be delivered is not sent later, and never fails the run.
+#![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
 use runner_plugin::{http, secrets};

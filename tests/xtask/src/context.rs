@@ -11,7 +11,7 @@ use std::{
 use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
 
-use crate::{lock::Lock, process, setup::protoc};
+use crate::{lock::Lock, process};
 
 /// What the commands of xtask need to know about this checkout.
 pub(crate) struct Context {
@@ -23,8 +23,6 @@ pub(crate) struct Context {
     pub(crate) tools: PathBuf,
     /// The folder for finished components: `target/guests`.
     pub(crate) guests: PathBuf,
-    /// The protobuf compiler that cargo's builds use.
-    pub(crate) protoc: PathBuf,
     /// Held while anything is written to `tools` or `guests`.
     pub(crate) lock: Lock,
     /// The workspace's crates that build a `cdylib`: the plugins and the Rust test guests.
@@ -58,7 +56,6 @@ impl Context {
         let (root, target) = (folder("workspace_root")?, folder("target_directory")?);
         let tools = target.join("tools");
         Ok(Self {
-            protoc: protoc::find(&tools)?,
             guests: target.join("guests"),
             lock: Lock::new(&tools),
             tools,
@@ -81,7 +78,6 @@ impl Context {
     /// A command for any program, with the environment that our builds need, as the program may call cargo.
     pub(crate) fn command(&self, program: impl AsRef<OsStr>) -> Command {
         let mut command = Command::new(program);
-        command.env("PROTOC", &self.protoc);
         // `cargo xtask` sets these variables for the xtask itself. A build script that looks at one of them (ring's
         // does) would run again whenever cargo is called in another way, and everything that depends on it would be
         // compiled again.

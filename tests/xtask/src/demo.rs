@@ -4,10 +4,7 @@ use std::{os::unix::process::CommandExt as _, process::Command};
 
 use anyhow::{Context as _, Result};
 
-use crate::{context::Context, guests, process, say, setup};
-
-/// One reference plugin for each role.
-const PLUGINS: [&str; 3] = ["version-window", "steady-sync", "run-summary"];
+use crate::{context::Context, process, say, setup};
 
 /// Options of the demo.
 #[derive(clap::Args)]
@@ -24,15 +21,13 @@ pub(crate) struct Arguments {
 pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
     let etcd = setup::for_demo(context)?;
     say::line(&format!("demo on etcd {}", etcd.version));
-    say::timed("building runner and its reference plugins", || {
-        guests::plugins(context, &PLUGINS)?;
+    say::timed("building runner", || {
         let flags: &[&str] = if arguments.release { &["--release"] } else { &[] };
         process::stream(context.cargo(&["build", "--package", "runner"]).args(flags))
     })?;
     let program = context.target.join(if arguments.release { "release" } else { "debug" }).join("runner");
     let mut demo = Command::new(&program);
-    demo.arg("demo").arg("--etcd").arg(&etcd.program).arg("--plugins");
-    demo.args(PLUGINS.map(|name| guests::component(context, name)));
+    demo.arg("demo").arg("--etcd").arg(&etcd.program);
     demo.args(&arguments.demo);
     Err(demo.exec()).with_context(|| format!("failed to start {}", program.display()))
 }

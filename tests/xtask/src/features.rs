@@ -16,7 +16,8 @@ pub(crate) fn check(context: &Context) -> Result<()> {
     let workspace = Units::of(context, &["test", "--no-run", "--workspace"])?;
     let all = workspace.known();
     let mut found = Vec::new();
-    for package in &context.host_packages {
+    // Only etcd-client's build script uses that one; nobody selects it.
+    for package in context.host_packages.iter().filter(|package| *package != "tonic-prost-build") {
         for call in [&["test", "--no-run", "--package", package][..], &["build", "--package", package]] {
             let others = Units::of(context, call)?.first_unknown(&all);
             found.extend(others.into_iter().map(|unit| format!("{}: {unit}", call.join(" "))));

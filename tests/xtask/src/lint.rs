@@ -4,12 +4,12 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{context::Context, crates, features, links, process, say, silenced};
+use crate::{builtins, context::Context, crates, features, links, process, say, silenced};
 
-/// Runs every check.
-pub(crate) fn run(context: &Context) -> Result<()> {
+/// Runs every check with `word` in its name.
+pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 8] = [
+    let checks: [Check; 9] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
             let flags = ["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"];
@@ -23,8 +23,13 @@ pub(crate) fn run(context: &Context) -> Result<()> {
         ("tests that would never run", silenced::check),
         ("the table of crates", crates::check),
         ("links of the pages", links::check),
+        ("built-in plugins match their sources", builtins::check),
         ("lock files name no host", lock_files),
     ];
+    let checks: Vec<Check> = checks.into_iter().filter(|(name, _)| name.contains(word)).collect();
+    if checks.is_empty() {
+        bail!("no check has {word:?} in its name");
+    }
     let mut failed = Vec::new();
     for (name, check) in checks {
         if let Err(error) = say::timed(&format!("lint: {name}"), || check(context)) {

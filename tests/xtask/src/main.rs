@@ -5,6 +5,7 @@
 
 mod bench;
 mod bindings;
+mod builtins;
 mod chaos;
 mod context;
 mod crates;
@@ -14,6 +15,7 @@ mod features;
 mod fuzz;
 mod go_tests;
 mod guests;
+mod installed;
 mod links;
 mod lint;
 mod lock;
@@ -56,8 +58,15 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Build the program to give to others: smaller than a release build, stripped, with its debug information beside it.
+    /// Make what a release has, for x86_64 and aarch64: static programs, .deb, .rpm, OCI images, an SBOM and checksums.
     Dist,
+    /// Try runner as users install it, with this checkout out of reach; as root.
+    Installed {
+        /// The ways to try [default: all].
+        ways: Vec<installed::Way>,
+    },
+    /// Build the reference plugins into `plugins/builtin`, from where runner embeds them.
+    Builtins,
     /// Hurt runs at random for as long as asked: over the simulated cluster, by bad inputs, and on real hosts.
     Chaos {
         /// Passed on to `runner-chaos`, for example `--minutes 60 --only hosts --seed 7`; `--help` lists them.
@@ -81,14 +90,18 @@ enum Command {
         arguments: Vec<String>,
     },
     /// Check formatting, clippy, documentation and the tools' lock files.
-    Lint,
+    Lint {
+        /// Only the checks with this word in their name, for example `links`.
+        only: Option<String>,
+    },
     /// Obtain everything that the tests need, and list what is there.
     Setup,
     /// Build every plugin and test guest into `target/guests/`.
     Guests,
     /// Generate the bindings that are committed, from the contract in `wit/`.
     Bindings,
-    /// Print what to set in a shell from which cargo is called directly: `eval "$(cargo xtask env)"`.
+    /// Prints nothing, as cargo needs no variables. Scripts for earlier releases call it.
+    #[command(hide = true)]
     Env,
 }
 
@@ -109,20 +122,19 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Test { cargo_test } => test::run(&context, &cargo_test),
         Command::Bench { arguments } => bench::run(&context, &arguments),
         Command::Dist => dist::run(&context),
+        Command::Installed { ways } => installed::run(&context, &ways),
+        Command::Builtins => builtins::write(&context),
         Command::Chaos { arguments } => chaos::run(&context, &arguments),
         Command::Fuzz(arguments) => fuzz::run(&context, &arguments),
         Command::Soak { arguments } => soak::run(&context, &arguments),
         Command::Node { arguments } => node::run(&context, &arguments),
-        Command::Lint => lint::run(&context),
+        Command::Lint { only } => lint::run(&context, only.as_deref().unwrap_or_default()),
         Command::Setup => setup::everything(&context)?.require_all(),
         Command::Guests => {
             setup::everything(&context)?.require_all()?;
             guests::everything(&context)
         }
         Command::Bindings => bindings::write(&context),
-        Command::Env => {
-            say::data(&format!("export PROTOC='{}'", context.protoc.display()));
-            Ok(())
-        }
+        Command::Env => Ok(()),
     }
 }

@@ -1,5 +1,5 @@
-//! The messages of xtask to its user. Messages go to stderr, data to stdout.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "the one place of xtask that prints")]
+//! The messages of xtask to its user. They go to stderr.
+#![allow(clippy::print_stderr, reason = "the one place of xtask that prints")]
 
 use std::time::{Duration, Instant};
 
@@ -11,11 +11,6 @@ pub(crate) fn line(text: &str) {
 /// Prints a text without a prefix, for tables.
 pub(crate) fn plain(text: &str) {
     eprintln!("{text}");
-}
-
-/// Prints a line on stdout, for other programs.
-pub(crate) fn data(text: &str) {
-    println!("{text}");
 }
 
 /// Prints an error with its causes; the last message of a failed call.

@@ -65,21 +65,6 @@ pub(crate) fn remove(path: &Path) -> Result<()> {
     removed.with_context(|| format!("failed to remove {}", path.display()))
 }
 
-/// Copies a folder with everything in it; links are followed.
-pub(crate) fn copy_tree(from: &Path, to: &Path) -> Result<()> {
-    fs::create_dir_all(to).with_context(|| format!("failed to create {}", to.display()))?;
-    for entry in fs::read_dir(from).with_context(|| format!("failed to list {}", from.display()))? {
-        let source = entry?.path();
-        let target = to.join(source.file_name().unwrap_or_default());
-        if source.is_dir() {
-            copy_tree(&source, &target)?;
-        } else {
-            fs::copy(&source, &target).with_context(|| format!("failed to copy {}", source.display()))?;
-        }
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

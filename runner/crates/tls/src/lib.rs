@@ -23,6 +23,16 @@ mod explain;
 mod private_key;
 mod verifier;
 
+/// Returns the cryptography of all TLS connections.
+#[doc(hidden)]
+#[expect(
+    deprecated,
+    reason = "ring lacks post-quantum key exchange, which no etcd requires; AWS-LC is a far larger C build"
+)]
+pub fn crypto_provider() -> tokio_rustls::rustls::crypto::CryptoProvider {
+    ring::default_provider()
+}
+
 /// The files for TLS connections to etcd, as etcdctl names them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientTls {
@@ -52,7 +62,7 @@ pub struct LoadedTls {
 /// provider that was already chosen stays.
 pub fn name_provider() {
     if CryptoProvider::get_default().is_none() {
-        let _ = ring::default_provider().install_default();
+        let _ = crypto_provider().install_default();
     }
 }
 
@@ -88,7 +98,7 @@ impl ClientTls {
         let ca_path = self.ca.as_deref().ok_or(TlsError::NoCa)?;
         let ca = pem::in_date(pem::certificates(ca_path)?, ca_path)?;
         // The provider is named here, so that nothing depends on a process-wide default.
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crypto_provider());
         let verifier = Verifier::new(ca.clone(), ca_path, &provider)?;
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

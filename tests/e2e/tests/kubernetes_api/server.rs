@@ -21,6 +21,7 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) async fn of(kubeconfig: &Path, standin: Option<(KubeApi, Scratch)>) -> Self {
+        #[expect(deprecated, reason = "ring is the one crypto library that runner builds")]
         let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let read = Kubeconfig::read_from(kubeconfig).expect("a kubeconfig");
         let config = Config::from_custom_kubeconfig(read, &KubeConfigOptions::default()).await.expect("a way to the API");

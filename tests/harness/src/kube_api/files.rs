@@ -20,6 +20,7 @@ pub(super) fn certificates(folder: &Path, address: IpAddr) -> TlsAcceptor {
     write_member_at(&tls, folder, "kube-apiserver", &[address]);
     let chain = CertificateDer::pem_file_iter(folder.join("server.crt")).expect("it was written").flatten().collect();
     let key = PrivateKeyDer::from_pem_file(folder.join("server.key")).expect("it was written");
+    #[expect(deprecated, reason = "ring is the one crypto library that runner builds")]
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use super::publish;
+use super::{entries, publish};
 use crate::{context::Context, process, setup::wasm_target};
 
 /// Builds these packages.
@@ -19,13 +19,20 @@ pub(super) fn build(context: &Context, packages: &[&str]) -> Result<()> {
     let home = cargo_home.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cargo")));
     let remap = |from: &Path, to: &str| format!("'--remap-path-prefix={}={to}'", from.display());
     let mut flags = vec![remap(&context.source(""), "/runner")];
-    flags.extend(home.map(|home| remap(&home.join("registry/src"), "/cargo")));
+    // A registry's folder is named after its mirror.
+    let registries = home.map(|home| entries(&home.join("registry/src"))).unwrap_or_default();
+    flags.extend(registries.iter().map(|registry| remap(registry, "/cargo")));
+    // With the component rust-src, rustc names the local copy of the standard library.
+    let sysroot = process::output(context.command("rustc").args(["--print", "sysroot"]))?;
+    let version = process::output(context.command("rustc").arg("-vV"))?;
+    let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
+    flags.push(remap(&Path::new(sysroot.trim()).join("lib/rustlib/src/rust"), &format!("/rustc/{commit}")));
     let rustflags = format!("target.{}.rustflags=[{}]", wasm_target::GUEST, flags.join(", "));
     let mut cargo = context.cargo(&["--config", &rustflags, "build", "--profile", "plugin", "--target", wasm_target::GUEST]);
     for package in packages {
         cargo.args(["--package", package]);
     }
-    process::stream(&mut cargo)?;
+    process::stream(cargo.env_remove("RUSTFLAGS"))?;
     let built = context.target.join(wasm_target::GUEST).join("plugin");
     for package in packages {
         let guest = context.rust_guest(package)?;

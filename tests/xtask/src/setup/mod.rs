@@ -10,22 +10,19 @@ mod etcd_debian;
 mod etcd_go;
 pub(crate) mod go;
 pub(crate) mod javascript;
-pub(crate) mod protoc;
 pub(crate) mod python;
 mod registry;
 pub(crate) mod wasm_target;
 
-use std::{process::Command, thread, time::Duration};
+use std::{thread, time::Duration};
 
 use anyhow::{Result, anyhow, bail};
 
-use crate::{context::Context, lock::Held, process, say, scratch};
+use crate::{context::Context, lock::Held, say, scratch};
 
 /// What a part of the set-up is needed for.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Need {
-    /// The demo and everything else.
-    Demo,
     /// The full test run.
     Tests,
     /// Nothing: if it is there, more is tested.
@@ -121,7 +118,7 @@ pub(crate) fn everything(context: &Context) -> Result<Outcome> {
         // This comes after etcd's packages, because both read the lists of the same Debian release.
         let registry = registry::obtain(context);
         let died = |_| anyhow!("a set-up step panicked");
-        let mut items = vec![protoc_item(context)];
+        let mut items = Vec::new();
         items.extend(rust.join().map_err(died)?);
         items.extend(servers);
         items.push(registry);
@@ -133,22 +130,26 @@ pub(crate) fn everything(context: &Context) -> Result<Outcome> {
     Ok(Outcome(items))
 }
 
-/// Obtains what the demo needs: the guest target and one etcd, the newest installed one.
+/// Obtains what the demo needs: one etcd, the newest installed one.
 pub(crate) fn for_demo(context: &Context) -> Result<etcd::Server> {
+    let _held = begin(context)?;
+    etcd::newest(context)
+}
+
+/// Obtains the target that Rust guests are built for.
+pub(crate) fn require_guest_target(context: &Context) -> Result<()> {
     let _held = begin(context)?;
     if let State::Lacks { why, fix } = wasm_target::guest_target(context).state {
         bail!("{why}\nhint: {fix}");
     }
-    etcd::newest(context)
+    Ok(())
 }
 
 /// Obtains what the measurements need: the guest target, and an etcd of every release line that can be had here. The
 /// measurements use those that are there.
 pub(crate) fn for_bench(context: &Context) -> Result<()> {
+    require_guest_target(context)?;
     let _held = begin(context)?;
-    if let State::Lacks { why, fix } = wasm_target::guest_target(context).state {
-        bail!("{why}\nhint: {fix}");
-    }
     let servers = Outcome(etcd::obtain_all(context)?);
     say::plain(&servers.table());
     if servers.0.iter().all(Item::is_needed_and_lacks) {
@@ -172,14 +173,6 @@ fn begin(context: &Context) -> Result<Held<'_>> {
     scratch::sweep(&context.tools)?;
     scratch::sweep(&context.tools.join("etcd"))?;
     Ok(held)
-}
-
-fn protoc_item(context: &Context) -> Item {
-    let state = match process::output(Command::new(&context.protoc).arg("--version")) {
-        Ok(version) => State::Here(format!("{} ({})", version.trim(), context.protoc.display())),
-        Err(error) => State::lacks(&error, "apt-get install protobuf-compiler   # or set PROTOC".to_owned()),
-    };
-    Item::new("protoc", Need::Demo, state)
 }
 
 /// Downloads the crates while the cores are busy with other steps. If that fails, the build will say why.

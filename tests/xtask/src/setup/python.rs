@@ -58,7 +58,7 @@ fn ensure(context: &Context) -> Result<()> {
 
 /// Creates the environment, and returns the pip that installs into it. Debian's Python lacks the module that puts pip
 /// into an environment; there the system's pip is used.
-fn environment(context: &Context, python: &Path, folder: &Path) -> Result<Command> {
+pub(crate) fn environment(context: &Context, python: &Path, folder: &Path) -> Result<Command> {
     let inside = folder.join("bin/python");
     let whole = context.quiet("venv", Command::new(python).args(["-m", "venv"]).arg(folder), LIMIT);
     let Err(refused) = whole else {

@@ -30,7 +30,7 @@ pub(crate) fn guest_target(context: &Context) -> Item {
         Ok(()) => State::Here(GUEST.to_owned()),
         Err(error) => State::lacks(&error, format!("rustup target add {GUEST}")),
     };
-    Item::new("Rust guest target", Need::Demo, state)
+    Item::new("Rust guest target", Need::Tests, state)
 }
 
 /// Tries to install the WASI target; runner's own guests do not need it.

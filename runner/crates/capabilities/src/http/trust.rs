@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tokio::sync::OnceCell;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use runner_config::capabilities::HostError;
@@ -23,7 +22,7 @@ impl Trust {
             add(&mut roots, file)?;
         }
         // The provider is named here, so that nothing depends on a process-wide default.
-        let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let builder = ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|e| HostError::new("failed", format!("TLS cannot be set up: {e}")))?;
         let mut config = builder.with_root_certificates(roots).with_no_client_auth();

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::Resumption;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature};
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
@@ -57,7 +57,7 @@ fn config(files: Option<&ClientTls>, witness: &Arc<Witness>) -> Result<ClientCon
             config.dangerous().set_certificate_verifier(verifier);
             config
         }
-        None => ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        None => ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|e| HostError::new("failed", e.to_string()))?
             .dangerous()
@@ -79,7 +79,7 @@ struct Witness {
 
 impl Witness {
     fn new() -> Self {
-        Self { seen: Mutex::default(), algorithms: ring::default_provider().signature_verification_algorithms }
+        Self { seen: Mutex::default(), algorithms: runner_tls::crypto_provider().signature_verification_algorithms }
     }
 
     fn take(&self) -> Vec<CertificateDer<'static>> {

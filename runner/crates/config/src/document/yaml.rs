@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Number, Value};
-use serde_saphyr::{Budget, DuplicateKeyPolicy, Options, Spanned};
+use serde_saphyr::{DuplicateKeyPolicy, Options, Spanned};
 
 use super::diagnostic::{Diagnostic, Location};
 use super::format::Format;
@@ -38,18 +38,18 @@ fn indented_by_tab(text: &str, line: u64) -> bool {
 fn options(format: &Format) -> Options {
     let mebibytes = usize::try_from(format.max_size.div_ceil(1 << 20)).unwrap_or(usize::MAX);
     let max_nodes = mebibytes.saturating_mul(50_000);
-    let budget = Budget {
+    let budget = serde_saphyr::budget! {
         max_events: max_nodes.saturating_mul(2),
         max_aliases: 1000,
         max_anchors: 1000,
         max_depth: 64,
         max_documents: mebibytes.saturating_mul(100),
-        max_nodes,
+        max_nodes: max_nodes,
         max_merge_keys: 1000,
         enforce_alias_anchor_ratio: false,
-        ..Budget::default()
     };
-    let mut options = Options { budget: Some(budget), ..Options::default() };
+    let mut options = Options::default();
+    options.budget = budget;
     options.alias_limits.max_total_replayed_events = 20_000;
     options.alias_limits.max_replay_stack_depth = 16;
     // `yes`, `on` and `y` are texts, as in YAML 1.2.

@@ -272,7 +272,7 @@ impl Registry {
 fn client(access: &Access, host: &str) -> Result<Client, SupplyError> {
     static PROVIDER: Once = Once::new();
     // The TLS library is built without a default provider; another part of the program may have installed one already.
-    PROVIDER.call_once(|| drop(tokio_rustls::rustls::crypto::ring::default_provider().install_default()));
+    PROVIDER.call_once(|| drop(runner_tls::crypto_provider().install_default()));
     let builder = || {
         let agent = concat!("runner/", env!("CARGO_PKG_VERSION"));
         Client::builder().user_agent(agent).redirect(redirect::Policy::none()).connect_timeout(CONNECT).read_timeout(SILENCE)

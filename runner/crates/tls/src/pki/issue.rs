@@ -10,7 +10,6 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair,
     KeyUsagePurpose, SanType, SigningKey as _,
 };
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{CertificateError, Error, RootCertStore};
@@ -158,7 +157,7 @@ impl Authority {
         let refused =
             |reason: String| PkiError::Refused { ca: self.path.clone(), common_name: usage.common_name.clone(), reason };
         roots.add(self.cert.clone()).map_err(|e| refused(e.to_string()))?;
-        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()))
+        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::new(crate::crypto_provider()))
             .build()
             .map_err(|e| refused(e.to_string()))?;
         let now = UnixTime::since_unix_epoch(Duration::from_secs(u64::try_from(clock::today().as_second()).unwrap_or(0)));

@@ -1,0 +1,66 @@
+//! The packaging tools, pinned, in `target/tools/dist`.
+
+use std::{
+    env,
+    ffi::{OsStr, OsString},
+    fs,
+    path::Path,
+    process::Command,
+};
+
+use anyhow::{Result, ensure};
+
+use crate::{context::Context, process, say, setup::python};
+
+/// zig compiles C and links for both architectures; certifi has the image's trust anchors.
+const PYTHON_PACKAGES: [&str; 3] = ["ziglang==0.17.1", "cargo-zigbuild==0.24.1", "certifi==2026.10.19.post1"];
+const GO_PROGRAMS: [&str; 2] =
+    ["github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.47.0", "github.com/opencontainers/umoci/cmd/umoci@v0.6.0"];
+const SBOM_CRATE: &str = "cargo-sbom@0.10.0";
+
+/// Runs programs with the tools first on the PATH.
+pub(super) struct Tools<'a> {
+    context: &'a Context,
+    path: OsString,
+}
+
+impl<'a> Tools<'a> {
+    /// Installs the tools, unless these versions are there.
+    pub(super) fn install(context: &'a Context) -> Result<Self> {
+        let _held = context.lock.hold()?;
+        let folder = context.tools.join("dist");
+        let stamp = folder.join("installed.txt");
+        let wanted = [&PYTHON_PACKAGES[..], &GO_PROGRAMS, &[SBOM_CRATE]].concat().join("\n");
+        if !fs::read_to_string(&stamp).is_ok_and(|installed| installed == wanted) {
+            say::timed("packaging tools", || download(context, &folder))?;
+            fs::write(stamp, wanted)?;
+        }
+
+        // Rust's own objcopy reads programs of every architecture.
+        let libraries = process::output(context.command("rustc").args(["--print", "target-libdir"]))?;
+        let own = [folder.join("bin"), Path::new(libraries.trim()).with_file_name("bin")];
+        let path = env::join_paths(own.into_iter().chain(env::split_paths(&env::var_os("PATH").unwrap_or_default())))?;
+        Ok(Self { context, path })
+    }
+
+    pub(super) fn command(&self, program: impl AsRef<OsStr>, folder: &Path) -> Command {
+        let mut command = self.context.command(program);
+        command.env("PATH", &self.path).current_dir(folder);
+        command
+    }
+}
+
+fn download(context: &Context, folder: &Path) -> Result<()> {
+    for program in ["python3", "go"] {
+        ensure!(process::on_path(program).is_some(), "the packaging tools need {program}, which is not on the PATH");
+    }
+    let mut pip = python::environment(context, Path::new("python3"), folder)?;
+    process::stream(pip.args(["install", "--no-user", "--quiet", "--only-binary", ":all:"]).args(PYTHON_PACKAGES))?;
+    for program in GO_PROGRAMS {
+        let mut go = Command::new("go");
+        process::stream(
+            go.args(["install", "-trimpath", program]).env("GOBIN", folder.join("bin")).env("CGO_ENABLED", "0"),
+        )?;
+    }
+    process::stream(context.cargo(&["install", "--quiet", "--locked", "--debug", SBOM_CRATE, "--root"]).arg(folder))
+}
