@@ -5,6 +5,7 @@
 //! runs in a fresh instance, and whatever the guest does wrong ends as a typed
 //! [`PluginFault`](runner_core::pipeline::PluginFault).
 
+pub use builtin::Builtin;
 pub use component_names::ComponentNames;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use limits::{Limits, MAX_SIZE};
@@ -17,6 +18,7 @@ pub use source::{Embedded, PluginSource, digest_of, find};
 pub use standalone::{CallContext, StandalonePlugin};
 
 mod bindings;
+mod builtin;
 mod cache;
 mod call;
 mod capabilities;

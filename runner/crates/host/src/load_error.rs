@@ -1,5 +1,6 @@
 //! The reasons not to use a component, each with its message and its hints.
 
+use super::builtin::Builtin;
 use super::interface_name::InterfaceName;
 use super::limits::MAX_SIZE;
 use super::setting_problem::SettingProblem;
@@ -16,6 +17,8 @@ pub(super) const CONTRACT: &str = "runner:plugin 0.1";
 pub(super) enum LoadError {
     #[error("cannot be read: {0}")]
     Unreadable(String),
+    #[error("is not built into this program")]
+    NotBuiltIn,
     #[error("is not a file")]
     NotAFile,
     #[error("is an empty file")]
@@ -68,6 +71,10 @@ impl LoadError {
         let one = |hint: &str| vec![hint.to_owned()];
         match self {
             Self::Unreadable(_) | Self::NotAFile => one("give the path of a component: a .wasm file that runner can read"),
+            Self::NotBuiltIn => {
+                let names: Vec<&str> = Builtin::all().iter().map(|builtin| builtin.name).collect();
+                one(&format!("the built-in plugins are {}", names.join(", ")))
+            }
             Self::Empty | Self::Truncated => one("build or copy it again, and compare the sizes"),
             Self::TooLarge(_) => one("strip it: a large component is mostly debug information"),
             Self::NotPinned { .. } => one(

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use sha2::{Digest, Sha256};
 use wasmtime::Engine;
 
+use super::builtin::{self, Builtin};
 use super::limits::MAX_SIZE;
 use super::load_error::LoadError;
 use runner_core::Problem;
@@ -62,7 +63,7 @@ impl PluginSource {
     pub fn name(&self) -> String {
         self.name.clone().unwrap_or_else(|| {
             let stem = self.path.file_stem().map(|s| s.to_string_lossy().into_owned()).unwrap_or_default();
-            one_line(&stem, 80)
+            one_line(builtin::name_in(&self.path).unwrap_or(&stem), 80)
         })
     }
 }
@@ -76,6 +77,10 @@ impl PluginSource {
 pub fn find(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Problem> {
     let mut found = Vec::new();
     for path in paths {
+        if Builtin::look_up(path).map_err(|error| error.of(&path.display().to_string()))?.is_some() {
+            found.push(path.clone());
+            continue;
+        }
         if !path.is_dir() {
             std::fs::metadata(path).map_err(|e| LoadError::Unreadable(e.to_string()).of(&path.display().to_string()))?;
             found.push(path.clone());
@@ -108,6 +113,9 @@ pub fn find(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Problem> {
 
 /// Reads a component file. Fails if it is not a component, without compiling anything.
 pub(super) fn read(path: &Path) -> Result<Bytes, LoadError> {
+    if let Some(builtin) = Builtin::look_up(path)? {
+        return builtin.component.read();
+    }
     let unreadable = |e: std::io::Error| LoadError::Unreadable(e.to_string());
     // This is checked before the file is opened, because opening a pipe would wait for its writer.
     if !std::fs::metadata(path).map_err(unreadable)?.is_file() {

@@ -50,6 +50,9 @@ pub fn resolve(source: &str, store: Option<&Store>) -> Result<Resolved, SupplyEr
 ///
 /// The same as those of [`resolve`].
 pub fn resolve_file(path: &Path, store: Option<&Store>) -> Result<Resolved, SupplyError> {
+    if let Some(builtin) = runner_host::Builtin::find(path) {
+        return Ok(Resolved { path: path.to_owned(), digest: Digest::of(builtin.component.0), entry: None });
+    }
     let digest = Digest::of(&files::read(path, runner_host::MAX_SIZE, "the component")?);
     let real = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let lock = store.map(Store::lock).transpose()?.unwrap_or_default();

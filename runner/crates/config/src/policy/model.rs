@@ -97,7 +97,7 @@ pub struct Plugin {
     pub name: Option<PluginName>,
     /// The component: a file, a folder (all `*.wasm` files in it, each named after its file), or a plugin that was
     /// accepted with `runner plugin add`, by its name or as `oci://registry/repository:tag`. Paths are relative to the
-    /// folder of the policy file.
+    /// folder of the policy file. `builtin:NAME` is one of the plugins in runner itself.
     pub source: Source,
     /// The digest that the component must have: `sha256:…`, as `runner plugin inspect` prints it. If omitted, runner
     /// checks the digest only of accepted plugins.
@@ -223,7 +223,7 @@ pub struct Timeouts {
 #[schemars(extend("pattern" = r"^[A-Za-z0-9_.-]{1,80}$"))]
 pub struct PluginName(pub String);
 
-/// The location of a component: a path, the name of an accepted plugin, or `oci://…`.
+/// The location of a component: a path, `builtin:NAME`, the name of an accepted plugin, or `oci://…`.
 #[derive(Clone, Debug, PartialEq, Eq, JsonSchema)]
 #[schemars(extend("minLength" = 1))]
 pub struct Source(pub String);
@@ -319,6 +319,9 @@ impl Timeouts {
 }
 
 impl Source {
+    /// The beginning of the source of a reference plugin, which is part of the program.
+    pub const BUILTIN_PREFIX: &str = "builtin:";
+
     /// Returns the component's reference in a registry, without `oci://`, or `None` if the source is not in a registry.
     pub fn oci(&self) -> Option<&str> {
         self.0.strip_prefix("oci://")

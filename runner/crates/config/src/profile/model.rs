@@ -186,11 +186,16 @@ impl Profile {
 }
 
 /// The beginning of the source of a plugin that is built into the program.
-pub(crate) const EMBEDDED: &str = "embedded:";
+const EMBEDDED: &str = "embedded:";
+
+/// Returns the name of a plugin that is part of the program: the vendor's own, or a reference plugin.
+pub(super) fn name_in_program(source: &Source) -> Option<&str> {
+    [EMBEDDED, Source::BUILTIN_PREFIX].iter().find_map(|prefix| source.0.strip_prefix(prefix))
+}
 
 /// Returns the name that a source gives its plugin: the name of a built-in plugin, or the file's name without `.wasm`.
 fn name_of(source: &Source) -> String {
-    let last = source.0.strip_prefix(EMBEDDED).unwrap_or(&source.0);
+    let last = name_in_program(source).unwrap_or(&source.0);
     let last = last.rsplit('/').next().unwrap_or(last);
     last.strip_suffix(".wasm").unwrap_or(last).to_owned()
 }

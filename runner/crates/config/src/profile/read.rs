@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::model::{EMBEDDED, Profile};
+use super::model::{Profile, name_in_program};
 use super::trust;
 use crate::document::{Diagnostic, Format, Location, Node};
 
@@ -134,7 +134,7 @@ impl ProfileFile {
                 return Err(at("name", format!("{name} is already the name of plugins[{first}]"))
                     .hint("give each plugin its own name: verdicts and policies refer to plugins by name"));
             }
-            if plugin.digest.is_none() && !plugin.source.0.starts_with(EMBEDDED) {
+            if plugin.digest.is_none() && name_in_program(&plugin.source).is_none() {
                 return Err(at("digest", format!("the mandatory plugin {name} has no digest")).hint(
                     "add the digest that `runner plugin inspect` prints: it keeps others from replacing the component",
                 ));

@@ -17,8 +17,8 @@ metadata: {name: @name@}
 spec:
   plugins:
   - name: @name@
-    # The reference plugin that judges rules; the path counts from this file.
-    source: cel-rules.wasm
+    # Settings and fields: runner plugin inspect builtin:cel-rules
+    source: builtin:cel-rules
     settings:
 ";
 
@@ -35,7 +35,7 @@ const PROMOTION: &str = "      promotion:
 ";
 
 const CHECK_SCENARIOS: &str = "\
-# runner plugin test cel-rules.wasm --policy policy.yaml
+# runner plugin test .
 name: a whole cluster has a reserve
 cluster: 3.6.1 x 3
 expect: { findings: [] }
@@ -48,7 +48,7 @@ expect: { findings: [{ severity: error, code: no-reserve }] }
 ";
 
 const PROMOTION_SCENARIOS: &str = "\
-# runner plugin test cel-rules.wasm --policy policy.yaml
+# runner plugin test .
 name: a candidate that has kept up is approved
 samples: { lag: [5000, 100, 7, 0, 3, 100] }
 expect: { verdict: approve }

@@ -1,0 +1,77 @@
+//! The reference plugins, which are part of the program. Wherever the path of a component is
+//! taken, `builtin:NAME` stands for one of them.
+
+use std::path::Path;
+
+use runner_config::policy::Source;
+
+use super::load_error::LoadError;
+use super::source::Embedded;
+
+/// A reference plugin.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Builtin {
+    /// Its name, without `builtin:`.
+    pub name: &'static str,
+    /// Its component.
+    pub component: Embedded,
+    /// Its page in Markdown: a title, what it is for, an example and its settings.
+    pub manual: &'static str,
+}
+
+macro_rules! embed {
+    ($($name:literal),*) => {
+        &[$(Builtin {
+            name: $name,
+            component: Embedded(include_bytes!(concat!("../../../../plugins/builtin/", $name, ".wasm"))),
+            manual: include_str!(concat!("../../../../plugins/", $name, "/README.md")),
+        }),*]
+    };
+}
+
+static BUILTINS: &[Builtin] = embed![
+    "cel-rules",
+    "certificate-check",
+    "data-dir-fsync",
+    "leader-stability",
+    "maintenance-window",
+    "peer-network",
+    "run-summary",
+    "steady-sync",
+    "time-offset",
+    "version-window",
+    "webhook"
+];
+
+impl Builtin {
+    /// Returns all of them, sorted by name.
+    pub fn all() -> &'static [Self] {
+        BUILTINS
+    }
+
+    /// Returns the plugin that `builtin:NAME` stands for, or `None` for any other path or name.
+    pub fn find(path: &Path) -> Option<&'static Self> {
+        Self::look_up(path).ok().flatten()
+    }
+
+    /// Whether the path has the form `builtin:NAME`, even with an unknown name.
+    pub fn is_source(path: &Path) -> bool {
+        name_in(path).is_some()
+    }
+
+    /// Returns `builtin:NAME`.
+    pub fn source(&self) -> String {
+        format!("{}{}", Source::BUILTIN_PREFIX, self.name)
+    }
+
+    /// Returns `None` for the path of a file, and fails for an unknown name.
+    pub(super) fn look_up(path: &Path) -> Result<Option<&'static Self>, LoadError> {
+        let find = |name| BUILTINS.iter().find(|builtin| builtin.name == name).ok_or(LoadError::NotBuiltIn);
+        name_in(path).map(find).transpose()
+    }
+}
+
+pub(super) fn name_in(path: &Path) -> Option<&str> {
+    path.to_str()?.strip_prefix(Source::BUILTIN_PREFIX)
+}
