@@ -252,6 +252,10 @@ pub struct Usage {
 pub trait EventSink: Send + Sync {
     /// Receives one event.
     fn emit(&self, event: Event);
+
+    /// Called right before [`EventKind::RunFinished`] if the run leaves the members, or this node's
+    /// etcd, different from how it found them.
+    fn mark_changed(&self) {}
 }
 
 /// A receiver that discards every event.
@@ -277,6 +281,10 @@ impl Event {
 impl<T: EventSink + ?Sized> EventSink for std::sync::Arc<T> {
     fn emit(&self, event: Event) {
         (**self).emit(event);
+    }
+
+    fn mark_changed(&self) {
+        (**self).mark_changed();
     }
 }
 

@@ -11,6 +11,7 @@ use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
 pub use bootstrap::PodRestart;
 
 mod bootstrap;
+mod unapplied;
 
 /// A member's etcd on this node, by what starts it.
 #[non_exhaustive]

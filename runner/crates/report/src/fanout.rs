@@ -113,6 +113,10 @@ impl Shared {
 }
 
 impl EventSink for Fanout {
+    fn mark_changed(&self) {
+        self.0.iter().for_each(|sink| sink.mark_changed());
+    }
+
     fn emit(&self, event: Event) {
         if let Some((last, others)) = self.0.split_last() {
             others.iter().for_each(|sink| sink.emit(event.clone()));
@@ -122,6 +126,10 @@ impl EventSink for Fanout {
 }
 
 impl EventSink for Background {
+    fn mark_changed(&self) {
+        self.reader.mark_changed();
+    }
+
     fn emit(&self, event: Event) {
         if !self.threaded {
             return self.reader.emit(event);

@@ -1,9 +1,10 @@
 //! Events as JSON lines, for machines: one object per line.
 
 use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use runner_core::event::{Event, EventSink};
+use runner_core::event::{Event, EventKind, EventSink};
 
 /// Writes every event as one line of JSON, without omitting any, and flushes it.
 ///
@@ -12,6 +13,7 @@ use runner_core::event::{Event, EventSink};
 pub struct Json {
     out: Mutex<Option<Box<dyn Write + Send>>>,
     cluster: Option<&'static str>,
+    changed: AtomicBool,
 }
 
 #[derive(serde::Serialize)]
@@ -20,12 +22,14 @@ struct Line {
     cluster: Option<&'static str>,
     #[serde(flatten)]
     event: Event,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    changed: Option<bool>,
 }
 
 impl Json {
     /// Writes to `out`.
     pub fn new(out: impl Write + Send + 'static) -> Self {
-        Self { out: Mutex::new(Some(Box::new(out))), cluster: None }
+        Self { out: Mutex::new(Some(Box::new(out))), cluster: None, changed: AtomicBool::new(false) }
     }
 
     /// Adds the field `cluster` to every event, if the process serves several.
@@ -46,8 +50,14 @@ impl Json {
 }
 
 impl EventSink for Json {
+    fn mark_changed(&self) {
+        self.changed.store(true, Ordering::SeqCst);
+    }
+
     fn emit(&self, event: Event) {
-        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event }) else { return };
+        let changed =
+            matches!(event.kind, EventKind::RunFinished { .. }).then(|| self.changed.swap(false, Ordering::SeqCst));
+        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event, changed }) else { return };
         line.push(b'\n');
         let mut out = self.out.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(stream) = out.as_mut() {

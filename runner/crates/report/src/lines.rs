@@ -50,6 +50,7 @@ struct Inner {
     progress: Option<(Step, Timestamp, f64)>,
     began: Option<Timestamp>,
     steps: Vec<(Step, Duration)>,
+    errors: phrases::ShownErrors,
 }
 
 /// When a message of this shape was last shown, and how often it has been held back since.
@@ -77,6 +78,7 @@ impl Lines {
                 progress: None,
                 began: None,
                 steps: Vec::new(),
+                errors: phrases::ShownErrors::default(),
             }),
         }
     }
@@ -95,6 +97,7 @@ impl EventSink for Lines {
 
 impl Inner {
     fn take(&mut self, event: &Event) {
+        let event = self.errors.shorten(event.clone());
         let (at, style) = (event.at, self.options.style);
         match &event.kind {
             EventKind::RunStarted { run, operation, member } => {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::human;
 use super::printer::Style;
 use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
-use runner_core::event::{CopyProgress, Progress};
-use runner_core::terms::VerdictKind;
+use runner_core::event::{CopyProgress, Event, EventKind, Progress};
+use runner_core::terms::{Severity, VerdictKind};
 
 /// How many lines of one plugin's log message are shown.
 pub(super) const LOG_LINES: usize = 40;
@@ -71,7 +71,7 @@ pub(super) type Said = (VerdictKind, Option<VerdictKind>);
 
 /// A plugin's verdict in words: "not yet, because …", or for a monitored plugin "would refuse, because … (monitored)".
 pub(super) fn verdict((verdict, would): Said, reason: &str, style: Style) -> String {
-    let reason = style.clean(reason);
+    let reason = style.clean(reason.strip_prefix("failed: ").unwrap_or(reason));
     if verdict == VerdictKind::Monitored {
         let (said, joint) = match would {
             Some(VerdictKind::Pass) => ("would pass", ": "),
@@ -93,6 +93,35 @@ pub(super) fn verdict((verdict, would): Said, reason: &str, style: Style) -> Str
         VerdictKind::Ignored => ("failed and is ignored", ": "),
     };
     if reason.is_empty() { said.to_owned() } else { format!("{said}{joint}{reason}") }
+}
+
+/// The errors that the current step has shown. A verdict or a step's end does not repeat one: the
+/// run's last line does.
+#[derive(Default)]
+pub(super) struct ShownErrors(Vec<String>);
+
+impl ShownErrors {
+    /// Returns the event without a reason that stands right above it.
+    pub(super) fn shorten(&mut self, mut event: Event) -> Event {
+        match &mut event.kind {
+            EventKind::StepStarted { .. } => self.0.clear(),
+            EventKind::Finding { source, severity: Severity::Error, message, .. } if source != "runner" => {
+                self.0.push(format!("{source}: {message}"));
+            }
+            EventKind::PluginVerdict { plugin, verdict: VerdictKind::Reject, reason, .. }
+                if self.is_shown(&format!("{plugin}: {reason}")) =>
+            {
+                reason.clear()
+            }
+            EventKind::StepFailed { error, .. } if self.is_shown(error) => "a plugin refuses".clone_into(error),
+            _ => {}
+        }
+        event
+    }
+
+    fn is_shown(&self, text: &str) -> bool {
+        self.0.iter().any(|shown| text.starts_with(shown))
+    }
 }
 
 /// "after 12 waits", for the verdict that ends the waiting; empty if there were none.
@@ -159,6 +188,8 @@ pub(super) fn digest(digest: &str, style: Style) -> String {
 /// Where the time went: the longest steps first, short ones summed up: `sync 12.3 s (81 %), start-member 1.2 s (8 %)`.
 pub(super) fn shares<T: Display>(steps: &[(T, Duration)], total: Duration) -> Vec<String> {
     const SHOWN: usize = 4;
+    // The run's own duration ends before the notifiers are called.
+    let total = total.max(steps.iter().map(|(_, took)| *took).sum());
     let mut sorted: Vec<_> = steps.iter().filter(|(_, took)| !took.is_zero()).collect();
     sorted.sort_by_key(|(_, took)| std::cmp::Reverse(*took));
     let share = |took: Duration| if total.is_zero() { 0.0 } else { took.as_secs_f64() / total.as_secs_f64() };
@@ -216,5 +247,16 @@ mod tests {
             verdict((VerdictKind::Monitored, Some(VerdictKind::Reject)), "too old", Style::PLAIN),
             "would refuse, because too old (monitored)"
         );
+    }
+
+    #[test]
+    fn shares_add_up_although_notifiers_run_after_the_end() {
+        let steps = [("check", Duration::from_millis(300)), ("announce", Duration::from_millis(100))];
+        assert_eq!(shares(&steps, Duration::from_millis(300)), ["check 300 ms (75 %)", "announce 100 ms (25 %)"]);
+    }
+
+    #[test]
+    fn a_failure_is_called_so_once() {
+        assert_eq!(verdict((VerdictKind::Failed, None), "failed: 503", Style::PLAIN), "failed: 503");
     }
 }

@@ -44,6 +44,7 @@ struct Record {
     duration_ms: Option<u64>,
     outcome: Option<Outcome>,
     exit_status: Option<u8>,
+    changed: bool,
     message: Option<String>,
     hints: Vec<String>,
     steps: Vec<Step>,
@@ -197,6 +198,10 @@ impl RunRecord {
 }
 
 impl EventSink for RunRecord {
+    fn mark_changed(&self) {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner).changed = true;
+    }
+
     fn emit(&self, event: Event) {
         self.record.lock().unwrap_or_else(PoisonError::into_inner).take(event);
     }

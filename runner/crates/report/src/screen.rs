@@ -38,6 +38,7 @@ pub(super) struct Screen {
     verbose: bool,
     running: Option<Running>,
     steps: Vec<(Step, Duration)>,
+    errors: phrases::ShownErrors,
     logs: HashMap<String, usize>,
     touches: u64,
 }
@@ -63,11 +64,20 @@ enum Doing {
 
 impl Screen {
     pub(super) fn new(style: Style, verbose: bool) -> Self {
-        Self { style, verbose, running: None, steps: Vec::new(), logs: HashMap::new(), touches: 0 }
+        Self {
+            style,
+            verbose,
+            running: None,
+            steps: Vec::new(),
+            errors: phrases::ShownErrors::default(),
+            logs: HashMap::new(),
+            touches: 0,
+        }
     }
 
     /// Takes an event and returns the lines that are final with it.
     pub(super) fn take(&mut self, event: &Event, width: usize) -> Vec<String> {
+        let event = &self.errors.shorten(event.clone());
         let (at, style) = (event.at, self.style);
         match &event.kind {
             EventKind::RunStarted { run, operation, member } => {

@@ -21,8 +21,9 @@ pub(super) struct Ended {
 
 impl Ended {
     /// Writes the end to the journal, tells everybody, and returns how the run ended.
-    pub(super) async fn conclude(mut self, was_undoing: bool) -> Conclusion {
+    pub(super) async fn conclude(mut self, was_undoing: bool, is_continued: bool) -> Conclusion {
         let lost = self.lost().await;
+        let is_changed = lost.is_some() || self.has_changed(is_continued);
         let mut conclusion = self.conclusion(was_undoing, lost);
         conclusion.hints.extend(self.advise_on_old_node());
         let kept = conclusion.outcome == Outcome::Stuck || (conclusion.outcome == Outcome::Interrupted && !self.undone);
@@ -37,10 +38,27 @@ impl Ended {
             duration: self.run.started.elapsed(),
         });
         let began = begin(&mut self.run, Step::Announce);
-        steps::announce(&mut self.run, &finished).await;
+        if !self.run.is_redundant {
+            steps::announce(&mut self.run, &finished).await;
+        }
         finish(&mut self.run, Step::Announce, began, String::new());
+        if is_changed {
+            self.run.services.sink.mark_changed();
+        }
         self.run.services.sink.emit(finished);
         conclusion
+    }
+
+    /// Whether the run's member differs from how this process found it. Undoing the work of an
+    /// earlier process is a change.
+    fn has_changed(&self, is_continued: bool) -> bool {
+        let state = self.run.journal.state();
+        match &self.failure {
+            _ if self.run.is_redundant => false,
+            None => true,
+            Some(failure) if self.run.plan.purpose.removes() => failure.outcome == Outcome::Stuck,
+            Some(_) => state.before.is_some() && (is_continued || !self.undone),
+        }
     }
 
     /// Returns what a printed command calls the run's member, or `None` if nothing safe is known.
@@ -131,6 +149,7 @@ impl Ended {
                             format!("{name} is a voter, and {} stays a member", old.member.label())
                         }
                         Some(old) => format!("{name} is a voter in the place of {}", old.member.label()),
+                        None if self.run.is_redundant => format!("{name} is a voter already; nothing was changed"),
                         None => format!("{name} is a voter"),
                     },
                 ),

@@ -100,7 +100,7 @@ pub async fn execute(
         Ok(()) if operation == Operation::Resume => unpromoted.again(undoing, &interrupt).await,
         Ok(()) => unpromoted.forward(&interrupt).await,
     };
-    ended.conclude(undoing && operation == Operation::Resume).await
+    ended.conclude(undoing && operation == Operation::Resume, operation != Operation::Join).await
 }
 
 /// Checks whether a join would be accepted now. Runs only the steps discover and check, changes nothing, and calls no

@@ -62,6 +62,7 @@ mod platform;
 mod policy_engine;
 mod proof;
 mod quiet;
+mod redundant;
 mod removal;
 mod replacement;
 mod run;

@@ -60,6 +60,8 @@ pub(super) struct Run {
     pub(super) window: Window,
     /// Whether the run ends after the checks.
     pub(super) only_checked: bool,
+    /// Whether the checks found the member as the run wants it. No plugin is asked or told then.
+    pub(super) is_redundant: bool,
     /// When this process last made the backup that the policy asks for.
     pub(super) backed_up: Option<Instant>,
     /// Whether the member starts with a copy, or `None` if the checks have not decided that.
@@ -129,6 +131,7 @@ impl Run {
             checked: None,
             window: Window::default(),
             only_checked: false,
+            is_redundant: false,
             backed_up: None,
             copies: None,
             copied: None,

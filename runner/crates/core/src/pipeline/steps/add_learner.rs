@@ -199,7 +199,14 @@ async fn already(run: &mut Run, list: &MemberList) -> Result<Option<String>, Fai
     }
     let promotes = run.plan.purpose == Purpose::Promotion;
     let (id, text) = match run.adoption(list).await? {
-        Adoption::Fresh | Adoption::Adopt(_) if promotes => {
+        // No plugin was asked about a new member.
+        Adoption::Resume(_) if run.is_redundant && run.plan.purpose == Purpose::Voter => {
+            return Err(Failure::new(
+                Outcome::RolledBack,
+                format!("{} was added anew by another operator or tool", run.plan.name),
+            ));
+        }
+        Adoption::Fresh | Adoption::Adopt(_) if promotes || run.is_redundant => {
             let text = format!("{} was removed from the cluster, or added anew, by another operator or tool", run.plan.name);
             return Err(Failure::new(Outcome::RolledBack, text));
         }

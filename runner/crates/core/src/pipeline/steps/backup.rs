@@ -60,7 +60,7 @@ impl Reversible for Backup {
 fn wanted(run: &Run) -> bool {
     let state = run.journal.state();
     let changed = run.plan.purpose != Purpose::Promotion && (state.member().is_some() || state.replace_intended);
-    run.services.backups.is_some() && !changed
+    run.services.backups.is_some() && !changed && !(run.is_redundant && run.plan.purpose == Purpose::Standby)
 }
 
 /// Whether there is nothing to change, because the node's member votes already.

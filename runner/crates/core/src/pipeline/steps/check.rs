@@ -13,7 +13,7 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Reversible;
-use crate::pipeline::{Failure, Finding, Purpose, checks, findings, monitor, peer_ports, versions};
+use crate::pipeline::{Failure, Finding, Purpose, checks, findings, monitor, peer_ports, redundant, versions};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -56,6 +56,8 @@ impl Reversible for Check {
             copy = Choice::begin(run, &view).await?;
             version = run.services.launcher.version();
         }
+        let is_redundant = redundant::is_redundant(run, &whole).await?;
+        run.is_redundant = is_redundant;
         let newcomer = run.plan.newcomer(version);
         let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
         let cancel = run.cancel.clone();
@@ -65,9 +67,9 @@ impl Reversible for Check {
             if let Some(monitors) = monitors {
                 monitors.ready().await.map_err(|e| e.ends(Outcome::BadInput))?;
             }
-            Ok::<_, Failure>(policy.check(&view, &newcomer).await)
+            Ok::<_, Failure>(if is_redundant { Vec::new() } else { policy.check(&view, &newcomer).await })
         };
-        if let Some(monitors) = &run.services.monitors {
+        if let Some(monitors) = run.services.monitors.as_ref().filter(|_| !is_redundant) {
             run.monitored.ask_checks(monitors, &view, &newcomer);
         }
         let platform = run.services.platform.clone();
@@ -97,6 +99,9 @@ impl Reversible for Check {
         }
         let (mut built_in, answers) = (built_in?, answers?);
         built_in.extend(of_platform);
+        if is_redundant {
+            redundant::soften(&mut built_in);
+        }
         let mut counts = Counts::default();
         findings::tell_all(run, &built_in, &mut counts);
         let mut refused = findings::refusal(Outcome::CheckRefused, "", &built_in);

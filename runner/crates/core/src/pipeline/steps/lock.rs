@@ -5,10 +5,10 @@ use async_trait::async_trait;
 
 use super::check;
 use crate::cluster::Class;
-use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Reversible, UndoError};
+use crate::pipeline::{Failure, Purpose};
 use crate::terms::{Outcome, Step};
 
 /// Takes the join lock, after a wait in its queue if necessary. The undo releases it.
@@ -21,6 +21,9 @@ impl Reversible for Lock {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
+        if run.is_redundant && run.plan.purpose == Purpose::Voter {
+            return Ok("not needed".to_owned());
+        }
         let waited = acquire(run, self.name()).await?;
         // Another run may have come and gone since the checks.
         if waited || run.member_list().await.ok() != run.checked {

@@ -152,15 +152,19 @@ impl Reversible for StartMember {
         if let Guarded::NotOurs(theirs) = stopped.map_err(failed)? {
             return Ok(Some(leave(run, theirs)));
         }
+        // Such a launcher can only ask the operator.
+        let is_manual = !launcher.knows_log_dir();
         // Data from before this run does not belong to it. A member that was taken over keeps its log, because it could
         // never start again without it.
         let folder = match run.data_dir_before() {
             Some(DataDir::Absent) if ours => true,
             Some(DataDir::Empty) if ours => false,
+            _ if is_manual => return Ok(Some("you must stop the member; its data stays".to_owned())),
             _ => return Ok(Some("the member is stopped; its data stays".to_owned())),
         };
         Ok(Some(match launcher.discard_data(&whose, Discard { folder, keep }).await.map_err(failed)? {
             Guarded::Done(Some(aside)) => format!("the member is stopped and its data moved to {}", aside.display()),
+            Guarded::Done(None) if is_manual => "you must stop the member and move its data aside".to_owned(),
             Guarded::Done(None) => "the member is stopped and its data removed".to_owned(),
             Guarded::NotOurs(theirs) => leave(run, theirs),
         }))
