@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::distribution::Distribution;
 use crate::grants::Grants;
 use crate::pipeline::{Failure, FailurePolicy, Mode, Waiver};
-use crate::plugins::{Embedded, Limits, PluginConfig, PluginSource};
+use crate::plugins::{Builtin, Embedded, Limits, PluginConfig, PluginSource};
 use crate::supply::Resolved;
 
 /// A plugin as the journal keeps it. For a secret it has only the source, never the value.
@@ -38,6 +38,9 @@ pub(super) struct ChosenPlugin {
     /// The name of a plugin that is built into the program, or `None` for a file.
     #[serde(default)]
     pub(super) embedded: Option<String>,
+    /// The digest that a reference plugin had in the program that began the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) builtin_digest: Option<String>,
 }
 
 impl ChosenPlugin {
@@ -56,6 +59,7 @@ impl ChosenPlugin {
             waivers: Vec::new(),
             mandatory: None,
             embedded: None,
+            builtin_digest: None,
         }
     }
 
@@ -65,7 +69,7 @@ impl ChosenPlugin {
         let plain = Self::new(resolved.path);
         match resolved.entry {
             Some(entry) => Self { name: entry.name, digest: Some(entry.digest.to_string()), ..plain },
-            None => plain,
+            None => Self { builtin_digest: Builtin::is_source(&plain.path).then(|| resolved.digest.to_string()), ..plain },
         }
     }
 

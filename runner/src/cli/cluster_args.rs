@@ -12,7 +12,9 @@ use tempfile::TempDir;
 use super::defaults::Defaults;
 use super::etcd_user::User;
 use super::kubernetes_args::{Found, KubernetesArgs, answers, discovered};
+use super::own_member::OwnCluster;
 use super::paths::absolute;
+use super::state_dir::StateArgs;
 use super::urls::endpoint;
 use crate::cluster::etcd::EtcdCluster;
 use crate::config::clusters::ClusterEntry;
@@ -26,13 +28,16 @@ use crate::tls::{ClientTls, TlsError};
 #[command(next_help_heading = "Cluster")]
 pub(super) struct ClusterArgs {
     /// Client URLs of the cluster's members, for example `https://10.0.0.1:2379,https://10.0.0.2:2379`
-    /// [default: those of etcd's pods, found through the Kubernetes API]
+    /// [default: those of etcd's pods, found through the Kubernetes API; except for a join, else those that this node's
+    /// member knows]
     #[arg(long, env = "ETCDCTL_ENDPOINTS", value_delimiter = ',', value_name = "URL")]
     pub(super) endpoints: Vec<String>,
     #[command(flatten)]
     pub(super) trust: TrustArgs,
     #[command(flatten)]
     pub(super) kubernetes: KubernetesArgs,
+    #[arg(skip)]
+    own: Option<Box<OwnCluster>>,
 }
 
 /// Arguments about certificates.
@@ -135,12 +140,43 @@ impl ClusterArgs {
             password_file: entry.password_file.clone(),
             insecure: self.trust.insecure,
         };
-        Self { endpoints: entry.endpoints.clone(), trust, kubernetes: KubernetesArgs::only(entry.kubeconfig.clone()) }
+        Self {
+            endpoints: entry.endpoints.clone(),
+            trust,
+            kubernetes: KubernetesArgs::only(entry.kubeconfig.clone()),
+            own: None,
+        }
     }
 
     /// Whether the operator has named the cluster, so that it is not looked for through Kubernetes.
     pub(super) fn has_endpoints(&self) -> bool {
         self.endpoints.iter().any(|endpoint| !endpoint.trim().is_empty())
+    }
+
+    /// Takes the connection of this node's member, unless the arguments or Kubernetes lead to another cluster.
+    pub(super) async fn use_own_member(&mut self, state: &StateArgs, defaults: &Defaults) -> Result<(), Failure> {
+        let Ok(folder) = state.resolve(defaults) else { return Ok(()) };
+        let mut clusters = if self.has_endpoints() { Vec::new() } else { OwnCluster::read_all(&folder) };
+        if !clusters.is_empty()
+            && let Some(settings) = self.kubernetes.settings(defaults, "", false)?
+        {
+            match discovered(Some(&settings), self.trust.plain().clients).await {
+                Ok(found) => clusters.retain(|own| found.endpoints.iter().any(|url| own.has_endpoint(url))),
+                // Any other kubeconfig may be that of another cluster, with members of the same names.
+                Err(_) if settings.kubeconfig.as_ref() == Some(&defaults.kubeconfig) => {}
+                Err(_) => return Ok(()),
+            }
+        }
+        if clusters.len() > 1 {
+            let text = format!("{} has members of several clusters", folder.path.display());
+            return Err(Failure::bad_input(text).hint("choose one with --endpoints"));
+        }
+        if let Some(mut own) = clusters.pop() {
+            self.trust.fall_back_to(&own.trust);
+            own.trust = self.trust.trust(defaults);
+            self.own = Some(Box::new(own));
+        }
+        Ok(())
     }
 
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
@@ -149,6 +185,9 @@ impl ClusterArgs {
         let given: Vec<&String> = self.endpoints.iter().filter(|e| !e.trim().is_empty()).collect();
         if let Some(settings) = kubernetes.filter(|k| k.required) {
             answers(settings).await?;
+        }
+        if let Some(own) = &self.own {
+            return Ok(Found { endpoints: own.find_endpoints().await?, ..Found::default() });
         }
         if given.is_empty() {
             return discovered(kubernetes, self.trust.plain().clients).await;

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::builtins;
 use super::context::Context;
 use super::installed::forbid_bootstraps;
 use super::output::Readers;
@@ -50,6 +51,7 @@ pub(super) async fn execute_until(
     }
     let readers = Readers::new(context, &commands);
     let printer = context.printer;
+    builtins::keep_copies(&run_config.plugins, state.folder(), printer);
     let recording = state.recording_file(&plan.run);
     let recorder = recorder(&recording, &plan.run, run_config, printer);
     let to = recorder.clone().map(|recorder| recorder as Arc<dyn Recorder>);

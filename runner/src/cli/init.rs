@@ -70,6 +70,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let before = launcher.data_dir().await.map_err(Failure::launch)?;
     let has_data = matches!(before, DataDir::Member { .. });
     let installation = chosen.installation();
+    if let Some(finding) = installation.as_ref().and_then(Installation::find_unapplied_flags) {
+        context.printer.print_warning(&finding.message);
+    }
     let known = state.member_runs()?.into_iter().next().map(|run| run.state);
     if let Some((plan, config)) = known.as_ref().and_then(|known| RunConfig::of_state(known).ok()) {
         forbid_bootstraps(&state, (&plan, &config), PodRestart::IfSafe, context).await;
@@ -167,10 +170,11 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
     let data = match context.global.output {
         Output::Text => client,
-        Output::Json => {
-            serde_json::json!({ "name": planned.name, "clientUrls": planned.client_urls, "peerUrls": planned.peer_urls })
-                .to_string()
-        }
+        Output::Json => serde_json::json!({
+            "name": planned.name, "clientUrls": planned.client_urls, "peerUrls": planned.peer_urls,
+            "changed": started == Started::Now,
+        })
+        .to_string(),
     };
     let _ = context.printer.data(&data);
     Ok(ExitStatus::Success)

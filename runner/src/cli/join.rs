@@ -146,6 +146,7 @@ impl JoinArgs {
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
         let quotas = trust.cluster()?.voter_quotas(&found.endpoints).await;
         notes.extend(found.notes);
+        notes.extend(launcher.installation().and_then(|installation| installation.find_unapplied_flags()));
         notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
             notes.extend(kubeadm_config_map::warn_if_unused(&api).await);

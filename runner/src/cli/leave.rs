@@ -1,11 +1,11 @@
 //! `runner leave`
 
-use std::fs::File;
-
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use super::installed::forbid_bootstraps;
+use super::output::print_result;
+use super::own_member::read_stored_members;
 use super::plugin_args::PluginArgs;
 use super::promotions::{PromotionArgs, Promotions};
 use super::run_config::RunConfig;
@@ -14,7 +14,6 @@ use super::{remove, signals};
 use crate::Problem;
 use crate::launch::{Installation, PodRestart};
 use crate::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record, read_membership};
-use crate::seed::Contents;
 
 /// Arguments of `runner leave`.
 #[derive(Debug, clap::Args)]
@@ -60,7 +59,7 @@ struct OwnMember {
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let Some(state) = choose_member(&folder, args.name)? else {
-        context.printer.say("this node's member has already left");
+        print_result(Outcome::Removed, "this node's member has already left".to_owned(), false, context);
         return Ok(ExitStatus::Success);
     };
     let mut held = state.member_journal()?;
@@ -168,7 +167,7 @@ impl OwnMember {
             context.printer.print_warning(&error.to_string());
         }
         if !is_listed {
-            context.printer.say(&format!("{} ({id}) is no longer in the cluster", self.plan.name));
+            print_result(Outcome::Removed, format!("{} ({id}) is no longer in the cluster", self.plan.name), true, context);
             return Ok(Outcome::Removed);
         }
         cluster.endpoints = endpoints;
@@ -206,10 +205,7 @@ impl OwnMember {
     /// Returns the client URLs in the journal and in the member's database. Only the database has
     /// the members that joined later.
     fn known_endpoints(&self, journal: &Journal) -> Vec<String> {
-        let stored = self.installation.as_ref().and_then(|installation| {
-            let database = File::open(installation.launcher().data_dir_path().join("member/snap/db")).ok()?;
-            Contents::read_members(&database).ok()
-        });
+        let stored = self.installation.as_ref().map(read_stored_members);
         let mut urls: Vec<String> = stored.into_iter().flatten().flat_map(|member| member.client_urls).collect();
         urls.extend(journal.state().endpoints().chain(&self.plan.endpoints).chain(&self.plan.client_urls).cloned());
         urls.sort();

@@ -16,6 +16,7 @@ use crate::pipeline::Failure;
 use crate::report::Printer;
 
 mod active_profile;
+mod builtins;
 mod certificates;
 mod check;
 mod chosen_plugin;
@@ -42,6 +43,7 @@ mod leave;
 mod limit_args;
 mod member_args;
 mod output;
+mod own_member;
 mod paths;
 mod plan;
 mod plugin;
@@ -62,6 +64,7 @@ mod reset;
 mod resume;
 mod run_config;
 mod seed_args;
+mod short_help;
 mod signals;
 mod snapshot;
 mod start;
@@ -187,6 +190,9 @@ fn run(distribution: Distribution) -> ExitCode {
     let helpful = active_profile::defaults(&distribution, named)
         .unwrap_or_else(|_| Defaults { distribution: distribution.clone(), ..Defaults::built_in() });
     let mut command = command(&helpful);
+    if short_help::is_requested() {
+        command = short_help::shorten(command);
+    }
     let matches = command.get_matches_mut();
     let cli = match Cli::from_arg_matches(&matches) {
         Ok(cli) => cli,
@@ -232,7 +238,7 @@ fn run(distribution: Distribution) -> ExitCode {
 fn command(defaults: &Defaults) -> clap::Command {
     let program = &defaults.distribution;
     let command = Cli::command().name(program.name()).bin_name(program.name()).version(program.version());
-    help::with_defaults(command, defaults)
+    short_help::group_commands(help::with_defaults(command, defaults))
 }
 
 impl Command {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::context::{Context, Output};
 use super::printed_commands::PrintedCommands;
 use crate::event::{Event, EventKind, EventSink};
+use crate::pipeline::Outcome;
 use crate::report::{Background, Fanout, Json, RunRecord};
 
 /// How long a stuck reader may delay the end of the command.
@@ -53,7 +54,29 @@ impl Readers {
     }
 }
 
+/// Reports the success of a command that needed no run. In JSON it ends like one.
+pub(super) fn print_result(outcome: Outcome, message: String, is_changed: bool, context: &Context) {
+    context.printer.say(&context.printer.stderr.style.clean(&message));
+    if context.global.output == Output::Json {
+        let json = Json::stdout();
+        if is_changed {
+            json.mark_changed();
+        }
+        json.emit(Event::now(EventKind::RunFinished {
+            outcome,
+            exit_status: 0,
+            message,
+            hints: Vec::new(),
+            duration: Duration::ZERO,
+        }));
+    }
+}
+
 impl EventSink for StartFirst {
+    fn mark_changed(&self) {
+        self.readers.mark_changed();
+    }
+
     fn emit(&self, event: Event) {
         // The lock is held while events are passed on, so that no event overtakes the early ones. Readers do not block.
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,8 +1,16 @@
 //! Completes the paths of the command line.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use crate::plugins::Builtin;
 
 /// Returns the absolute path, so that it means the same from any folder.
 pub(super) fn absolute(path: PathBuf) -> PathBuf {
     std::path::absolute(&path).unwrap_or(path)
+}
+
+/// Returns the absolute path of a component that is given relative to `folder`. `builtin:NAME` stays as it is.
+pub(super) fn locate_component(folder: &Path, source: impl AsRef<Path>) -> PathBuf {
+    let source = source.as_ref();
+    if Builtin::is_source(source) { source.to_owned() } else { absolute(folder.join(source)) }
 }

@@ -3,6 +3,7 @@
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
+use super::state_dir::StateArgs;
 use crate::cluster::oracle::{Change, Forecast, NEWCOMER, Situation};
 use crate::cluster::{MemberView, View};
 use crate::pipeline::{Failure, Outcome};
@@ -29,6 +30,8 @@ pub(super) struct Args {
     peer_url: Vec<String>,
     #[command(flatten)]
     cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -39,7 +42,8 @@ Examples:
 
 Exit status: 0 if etcd accepts every change, 10 if it refuses one.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
     let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
     let cluster = args.cluster.trust.reader(&context.defaults)?;
@@ -93,6 +97,11 @@ fn forecasts(mut situation: Situation, changes: &[Change]) -> Vec<Forecast> {
         situation = situation.after(change);
     }
     told
+}
+
+/// Whether any member has this name or id.
+pub(super) fn is_listed(view: &View, who: &str) -> bool {
+    view.members.iter().any(|seen| seen.member.name == who || who.parse().ok() == Some(seen.member.id))
 }
 
 /// Finds the member with this name or id.

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
-use super::paths::absolute;
+use super::paths::{absolute, locate_component};
 use super::profile_rules::Mandatory;
 use super::store_args::StoreArgs;
 use crate::config::policy::PolicyFile;
@@ -19,8 +20,8 @@ use crate::terms::Word;
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Plugins")]
 pub(super) struct PluginArgs {
-    /// Plugin files (`.wasm` components), folders of them, a policy file (`.yaml`), and accepted plugins by name or as
-    /// oci://…; may be given several times
+    /// A policy file (`.yaml`), or plugins; these are `builtin:NAME`, `.wasm` components, folders of them, and accepted
+    /// plugins by name or as oci://…; may be given several times
     #[arg(long, value_name = "PATH", num_args = 1.., value_delimiter = ',')]
     plugins: Vec<PathBuf>,
     #[command(flatten)]
@@ -72,10 +73,15 @@ impl PluginArgs {
         let ruled = plugins.len();
         let (locked, paths): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| names_locked(path));
         for source in locked {
-            plugins.push(ChosenPlugin::resolved(supply::resolve(&source.to_string_lossy(), store.as_ref())?));
+            let source = source.to_string_lossy();
+            let resolved = supply::resolve(&source, store.as_ref()).map_err(Failure::from);
+            plugins.push(ChosenPlugin::resolved(
+                resolved.map_err(|failure| builtins::suggest(failure.problem, &source).ends(failure.outcome))?,
+            ));
         }
         for path in plugins::find(&paths).map_err(Failure::bad_input)? {
-            plugins.push(ChosenPlugin::resolved(supply::resolve_file(&absolute(path), store.as_ref())?));
+            plugins
+                .push(ChosenPlugin::resolved(supply::resolve_file(&locate_component(Path::new(""), path), store.as_ref())?));
         }
         mandatory.drop_repeated(&mut plugins);
         refuse_twins(&plugins)?;

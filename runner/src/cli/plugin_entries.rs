@@ -3,8 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
+use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
-use super::paths::absolute;
+use super::paths::{absolute, locate_component};
 use crate::config::policy::{self, Diagnostic, PolicyFile};
 use crate::grants::{Grants, SecretSource};
 use crate::pipeline::{Failure, Waiver};
@@ -15,7 +16,7 @@ use crate::supply::{self, Resolved, Store};
 pub(super) fn granted(policy: &Path, component: &Path) -> Result<Grants, Failure> {
     let file = PolicyFile::read(&absolute(policy.to_owned())).map_err(Failure::bad_input)?;
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| absolute(path.to_owned()));
-    let of_file = |plugin: &&policy::Plugin| real(&file.folder().join(&plugin.source.0)) == real(component);
+    let of_file = |plugin: &&policy::Plugin| real(&locate_component(file.folder(), &plugin.source.0)) == real(component);
     let of_folder = |plugin: &&policy::Plugin| {
         let folder = real(&file.folder().join(&plugin.source.0));
         folder.is_dir() && real(component).parent() == Some(&folder)
@@ -41,12 +42,15 @@ pub(super) fn components(
         diagnostic.hints = error.hints;
         diagnostic
     };
-    let from_store =
-        |source: &str| supply::resolve(source, store).map(|resolved| vec![resolved]).map_err(|e| refused(e.into()));
+    let from_store = |source: &str| {
+        supply::resolve(source, store)
+            .map(|resolved| vec![resolved])
+            .map_err(|e| refused(builtins::suggest(e.into(), source)))
+    };
     if plugin.source.oci().is_some() {
         return from_store(&plugin.source.0);
     }
-    let path = absolute(folder.join(&plugin.source.0));
+    let path = locate_component(folder, &plugin.source.0);
     if !path.exists() && supply::may_be_name(&plugin.source.0) {
         return from_store(&plugin.source.0);
     }

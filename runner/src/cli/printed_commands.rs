@@ -25,7 +25,7 @@ use crate::text::quote_for_shell;
 /// The subcommands that get flags. `resume`, `rollback` and `start` read theirs from the journal.
 const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 5] = ["yes", "replace", "output", "color", "verbose"];
+const DROPPED_FLAGS: [&str; 6] = ["yes", "if-present", "replace", "output", "color", "verbose"];
 /// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
 const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
 const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";
@@ -223,6 +223,10 @@ pub(super) struct Completing<T: ?Sized> {
 }
 
 impl<T: EventSink + ?Sized> EventSink for Completing<T> {
+    fn mark_changed(&self) {
+        self.inner.mark_changed();
+    }
+
     fn emit(&self, event: Event) {
         self.inner.emit(self.commands.complete_event(event));
     }

@@ -48,6 +48,7 @@ impl Mandatory {
             };
             let mut chosen = plugin_entries::applied(profile.folder(), plugin, chosen);
             (chosen.name, chosen.mandatory) = (name, Some(profile.title()));
+            chosen.digest = chosen.digest.or_else(|| chosen.builtin_digest.clone());
             plugins.push(chosen);
         }
         Ok(Self { profile: Some(Arc::clone(profile)), plugins })

@@ -3,6 +3,7 @@
 use super::confirm::confirmed;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
+use super::output::print_result;
 use super::plan::member;
 use super::promotions::PromotionArgs;
 use super::signals;
@@ -32,7 +33,8 @@ The learner may run on any machine, and may have been added by any tool:
 
 It becomes a voter once it has caught up, and has applied an entry that runner writes as a test. Until then, or until the voter that it replaces has left, Ctrl-C leaves everything as it is.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.promotion.use_own_member(context).await?;
     let mut promotions = args.promotion.prepare(context)?;
     promotions.find().await?;
     let cluster = promotions.trust.cluster()?;
@@ -44,7 +46,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         return Err(Failure::new(Outcome::CheckRefused, text));
     }
     if its.voter() {
-        context.printer.say(&format!("{} is a voter already", its.label()));
+        print_result(Outcome::Joined, format!("{} is a voter already", its.label()), false, context);
         return Ok(ExitStatus::Success);
     }
     if !its.started() {

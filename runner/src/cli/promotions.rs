@@ -58,6 +58,11 @@ impl PromotionArgs {
         Self { cluster, plugins, state, limits: LimitArgs::default() }
     }
 
+    /// See [`ClusterArgs::use_own_member`].
+    pub(super) async fn use_own_member(&mut self, context: &Context) -> Result<(), Failure> {
+        self.cluster.use_own_member(&self.state, &context.defaults).await
+    }
+
     /// Checks the arguments and the files that they name. Sends no request.
     pub(super) fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
         let defaults = &context.defaults;

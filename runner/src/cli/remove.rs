@@ -3,7 +3,8 @@
 use super::cluster_args::ClusterArgs;
 use super::confirm::confirmed;
 use super::context::{CommandResult, Context};
-use super::plan::member;
+use super::output::print_result;
+use super::plan::{is_listed, member};
 use super::plugin_args::PluginArgs;
 use super::promotions::{PromotionArgs, Promotions};
 use super::signals;
@@ -20,6 +21,9 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
+    /// Succeed if there is no such member
+    #[arg(long)]
+    if_present: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -38,9 +42,18 @@ To put another node in its place, use `runner replace`, which checks that node f
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
 Of a policy, the backup and the notifiers apply.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.find().await?;
+    // An empty name is an unset variable in a script.
+    if args.if_present && !args.member.is_empty() {
+        let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
+        if !is_listed(&view, &args.member) {
+            print_result(Outcome::Removed, format!("{} is not a member; nothing was changed", args.member), false, context);
+            return Ok(Outcome::Removed.into());
+        }
+    }
     Ok(remove_member(&cluster, &args.member, args.yes, context).await?.into())
 }
 

@@ -4,7 +4,7 @@ use super::confirm::confirmed;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::join::{JoinArgs, Prepared, warn_insecure};
-use super::plan::member;
+use super::plan::{is_listed, member};
 use crate::cluster::View;
 use crate::pipeline::{Failure, Operation, Replaced, observe_led, plan_replacement};
 
@@ -18,6 +18,9 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
+    /// Only join if that member has left already; the command can then be repeated
+    #[arg(long)]
+    if_present: bool,
     #[command(flatten)]
     join: JoinArgs,
 }
@@ -35,10 +38,22 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(true, context).await?;
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
-    prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes, context).await?);
+    if args.if_present && has_left(&prepared, &view, &args.old)? {
+        context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));
+    } else {
+        prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes, context).await?);
+    }
     let Prepared { plan, run_config, state } = prepared;
     let journal = run_config.fresh_journal(&state)?;
     Ok(execute_run(Operation::Join, plan, &run_config, journal, &state, context).await?.into())
+}
+
+/// Whether no member has this name or id, except for a successor of the same name on this node.
+fn has_left(prepared: &Prepared, view: &View, old: &str) -> Result<bool, Failure> {
+    let own = prepared.state.member_runs()?.first().and_then(|run| run.state.member());
+    let mut others = view.clone();
+    others.members.retain(|seen| !(Some(seen.member.id) == own && seen.member.name == old && seen.status.is_ok()));
+    Ok(!old.is_empty() && !is_listed(&others, old))
 }
 
 /// Finds the member that is to leave, and checks that it may. Then asks, unless the operator `agrees` already. Changes

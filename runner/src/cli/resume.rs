@@ -1,5 +1,6 @@
 //! `runner resume` and `runner rollback`
 
+use super::builtins;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
@@ -100,7 +101,8 @@ fn chosen(args: &Args, context: &Context) -> Result<(String, MemberState), Failu
 async fn run(args: Args, operation: Operation, context: &Context) -> CommandResult {
     let (_, state) = chosen(&args, context)?;
     let journal = state.unfinished_journal()?;
-    let (mut plan, run_config) = RunConfig::of_journal(&journal)?;
+    let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
+    builtins::restore_versions(&mut run_config.plugins, state.folder(), context.printer);
     let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
     plan.endpoints.splice(0..0, given?);
     let judged = journal.state().promoted || journal.state().undo_intended;

@@ -9,6 +9,7 @@ use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
 use super::paths::absolute;
 use super::signals;
+use super::state_dir::StateArgs;
 use crate::pipeline::{Failure, Outcome, backup_source, observe_led};
 use crate::report::human;
 use crate::seed;
@@ -24,6 +25,8 @@ pub(super) struct Args {
     file: PathBuf,
     #[command(flatten)]
     cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -33,8 +36,9 @@ Example:
 The database comes from a healthy follower, or from the leader if there is none. `etcdutl snapshot restore` reads the file, which holds \
 every secret of the cluster.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     signals::begin();
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
     let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
     let cluster = args.cluster.trust.reader(&context.defaults)?;

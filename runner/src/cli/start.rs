@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::context::{CommandResult, Context};
+use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
 use super::installed::forbid_bootstraps;
 use super::run_config::RunConfig;
@@ -48,7 +48,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let cluster = run_config.cluster_without_quorum()?;
     let printer = context.printer;
     let launcher = run_config.launcher.build(None, move |text| printer.say(&text));
-    match from_data(&*launcher, &*cluster, &plan, journal.state()).await? {
+    let is_started = from_data(&*launcher, &*cluster, &plan, journal.state()).await?;
+    match is_started {
         true => context.printer.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
         false => context.printer.say(&format!("{name} is already running")),
     }
@@ -65,6 +66,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
                 .say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
         Err(failure) => return Err(failure),
+    }
+    if context.global.output == Output::Json {
+        let _ = context.printer.data(&serde_json::json!({ "name": name, "changed": is_started }).to_string());
     }
     Ok(ExitStatus::Success)
 }

@@ -29,7 +29,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             "the join of {name} (run {run}) is unfinished: `runner resume` continues it, `runner rollback` undoes it"
         ));
     }
-    match cluster(&args, &runs, context).await {
+    match cluster(args, &runs, context).await {
         Err(failure) if context.global.output == Output::Json => {
             let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": listed(&runs) });
             let _ = context.printer.data(&format!("{known:#}"));
@@ -40,7 +40,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 /// Shows the cluster's members, and the joins that Kubernetes knows of.
-async fn cluster(args: &Args, runs: &[(String, String)], context: &Context) -> CommandResult {
+async fn cluster(mut args: Args, runs: &[(String, String)], context: &Context) -> CommandResult {
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
     // Without a node's name, discovery leaves out no pod: this node is not joining.
     let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;

@@ -27,7 +27,7 @@ pub(super) struct Args {
     /// The etcd binary [default: the one on the PATH]
     #[arg(long, value_name = "FILE", env = "RUNNER_ETCD")]
     etcd: Option<PathBuf>,
-    /// The plugins that judge the joins: at least the reference plugins version-window, steady-sync and run-summary
+    /// Plugins that judge the joins besides, or in place of, the built-in version-window, steady-sync and run-summary
     #[arg(long, value_name = "PATH", num_args = 1.., value_delimiter = ',')]
     plugins: Vec<PathBuf>,
     /// How much data is in the cluster before the first join; every member keeps it on disk twice, below TMPDIR
@@ -45,7 +45,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let etcd = launcher.config().etcd.clone();
     let Some(version) = launcher.version() else {
         return Err(Failure::bad_input(format!("{} is not a working etcd binary", etcd.display()))
-            .hint("give one with --etcd; `cargo xtask demo` finds or installs one"));
+            .hint("on Debian or Ubuntu, this gets one without starting a service: `apt-get download etcd-server && dpkg -x etcd-server_*.deb etcd-server && export RUNNER_ETCD=\"$PWD/etcd-server/usr/bin/etcd\"`")
+            .hint("elsewhere, unpack a release from https://github.com/etcd-io/etcd/releases and give its etcd with --etcd"));
     };
     let plugins = chosen(&args.plugins)?;
     let stage = Stage::new(etcd)?;
@@ -73,17 +74,13 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
 }
 
-/// Returns the plugin files. Fails if one of [`PLUGINS`] is not among them.
+/// Returns the given plugins, and those of [`PLUGINS`] that are not among them.
 fn chosen(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
-    let found = plugins::find(paths).map_err(Failure::bad_input)?;
+    let mut found = plugins::find(paths).map_err(Failure::bad_input)?;
     let names: Vec<String> = found.iter().map(|path| PluginSource { path: path.clone(), name: None }.name()).collect();
-    let missing: Vec<&str> = PLUGINS.into_iter().filter(|plugin| !names.iter().any(|name| name == plugin)).collect();
-    if missing.is_empty() {
-        return Ok(found);
-    }
-    Err(Failure::bad_input(format!("--plugins: {} missing", missing.join(", ")))
-        .hint("build them with `cargo xtask guests` and name their files: --plugins target/guests/version-window.wasm …")
-        .hint("`cargo xtask demo` does both"))
+    let missing = PLUGINS.into_iter().filter(|plugin| !names.iter().any(|name| name == plugin));
+    found.extend(missing.map(|name| PathBuf::from(format!("builtin:{name}"))));
+    Ok(found)
 }
 
 #[cfg(test)]
@@ -91,13 +88,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn missing_plugins_are_named_with_the_way_to_get_them() {
+    fn a_given_plugin_replaces_the_built_in_one_of_its_name() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("steady-sync.wasm");
         std::fs::write(&file, "").unwrap();
-        let failure = chosen(&[file]).unwrap_err();
-        assert_eq!(failure.message, "--plugins: version-window, run-summary missing");
-        assert!(failure.hints[0].contains("cargo xtask guests"));
-        assert_eq!(chosen(&[]).unwrap_err().outcome, Outcome::BadInput);
+        let expected = [file.clone(), "builtin:version-window".into(), "builtin:run-summary".into()];
+        assert_eq!(chosen(&[file]).unwrap(), expected);
     }
 }

@@ -34,7 +34,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     let store = args.store.create(&context.defaults)?;
     let mut change = store.change()?;
-    let candidate = Candidate::fetch(&args.source, &spec, &progress(context)).await?;
+    let candidate = Candidate::fetch(&args.source, &spec, &progress(context)).await.map_err(|error| {
+        let failure = crate::pipeline::Failure::from(error);
+        crate::cli::builtins::suggest(failure.problem, &args.source.to_string()).ends(failure.outcome)
+    })?;
     let entry = &candidate.entry;
     if let Some(old) = change.lock().get(&entry.name) {
         let difference = Difference { old, new: entry };

@@ -1,21 +1,48 @@
 //! `runner plugin list`
 
-use crate::cli::context::{CommandResult, Context};
+use crate::cli::context::{CommandResult, Context, Output};
 use crate::cli::exit_status::ExitStatus;
 use crate::cli::store_args::{StoreArgs, show};
+use crate::plugins::Builtin;
 use crate::supply::{Entry, Store};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
+    /// List the built-in plugins instead, each with what it is for
+    #[arg(long)]
+    builtin: bool,
     #[command(flatten)]
     store: StoreArgs,
 }
 
 pub(super) fn run(args: Args, context: &Context) -> CommandResult {
+    if args.builtin {
+        show_builtins(context);
+        return Ok(ExitStatus::Success);
+    }
     let store = args.store.open(&context.defaults)?;
     let lock = store.as_ref().map(Store::lock).transpose()?.unwrap_or_default();
     show(context, &table(lock.entries()), &lock.entries());
+    // On stderr, because scripts take every row of stdout for an accepted plugin.
+    if context.global.output == Output::Text {
+        context.printer.say("\nbuilt in (`runner plugin inspect builtin:NAME` shows the settings):");
+        Builtin::all().iter().for_each(|builtin| context.printer.say(&format!("  {}", builtin.source())));
+    }
     Ok(ExitStatus::Success)
+}
+
+fn show_builtins(context: &Context) {
+    let mut lines = Vec::new();
+    let mut entries = Vec::new();
+    for builtin in Builtin::all() {
+        let source = builtin.source();
+        let summary = builtin.manual.split("\n\n").nth(1).unwrap_or_default().replace('\n', " ");
+        lines.push(format!("{source}\n    {summary}"));
+        entries.push(serde_json::json!({
+            "name": builtin.name, "source": source, "digest": builtin.component.digest(), "summary": summary,
+        }));
+    }
+    show(context, &lines.join("\n"), &entries);
 }
 
 fn table(entries: &[Entry]) -> String {

@@ -32,7 +32,7 @@ pub(super) enum Command {
     Inspect(inspect::Args),
     /// Fetch a plugin, verify it, show what it asks for, and accept it; the lock pins exactly this component
     Add(add::Args),
-    /// List the accepted plugins
+    /// List the accepted and the built-in plugins
     List(list::Args),
     /// Verify the accepted plugins again: digest, contract, imports, signature; needs no network
     Verify(verify::Args),

@@ -72,10 +72,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
         Written::Rules if !capabilities.is_empty() => {
             return Err(Failure::bad_input("--capability: rules in CEL see the facts, and use nothing else"));
         }
-        Written::Rules => (
-            authoring::create_rules(&args.name, &dir, &roles),
-            "runner plugin test cel-rules.wasm --policy policy.yaml, with the reference plugin cel-rules.wasm in that folder",
-        ),
+        Written::Rules => (authoring::create_rules(&args.name, &dir, &roles), "runner plugin test ."),
     };
     let files = files.map_err(Failure::bad_input)?;
     let shown = dir.display();

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use crate::cli::builtins;
 use crate::cli::context::{CommandResult, Context, Output};
 use crate::cli::exit_status::ExitStatus;
 use crate::cli::state_dir::{RecordingFile, StateArgs};
@@ -58,11 +59,12 @@ struct CallDifference {
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let Some(run) = &args.run else { return list(&args.state, context) };
-    let recording = recording::read(&find(&args.state, run, context)?).map_err(Failure::bad_input)?;
+    let file = find(&args.state, run, context)?;
+    let recording = recording::read(&file).map_err(Failure::bad_input)?;
     if let Some(folder) = &args.scenarios {
         return write_scenarios(&recording, folder, context);
     }
-    let components = components(&recording, &args.plugin)?;
+    let components = components(&recording, &args.plugin, file.parent().unwrap_or(&file))?;
     let mut all = Vec::new();
     for (plugin, component) in components {
         all.push(ask_again(&recording, &plugin, component, context.defaults.plugin_cache()).await?);
@@ -112,7 +114,11 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
 }
 
 /// Returns each plugin of the run with the component to ask: the recorded one, or the one given with `--plugin`.
-fn components(recording: &Recording, given: &[(String, PathBuf)]) -> Result<Vec<(Arc<RecordedPlugin>, PathBuf)>, Failure> {
+fn components(
+    recording: &Recording,
+    given: &[(String, PathBuf)],
+    folder: &Path,
+) -> Result<Vec<(Arc<RecordedPlugin>, PathBuf)>, Failure> {
     let mut plugins: Vec<Arc<RecordedPlugin>> = Vec::new();
     for call in &recording.calls {
         if !plugins.iter().any(|p| p.name == call.plugin.name && p.digest == call.plugin.digest) {
@@ -128,22 +134,21 @@ fn components(recording: &Recording, given: &[(String, PathBuf)]) -> Result<Vec<
         if let Some((_, file)) = given.iter().find(|(name, _)| *name == plugin.name) {
             return Ok((plugin, file.clone()));
         }
+        if let Some(path) = builtins::find_version(&plugin.path, &plugin.digest, folder) {
+            return Ok((plugin, path));
+        }
         let another = format!("try another component with --plugin {}=FILE", plugin.name);
         let gone = |e: &str| {
             Failure::bad_input(format!("the component of {} cannot be read: {e}", plugin.name)).hint(another.clone())
         };
         let digest = digest_of(&plugin.path).map_err(|e| gone(&e.message))?;
-        if digest != plugin.digest {
-            let (then, path) = (&plugin.digest, plugin.path.display());
-            return Err(Failure::bad_input(format!(
-                "the component of {} has changed: {path} was {then} in the run and is now {digest}",
-                plugin.name
-            ))
-            .hint("restore the original file to replay the run as it was")
-            .hint(another));
-        }
-        let path = plugin.path.clone();
-        Ok((plugin, path))
+        let (then, path) = (&plugin.digest, plugin.path.display());
+        Err(Failure::bad_input(format!(
+            "the component of {} has changed: {path} was {then} in the run and is now {digest}",
+            plugin.name
+        ))
+        .hint("restore the original file to replay the run as it was")
+        .hint(another))
     };
     plugins.into_iter().map(component).collect()
 }

@@ -13,7 +13,7 @@ use crate::cli::context::{CommandResult, Context, Output};
 use crate::cli::exit_status::ExitStatus;
 use crate::config::policy::{self, PolicyFile};
 use crate::pipeline::Failure;
-use crate::plugins::StandalonePlugin;
+use crate::plugins::{PluginSource, StandalonePlugin};
 use crate::scenario::{self, Report, Scenario};
 
 /// How long to wait for further changes after one: editors and builds write several files.
@@ -24,7 +24,7 @@ const BUILT: [&str; 6] = ["build", "dist", "node_modules", "target", "vendor", "
 
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The plugin: a `.wasm` component, or a project folder, which is built first
+    /// The plugin: a `.wasm` component, `builtin:NAME`, or a project folder, which is built first
     #[arg(value_name = "COMPONENT|PROJECT")]
     plugin: PathBuf,
     /// Scenario files and folders of them [default: the folder `scenarios` of the project, or of the current folder]
@@ -44,6 +44,7 @@ pub(in crate::cli) struct Args {
 }
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+    let args = args.resolve_rules();
     if !args.watch {
         return args.once(context).await;
     }
@@ -61,6 +62,19 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 impl Args {
+    /// A project in CEL has nothing to build: it is a policy for the built-in plugin.
+    fn resolve_rules(mut self) -> Self {
+        let policy = self.plugin.join("policy.yaml");
+        if policy.is_file() && !self.plugin.join("runner-plugin.toml").exists() {
+            if self.scenarios.is_empty() {
+                self.scenarios.push(self.folder());
+            }
+            self.policy.get_or_insert(policy);
+            self.plugin = "builtin:cel-rules".into();
+        }
+        self
+    }
+
     async fn once(&self, context: &Context) -> CommandResult {
         let files = self.files()?;
         let mut found = Vec::new();
@@ -91,11 +105,10 @@ impl Args {
     fn settings(&self) -> Result<Option<Map<String, Value>>, Failure> {
         let Some(path) = &self.policy else { return Ok(None) };
         let policy = PolicyFile::read(path).map_err(Failure::bad_input)?.policy;
-        let component = self.plugin.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        let name_of = |path: &Path| PluginSource { path: path.to_owned(), name: None }.name();
+        let component = name_of(&self.plugin);
         let is_it = |plugin: &&policy::Plugin| {
-            let source = Path::new(&plugin.source.0).file_stem();
-            source.is_some_and(|name| name == component.as_str())
-                || plugin.name.as_ref().is_some_and(|name| name.0 == component)
+            name_of(Path::new(&plugin.source.0)) == component || plugin.name.as_ref().is_some_and(|name| name.0 == component)
         };
         let mut found = policy.spec.plugins.iter().filter(is_it);
         match (found.next(), found.next()) {
@@ -220,7 +233,7 @@ impl Changes {
         let mut places =
             vec![(folder_of(&root), if root.is_dir() { RecursiveMode::Recursive } else { RecursiveMode::NonRecursive })];
         let scenarios = if args.scenarios.is_empty() { vec![args.folder()] } else { args.scenarios.clone() };
-        places.extend(scenarios.iter().map(|path| (folder_of(path), RecursiveMode::NonRecursive)));
+        places.extend(scenarios.iter().chain(&args.policy).map(|path| (folder_of(path), RecursiveMode::NonRecursive)));
         for (place, mode) in places {
             watcher.watch(&place, mode).map_err(unwatchable)?;
         }

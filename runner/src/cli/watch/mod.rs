@@ -69,13 +69,14 @@ Examples:
 It runs until Ctrl-C or SIGTERM. Each promotion is like that of `runner promote`, and waits for joins by runner that are in progress. \
 It may run on several machines at the same time.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let stop = signals::listen_for_watcher(context.printer);
     if let Some(file) = &args.clusters {
         let clusters = list::read(file, &args, context)?;
         let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect()).await?;
         list::watch(clusters, &stop).await?;
     } else {
+        args.promotion.use_own_member(context).await?;
         let cluster = Watched::new(&args, args.promotion.prepare(context)?, false, context.clone())?;
         let _probes = health::serve(args.health_address, vec![cluster.health()]).await?;
         cluster.watch(stop).await?;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use runner_harness::{Finished, Scratch, Spawned, eventually, guest, newest, runner_bin};
+use runner_harness::{Finished, Scratch, Spawned, eventually, newest, runner_bin};
 use rustix::process::Signal;
 
 /// The longest time for a demo, which makes three joins with 20 MB, on a machine that is busy with other tests.
@@ -13,8 +13,7 @@ const LIMIT: Duration = Duration::from_secs(240);
 
 fn demo(temp: &Scratch, more: &[&str]) -> Spawned {
     let mut command = Command::new(runner_bin());
-    command.args(["demo", "--megabytes", "20", "--etcd"]).arg(newest().path).args(more).arg("--plugins");
-    command.args(["version-window", "steady-sync", "run-summary"].map(guest));
+    command.args(["demo", "--megabytes", "20", "--etcd"]).arg(newest().path).args(more);
     // The demo creates its folder in the test's folder, so that nothing outlives a test that fails. It must ignore the
     // other variables, which name a cluster and a state folder that it must not touch.
     command

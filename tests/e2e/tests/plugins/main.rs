@@ -1,6 +1,7 @@
 //! Tests of plugins: real components in every language, what they may use, and what runner does with them.
 
 mod authoring;
+mod builtins;
 mod capabilities;
 mod capabilities_of_the_node;
 mod contract;
