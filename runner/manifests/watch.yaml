@@ -77,7 +77,7 @@ spec:
       terminationGracePeriodSeconds: 120
       containers:
         - name: watch
-          # Your own image, with runner as its entry point. This name cannot be pulled from anywhere.
+          # The name in a release's image archive. It cannot be pulled: import the archive, or name your own copy.
           image: image.invalid/runner:0.1.0
           args:
             - watch

@@ -62,7 +62,7 @@ async fn if_present_makes_replace_and_remove_repeatable() {
     let freeze = write_freeze(&stage);
     stage.cluster.make_leader(0).await;
     stage.cluster.kill(2);
-    let node = stage.another("m3");
+    let node = Node { name: "m3".to_owned(), ..stage.node.clone() };
     let replace = async |arguments: &[&str]| {
         let mut command = node.joining("replace", &stage.cluster.endpoints());
         command.args(["--yes", "--if-present", "--output=json"]).args(arguments);
@@ -97,6 +97,7 @@ async fn init_and_start_have_changed_something_only_if_they_started_etcd() {
 #[tokio::test]
 async fn an_undo_does_not_claim_what_the_operator_must_do() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
+    std::fs::create_dir_all(&stage.node.data_dir).unwrap();
     let mut join = stage.node.command("join");
     join.args(["--launcher=external", "--insecure", "--name=new", "--start-timeout=1s", "--output=json"]);
     join.args(["--peer-url", &stage.node.peer_url(), "--client-url", &stage.node.client_url()]);
