@@ -8,8 +8,8 @@ use clap::Parser;
 use runner_harness::{EtcdBinary, etcd_versions};
 use runner_soak::Plan;
 
-/// The oldest etcd with which runner begins with a copy.
-const OLDEST: &str = "3.6.4";
+/// The oldest etcd of each line with which runner begins with a copy.
+const OLDEST: [&str; 2] = ["3.6.4", "3.7.0"];
 
 /// Join members under writes, as many as asked for, and compare each with all others.
 #[derive(Parser)]
@@ -18,7 +18,7 @@ struct Arguments {
     /// At least this many members join with a copy of the database
     #[arg(long, default_value_t = 1000, value_name = "N")]
     seeded: usize,
-    /// Only this etcd; may be given several times [default: 3.6.4, and the newest of 3.6 and of 3.7]
+    /// Only this etcd; may be given several times [default: 3.6.4, 3.7.0, and the newest of 3.6 and of 3.7]
     #[arg(long, value_name = "VERSION")]
     etcd: Vec<String>,
     /// Megabytes in the database, in values of 1 KiB; may be given several times
@@ -49,7 +49,7 @@ fn versions(asked: &[String]) -> Result<Vec<EtcdBinary>> {
     let all = etcd_versions();
     let newest = |minor: &str| all.iter().rev().find(|binary| binary.minor() == minor).map(|binary| binary.version.clone());
     let wanted = match asked {
-        [] => [Some(OLDEST.to_owned()), newest("3.6"), newest("3.7")].into_iter().flatten().collect(),
+        [] => OLDEST.map(str::to_owned).into_iter().chain(newest("3.6")).chain(newest("3.7")).collect(),
         _ => asked.to_vec(),
     };
     let find = |version: &String| {

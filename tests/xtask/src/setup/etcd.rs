@@ -104,7 +104,8 @@ pub(crate) fn newest(context: &Context) -> Result<Server> {
     })
 }
 
-/// All servers in `target/tools/etcd` that run, ordered by version. A folder whose program does not run is removed.
+/// All servers in `target/tools/etcd` that run, ordered by version. A folder whose program does not run is removed,
+/// and so is one that is no longer pinned.
 pub(crate) fn at_hand(context: &Context) -> Result<Vec<Server>> {
     let Ok(entries) = fs::read_dir(folder(context)) else { return Ok(Vec::new()) };
     let mut found = Vec::new();
@@ -114,9 +115,9 @@ pub(crate) fn at_hand(context: &Context) -> Result<Vec<Server>> {
             continue;
         }
         let program = place.join("etcd");
+        let source = fs::read_to_string(place.join(SOURCE)).unwrap_or_default();
         match version(&program) {
-            Ok(version) if version == name => {
-                let source = fs::read_to_string(place.join(SOURCE)).unwrap_or_default();
+            Ok(version) if version == name && !etcd_go::is_outdated(context, source.trim(), &version) => {
                 found.push(Server { version, program, source: source.trim().to_owned() });
             }
             _ => scratch::remove(&place)?,

@@ -22,8 +22,20 @@ pub(crate) const SOURCES: &[Source] = &[
     Source { line: "3.7", name: "tests/etcd/v3.7", beside: &["reference"], obtain, fix: FIX },
 ];
 
-/// The oldest etcd whose members begin with a copy; only `cargo xtask soak` needs it.
-pub(crate) const OLDEST_COPIED: Source = Source { line: "3.6", name: "tests/etcd/v3.6.4", beside: &[], obtain, fix: FIX };
+/// The oldest etcd of each line whose members begin with a copy; only `cargo xtask soak` needs them.
+/// kubeadm 1.37 installs the second.
+pub(crate) const OLDEST_COPIED: &[Source] = &[
+    Source { line: "3.6", name: "tests/etcd/v3.6.4", beside: &[], obtain, fix: FIX },
+    Source { line: "3.7", name: "tests/etcd/v3.7.0", beside: &[], obtain, fix: FIX },
+];
+
+/// Whether a server was built from this source, whose `go.mod` now pins another version.
+pub(super) fn is_outdated(context: &Context, source: &str, version: &str) -> bool {
+    let pin = format!("go.etcd.io/etcd/server/v3 v{version}");
+    SOURCES.iter().any(|known| known.name == source)
+        && std::fs::read_to_string(context.source(source).join("go.mod"))
+            .is_ok_and(|module| !module.lines().any(|line| line.ends_with(&pin)))
+}
 
 fn obtain(context: &Context, source: &Source) -> Result<()> {
     let mut build = go::build(context, source.name, "")?;

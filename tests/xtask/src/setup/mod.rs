@@ -161,10 +161,16 @@ pub(crate) fn for_bench(context: &Context) -> Result<()> {
 /// Obtains what the soak needs: the servers whose members begin with a copy.
 pub(crate) fn for_soak(context: &Context) -> Result<()> {
     let _held = begin(context)?;
-    for source in [&etcd_go::OLDEST_COPIED].into_iter().chain(etcd_go::SOURCES.iter().filter(|s| s.line != "3.5")) {
+    for source in etcd_go::OLDEST_COPIED.iter().chain(etcd_go::SOURCES.iter().filter(|s| s.line != "3.5")) {
         etcd::obtain(context, source)?;
     }
     Ok(())
+}
+
+/// Obtains the registry for the test with the real cosign.
+pub(crate) fn for_cosign(context: &Context) -> Result<()> {
+    let _held = begin(context)?;
+    Outcome(vec![registry::obtain(context)]).require_all()
 }
 
 /// Takes the lock, and removes what killed runs left behind.
