@@ -20,10 +20,12 @@ for phase in preflight control-plane-prepare check-etcd kubelet-start etcd-join 
     control-plane-join/etcd control-plane-join/mark-control-plane wait-control-plane; do
     "$scratch/kubeadm" join --skip-phases="$phase,no-such-phase" --cri-socket unix:///none --token abcdef.0123456789abcdef \
         --discovery-token-unsafe-skip-ca-verification 127.0.0.1:1 > "$scratch/said" 2>&1 || true
-    if grep -q "^invalid phase name: no-such-phase" "$scratch/said"; then echo "$phase" >> "$folder/skippable.txt"; fi
+    if grep -q "invalid phase name: no-such-phase" "$scratch/said"; then echo "$phase" >> "$folder/skippable.txt"; fi
 done
+[ -s "$folder/skippable.txt" ] || { echo "kubeadm's answer is not understood: $(cat "$scratch/said")" >&2; exit 1; }
 for config in "$configs"/*.yaml; do
     name=$(basename "$config" .yaml)
+    case $name in v1beta3-*) [ "$minor" -lt 37 ] || continue ;; esac
     sed "s/@MINOR@/$minor/; s,@PATCHES@,$configs/../patches," "$config" > "$scratch/config.yaml"
     KUBEADM_INIT_DRYRUN_DIR="$scratch" "$scratch/kubeadm" init phase etcd local --config "$scratch/config.yaml" --dry-run 2>/dev/null |
         sed '1,/^\[dryrun\] Would write file/d' > "$folder/$name.etcd.yaml"

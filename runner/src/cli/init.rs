@@ -10,16 +10,17 @@ use super::kubeadm_args::KubeadmArgs;
 use super::launcher_args::LauncherArgs;
 use super::limit_args::LimitArgs;
 use super::member_args::MemberArgs;
-use super::run_config::RunConfig;
+use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberState, StateArgs};
 use super::{join, signals, start};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, MemberId, MemberList};
 use crate::config::kubeadm::NodeKind;
-use crate::launch::{Installation, PodRestart};
+use crate::launch::{Installation, PodRestart, SystemdLauncher};
 use crate::pipeline::adoption::incomplete;
 use crate::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Record, Started,
+    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Record, Severity,
+    Started,
 };
 use crate::report::human;
 use crate::terms::LauncherKind;
@@ -61,11 +62,11 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name))
             .hint("continue it with `runner resume`, or undo it with `runner rollback`"));
     }
-    let pki = (!plain.all()).then(|| args.trust.pki(&defaults));
+    let pki = (!plain.all()).then(|| planned.require_hosts(args.trust.pki(&defaults)));
     let (chosen, notes) = args.launcher.resolve(&defaults, &member, pki.as_ref(), state.log_file(), false)?;
     notes.iter().for_each(|note| context.printer.print_warning(&note.message));
     args.trust.check_ca(pki.as_ref())?;
-    let launcher = chosen.build(None, |_| {});
+    let launcher = chosen.clone().expect_certificates().build(None, |_| {});
     let launcher = launcher.as_ref();
     let before = launcher.data_dir().await.map_err(Failure::launch)?;
     let has_data = matches!(before, DataDir::Member { .. });
@@ -85,14 +86,29 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         refuse_second_founding(installation, known.as_ref(), &state)?;
     }
     if let DataDir::Foreign { what } = &before {
+        // If the data is that of a package's etcd, another directory alone does not help.
+        if let ChosenLauncher::Systemd(config) = &chosen {
+            SystemdLauncher::new(config.clone()).check_unit_name().await.map_err(|e| e.ends(Outcome::BadInput))?;
+        }
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
         return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
             "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
         )));
     }
+    launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
+    if !has_data {
+        for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
+            let remedy = finding.remedy.unwrap_or_default();
+            if finding.severity == Severity::Error {
+                return Err(Failure::bad_input(finding.message).hint(remedy));
+            }
+            context.printer.print_warning(&format!("{}; {remedy}", finding.message));
+        }
+    }
     // All that the arguments name was read: only now is something written.
     if let Some(pki) = &pki {
+        args.trust.check_new_ca(pki)?;
         if pki.ensure_ca().map_err(|e| pki_failure(&e))? {
             say(&format!("made a private CA: {}", pki.ca_cert().display()));
         }
@@ -101,7 +117,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     }
     let cluster = args.trust.trust(&defaults).cluster()?;
-    launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
+    if let Some(warning) = launcher.version().and_then(|text| crate::cluster::Version::parse(&text)?.warn_if_untested()) {
+        context.printer.print_warning(&warning);
+    }
     let spec = MemberSpec {
         identity: None,
         started: false,

@@ -123,7 +123,8 @@ impl JoinArgs {
         let external = self.launcher.kind(defaults) == LauncherKind::External;
         let (chosen, limits) = self.resolve_limits(defaults, external)?;
         let state = self.state.resolve(defaults)?.member(&member.planned.name);
-        let (mut pki, mut certificates) = ((!plain.all()).then(|| self.cluster.trust.pki(defaults)), None);
+        let mut pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
+        let mut certificates = None;
         if let Some(lacking) = pki.take_if(|pki| !joins && !external && pki.lacks_any()) {
             let (other, folder) = aside(lacking)?;
             let peer = (!plain.peers).then(|| other.peer_tls());
@@ -134,7 +135,8 @@ impl JoinArgs {
         self.cluster.trust.check_ca(pki.as_ref())?;
         let found = self.cluster.found(kubernetes.as_ref()).await?;
         // All that the arguments name was read: only now is something written.
-        if let Some(pki) = pki.as_ref().filter(|_| !external && (joins || certificates.is_some())) {
+        if let Some(pki) = pki.as_ref().filter(|pki| !external && (joins || certificates.is_some() || pki.has_given_files()))
+        {
             let mut names = member.planned.node_names();
             names.peer.extend(sources(&found.endpoints).await);
             pki.issue_node(&names).map_err(|e| pki_failure(&e))?;
@@ -163,16 +165,18 @@ impl JoinArgs {
 
     /// Whether the etcd to join is known to be that of the Kubernetes cluster.
     fn uses_config_map(&self) -> bool {
-        self.kubeadm.config.is_some() || !self.cluster.has_endpoints()
+        self.kubeadm.is_given() || !self.cluster.has_endpoints()
     }
 
     /// Returns the defaults with kubeadm's documents applied, from the file and from the cluster.
     async fn resolve_defaults(&self, api: Option<&Api>, context: &Context) -> Result<Defaults, Failure> {
         let api = api.filter(|_| self.uses_config_map());
         let resolved = self.kubeadm.on_top_of(&context.defaults, NodeKind::Join, api, context).await;
-        if resolved.is_err() && self.kubeadm.config.is_none() {
+        if resolved.is_err() && !self.kubeadm.is_given() {
             // A wrong argument, or an etcd that cannot be found at all, is the more useful error.
-            let member = self.member.resolve(&context.defaults, self.cluster.trust.plain())?;
+            let mut defaults = context.defaults.clone();
+            defaults.node.advertise_address = Some(std::net::Ipv4Addr::UNSPECIFIED.into());
+            let member = self.member.resolve(&defaults, self.cluster.trust.plain())?;
             let kubernetes = self.cluster.kubernetes.settings(&context.defaults, &member.planned.name, false)?;
             self.cluster.found(kubernetes.as_ref()).await?;
         }

@@ -1,5 +1,6 @@
 //! `--config`: applies what kubeadm's own documents say about this node to the defaults.
 
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -19,12 +20,24 @@ pub(super) struct KubeadmArgs {
     /// kubeadm's configuration of this node; the command line and a policy override its values
     #[arg(long, value_name = "FILE")]
     pub(super) config: Option<PathBuf>,
+    /// Without --config, do as kubeadm does: a join uses the cluster's ConfigMap also with
+    /// --endpoints, and `init` needs no address
+    #[arg(long)]
+    pub(super) kubeadm_defaults: bool,
+    /// A folder with kubeadm's patches for static pods, instead of `patches.directory` in --config
+    #[arg(long, value_name = "DIR", conflicts_with = "config")]
+    pub(super) patches: Option<PathBuf>,
     /// The notices that were printed. A command may read the same documents twice.
     #[arg(skip)]
     told: Arc<Mutex<Vec<Notice>>>,
 }
 
 impl KubeadmArgs {
+    /// Whether the command line says that this is a kubeadm node.
+    pub(super) fn is_given(&self) -> bool {
+        self.config.is_some() || self.kubeadm_defaults
+    }
+
     /// Reads the documents of `--config`, if given. Refuses a document that is for another command: `kind` says whether
     /// this node begins a cluster or joins one.
     pub(super) fn documents(&self, kind: NodeKind) -> Result<Option<Documents>, Failure> {
@@ -51,10 +64,16 @@ impl KubeadmArgs {
         api: Option<&Api>,
         context: &Context,
     ) -> Result<Defaults, Failure> {
+        let mut defaults = defaults.clone();
+        defaults.node.patches = self.patches.clone().map(absolute);
+        // A bare `runner init` must not found a cluster at an address that nobody has chosen.
+        if kind == NodeKind::Join || self.is_given() {
+            defaults.node.advertise_address.get_or_insert(Ipv4Addr::UNSPECIFIED.into());
+        }
         let mut documents = match self.documents(kind)? {
             Some(documents) => documents,
-            None if api.is_none() => return Ok(defaults.clone()),
-            None => Documents { path: CONFIG_MAP.into(), node: None, cluster: None, notices: Vec::new() },
+            None if api.is_none() && !self.kubeadm_defaults => return Ok(defaults),
+            None => no_documents(),
         };
         if kind == NodeKind::Join {
             let warning = use_config_map(&mut documents, api).await?;
@@ -67,8 +86,13 @@ impl KubeadmArgs {
             notice.hints.iter().for_each(|hint| context.printer.say(&format!("hint: {hint}")));
         }
         told.clone_from(&documents.notices);
-        Ok(layered(defaults, &documents))
+        Ok(layered(&defaults, &documents))
     }
+}
+
+/// Returns the documents of a node without `--config`.
+pub(super) fn no_documents() -> Documents {
+    Documents { path: "the command line".into(), node: None, cluster: None, notices: Vec::new() }
 }
 
 /// Puts the cluster's own ClusterConfiguration into the documents. Returns a warning if there is
@@ -148,6 +172,9 @@ pub(super) fn layered(defaults: &Defaults, documents: &Documents) -> Defaults {
         all.data_dir = cluster.data_dir.clone().unwrap_or(all.data_dir);
         all.node.etcd_args = cluster.extra_args.iter().map(|(name, value)| format!("--{name}={value}")).collect();
         all.node.etcd_env = cluster.extra_envs.iter().cloned().collect();
+        all.node.merged_urls = cluster.merged_urls.clone();
+        all.node.pod_env = cluster.pod_envs.clone();
+        all.node.certificates = cluster.certificates.clone();
         all.node.server_sans = cluster.server_sans.iter().map(san).collect();
         all.node.peer_sans = cluster.peer_sans.iter().map(san).collect();
         // Without a tag, kubeadm chooses the version, and only kubeadm knows which.

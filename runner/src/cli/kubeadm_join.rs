@@ -1,25 +1,33 @@
 //! `runner kubeadm-join`
 
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use tokio_util::sync::CancellationToken;
 
+use self::printing::{given, own_arguments, print, typed_words};
 use super::check::{NodeRole, check};
 use super::cluster_args::Trust;
-use super::context::{CommandResult, Context, Output};
+use super::context::{CommandResult, Context};
 use super::defaults::Defaults;
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
 use super::join::{JoinArgs, Prepared, warn_insecure};
-use super::kubeadm_args::layered;
+use super::kubeadm_args::{layered, no_documents};
+use super::kubeadm_line::JoinLine;
 use super::purpose_args::PurposeArgs;
 use super::run_config::RunConfig;
 use super::state_dir::MemberState;
 use super::{kubeadm_config_map, reset, signals};
 use crate::config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY, NodeKind};
-use crate::kubeadm::{CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, shell};
+use crate::kubeadm::{
+    CommandLine, DO_NOT_RESET, Done, Driver, Folder, NEWEST, Part, Plan, PlanInput, Program, Secrets, shell,
+};
 use crate::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use crate::terms::LauncherKind;
+
+mod hidden_phases;
+mod printing;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
@@ -27,6 +35,8 @@ const KUBERNETES: &str = "/etc/kubernetes";
 /// Arguments of `runner kubeadm-join`: those of a join, and kubeadm itself.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
+    #[command(flatten)]
+    line: JoinLine,
     #[command(flatten)]
     join: JoinArgs,
     /// The kubeadm program: a path, or a name to be looked up on the PATH
@@ -43,6 +53,7 @@ pub(super) struct Args {
 struct NodeJoin<'a> {
     join: &'a JoinArgs,
     purpose: &'a PurposeArgs,
+    secrets: &'a Secrets,
     documents: Documents,
     program: Program,
     folder: Folder,
@@ -58,26 +69,38 @@ struct NodeJoin<'a> {
     context: Context,
 }
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
-    let Some(config) = &args.join.kubeadm.config else {
-        return Err(Failure::bad_input("--config is missing: it names kubeadm's configuration of this node")
-            .hint("give a file with a JoinConfiguration that has a section `controlPlane`"));
-    };
+pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    let secrets = args.line.read_secrets()?;
+    join_node(&mut args, &secrets, context).await.map_err(|failure| secrets.redact_failure(failure))
+}
+
+async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
+    args.line.check(args.join.kubeadm.config.is_some())?;
+    let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     args.join.cluster.trust.check_user()?;
-    let Some(documents) = args.join.kubeadm.documents(NodeKind::Join)? else {
-        return Err(Failure::bad_input("--config is missing"));
-    };
-    let Some(node) = &documents.node else {
-        return Err(Failure::bad_input(format!("{} has no JoinConfiguration", config.display()))
-            .hint("add one with a section `controlPlane`: `kubeadm join` needs it"));
-    };
+    let documents = read_documents(&args.join)?;
     let program = Program::ask(&args.kubeadm).await?;
+    if program.is_untested() {
+        context.printer.print_warning(&format!(
+            "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",
+            program.version
+        ));
+    }
+
     let name = program.path.display().to_string();
-    let file = config.display().to_string();
     let mut defaults = context.defaults.clone();
     defaults.launcher = LauncherKind::StaticPod;
-    let mut own = own_arguments(std::env::args());
+    defaults.node.advertise_address = Some(Ipv4Addr::UNSPECIFIED.into());
+    let member = args.join.member.resolve(&layered(&defaults, &documents), args.join.cluster.trust.plain())?;
+    let mut own = args.line.remove_from(own_arguments(typed_words()));
+    if let Some(chosen) = &member.chosen_address {
+        context.printer.say(&chosen.to_finding().message);
+        if !own.iter().any(|word| word.starts_with("--advertise-address")) {
+            implied.push(format!("--advertise-address={}", chosen.ip));
+        }
+    }
+    own.extend(implied.iter().cloned());
     // The printed `runner join` names kubeadm's choice of image if the file has a ClusterConfiguration or `--endpoints`
     // is given. Otherwise the join finds the image through etcd's pods, as kubeadm's choice may differ from what all
     // other members run.
@@ -87,21 +110,26 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if args.print && untold && !named_image {
         own.extend(image(&program, documents.cluster.as_ref()).await?.map(|image| format!("--image={image}")));
     }
+    // As in kubeadm, the flag replaces the file's list.
+    let skipped = args.line.skipped_phases().or_else(|| Some(documents.node.as_ref()?.skip_phases.clone()));
+    let arguments = args.line.to_kubeadm_arguments(&args.join);
     let input = PlanInput {
         program: &name,
         known: program.known,
-        config: &file,
-        skipped_by_file: &node.skip_phases,
+        config: "",
+        skipped_by_file: skipped.as_deref().unwrap_or_default(),
         replaces: args.purpose.replace.as_deref(),
         runner: &own,
     };
     if args.print {
-        return print(&Plan::documented(&input), args.purpose.standby, context);
+        return print(&Plan::documented(&input).with_kubeadm_arguments(&arguments), args.purpose.standby, secrets, context);
     }
+    // Unreadable patches are refused before kubeadm has written anything.
+    defaults.node.patches.clone_from(&args.join.kubeadm.patches);
+    defaults.node.read_patches()?;
     signals::begin();
     warn_insecure(&args.join, context);
-    let named = layered_name(&args.join, &defaults, &documents)?;
-    let state = args.join.state.resolve(&defaults)?.member(&named);
+    let state = args.join.state.resolve(&defaults)?.member(&member.planned.name);
     let folder = Folder { kubernetes: PathBuf::from(KUBERNETES), record: state.kubeadm_record() };
     let mut done = folder.done();
     let has = |file: &str| folder.kubernetes.join(file).exists();
@@ -113,11 +141,12 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
     let trusted = trust(&args.join, &defaults, &documents).lost().is_none();
     let can_check = trusted && has("manifests") && finds;
-    let plan = Plan::driven(&input, &done, can_check);
-    let context = Context { defaults, ..context.clone() };
+    let plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(&arguments);
+    let context = Context { defaults, commands: context.commands.with_flags(&implied), ..context.clone() };
     let mut node_join = NodeJoin {
         join: &args.join,
         purpose: &args.purpose,
+        secrets,
         documents,
         program,
         folder,
@@ -137,13 +166,14 @@ fn trust(join: &JoinArgs, defaults: &Defaults, documents: &Documents) -> Trust {
     join.cluster.trust.trust(&layered(defaults, documents))
 }
 
-/// Returns the member's name, which is the node's.
-fn layered_name(join: &JoinArgs, defaults: &Defaults, documents: &Documents) -> Result<String, Failure> {
-    let mut defaults = defaults.clone();
-    if let Some(node) = &documents.node {
-        (defaults.node.name, defaults.node.advertise_address) = (node.name.clone(), node.advertise_address);
+/// Reads the documents of `--config`, which must describe a joining node.
+fn read_documents(join: &JoinArgs) -> Result<Documents, Failure> {
+    let Some(documents) = join.kubeadm.documents(NodeKind::Join)? else { return Ok(no_documents()) };
+    if documents.node.is_none() {
+        return Err(Failure::bad_input(format!("{} has no JoinConfiguration", documents.path.display()))
+            .hint("add one with a section `controlPlane`: `kubeadm join` needs it"));
     }
-    Ok(join.member.resolve(&defaults, join.cluster.trust.plain())?.planned.name)
+    Ok(documents)
 }
 
 impl NodeJoin<'_> {
@@ -180,6 +210,10 @@ impl NodeJoin<'_> {
             signals::between()?;
             self.context.printer.say(&format!("[{}/{all}] {}", i + 1, line.part.title()));
             match line.part {
+                Part::Prepare | Part::Kubelet if self.program.is_untested() => {
+                    let is_checked = plan.lines[..i].iter().any(|earlier| earlier.part == Part::Check);
+                    self.run_untested_part(line, is_checked).await?;
+                }
                 Part::Prepare | Part::Kubelet | Part::Finish => self.kubeadm(line).await?,
                 Part::Check => match self.check().await? {
                     Outcome::Accepted => {}
@@ -214,10 +248,11 @@ impl NodeJoin<'_> {
         let printer = self.context.printer;
         let interrupt = CancellationToken::new();
         let listener = tokio::spawn(listen(interrupt.clone(), printer));
-        let tell = move |words: &str| printer.say(&format!("kubeadm: {words}"));
+        let secrets = self.secrets;
+        let tell = move |words: &str| printer.say(&format!("kubeadm: {}", secrets.redact(words)));
         let ended = Driver { tell: &tell, interrupt }.run(line).await;
         listener.abort();
-        let again = format!("runner kubeadm-join {}", shell(&given(std::env::args()).collect::<Vec<_>>()));
+        let again = format!("runner kubeadm-join {}", shell(&given(typed_words()).collect::<Vec<_>>()));
         ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
     }
 
@@ -322,12 +357,12 @@ impl NodeJoin<'_> {
 
     fn say_what_completes_the_node(&self) {
         let printer = self.context.printer;
-        let again: Vec<String> = given(std::env::args()).filter(|argument| argument != "--standby").collect();
+        let again: Vec<String> = given(typed_words()).filter(|argument| argument != "--standby").collect();
         printer.say("the node stands by: its API server works once its etcd member has a vote");
         printer.say(&format!(
-            "`runner kubeadm-join {}` gives it the vote and completes the node, also if `runner watch` has promoted it; the token in the \
-             configuration must be valid then",
-            shell(&again)
+            "`runner kubeadm-join {}` gives it the vote and completes the node, also if `runner watch` has promoted it; a token in \
+             --config must be valid then",
+            self.secrets.redact(&shell(&again))
         ));
         printer.say(&self.context.commands.complete(
             "`runner leave` removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
@@ -336,7 +371,7 @@ impl NodeJoin<'_> {
 
     fn say_how_kubeadm_stands(&self) {
         let printer = self.context.printer;
-        let again = shell(&given(std::env::args()).collect::<Vec<_>>());
+        let again = self.secrets.redact(&shell(&given(typed_words()).collect::<Vec<_>>()));
         let goes_on = format!("run `runner kubeadm-join {again}` to continue from here");
         let peeked = self.state.peek().ok().flatten();
         let state = peeked.map(|seen| seen.state).filter(JournalState::unfinished);
@@ -383,80 +418,4 @@ async fn listen(interrupt: CancellationToken, printer: crate::report::Printer) {
     }
     printer.say("interrupted: stopping kubeadm");
     interrupt.cancel();
-}
-
-/// Prints the three commands.
-fn print(plan: &Plan, standby: bool, context: &Context) -> CommandResult {
-    let text = match context.global.output {
-        Output::Text => text(plan, standby),
-        Output::Json => serde_json::json!({
-            "commands": plan.lines.iter().map(|line| &line.words).collect::<Vec<_>>(),
-        })
-        .to_string(),
-    };
-    let _ = context.printer.data(&text);
-    Ok(ExitStatus::Success)
-}
-
-fn text(plan: &Plan, standby: bool) -> String {
-    let rest = if standby { "once the member has a vote: kubeadm's remaining phases" } else { "kubeadm's remaining phases" };
-    let commands = plan.lines.iter().zip(["kubeadm's phases before etcd", "the etcd member", rest]).enumerate();
-    commands.map(|(i, (line, what))| format!("# {}. {what}\n{}", i + 1, shell(&line.words))).collect::<Vec<_>>().join("\n")
-}
-
-/// Returns the arguments after the subcommand.
-fn given(all: impl Iterator<Item = String>) -> impl Iterator<Item = String> {
-    all.skip_while(|argument| argument != "kubeadm-join").skip(1)
-}
-
-/// Returns the options that belong to `runner join` or `runner replace`. Adds `--launcher=static-pod` if no launcher is
-/// given.
-fn own_arguments(all: impl Iterator<Item = String>) -> Vec<String> {
-    let mut own = Vec::new();
-    let mut arguments = given(all);
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--print" | "--dry-run" => {}
-            "--kubeadm" | "--replace" => drop(arguments.next()),
-            other if other.starts_with("--kubeadm=") || other.starts_with("--replace=") => {}
-            _ => own.push(argument),
-        }
-    }
-    if !own.iter().any(|argument| argument == "--launcher" || argument.starts_with("--launcher=")) {
-        own.push("--launcher=static-pod".to_owned());
-    }
-    own
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::kubeadm::Known;
-
-    #[test]
-    fn the_three_commands() {
-        let given = "/bin/runner -v kubeadm-join --kubeadm /k --config join.yaml --print --endpoints https://10.0.0.1:2379";
-        let own = own_arguments(given.split(' ').map(str::to_owned));
-        let known = Known::minor(33).unwrap();
-        let input = PlanInput {
-            program: "/k",
-            known,
-            config: "join.yaml",
-            skipped_by_file: &["preflight".to_owned()],
-            replaces: None,
-            runner: &own,
-        };
-        insta::assert_snapshot!(text(&Plan::documented(&input), false), @r"
-        # 1. kubeadm's phases before etcd
-        /k join --config=join.yaml --skip-phases=check-etcd,etcd-join,kubelet-wait-bootstrap,control-plane-join,wait-control-plane,preflight
-        # 2. the etcd member
-        runner join --config join.yaml --endpoints https://10.0.0.1:2379 --launcher=static-pod
-        # 3. kubeadm's remaining phases
-        /k join --config=join.yaml --skip-phases=preflight,control-plane-prepare,check-etcd,kubelet-start,etcd-join,control-plane-join/etcd
-        ");
-        let given = "runner kubeadm-join --replace cp-2 -y --config join.yaml --print";
-        let own = own_arguments(given.split(' ').map(str::to_owned));
-        let lines = Plan::documented(&PlanInput { replaces: Some("cp-2"), runner: &own, ..input }).lines;
-        assert_eq!(shell(&lines[1].words), "runner replace cp-2 -y --config join.yaml --launcher=static-pod");
-    }
 }

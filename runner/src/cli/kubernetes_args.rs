@@ -21,7 +21,7 @@ pub(super) struct KubernetesArgs {
     kubernetes: Use,
     /// This node's name in Kubernetes [default: the member's name]
     #[arg(long, value_name = "NAME")]
-    node_name: Option<String>,
+    pub(super) node_name: Option<String>,
 }
 
 /// Whether the API is used.

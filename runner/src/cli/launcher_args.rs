@@ -7,7 +7,8 @@ use super::member_args::MemberSettings;
 use super::paths::absolute;
 use super::run_config::ChosenLauncher;
 use super::word_args::word;
-use crate::launch::{ExternalConfig, PodPatch, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
+use crate::kubeadm::DefaultAddress;
+use crate::launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
 use crate::pipeline::{Failure, Finding, Severity};
 use crate::pki::Pki;
 use crate::terms::LauncherKind;
@@ -72,7 +73,9 @@ impl LauncherArgs {
         if kind == LauncherKind::External {
             let version = self.etcd_version.clone();
             let config = ExternalConfig { version, ..member.external(pki)? };
-            return Ok((ChosenLauncher::External(config), defaults.node.warn_if_unused(kind).into_iter().collect()));
+            let notes =
+                member.chosen_address.iter().map(DefaultAddress::to_finding).chain(defaults.node.warn_if_unused(kind));
+            return Ok((ChosenLauncher::External(config), notes.collect()));
         }
         let mut config = member.config(pki);
         if kind == LauncherKind::StaticPod {
@@ -81,18 +84,19 @@ impl LauncherArgs {
         let mut notes = member.add_args(&mut config, existing)?;
         notes.extend(config.find_ignored_variables());
         notes.extend(defaults.node.warn_if_unused(kind));
+        notes.extend(pki.and_then(|pki| defaults.node.warn_if_certificates_differ(pki, existing)));
+        notes.extend(member.chosen_address.iter().map(DefaultAddress::to_finding));
         notes.extend(link(&config.data_dir));
         let launcher = match kind {
             LauncherKind::StaticPod => {
                 let startup_timeout = defaults.node.startup_timeout;
-                let patches = defaults.node.patches.as_deref().map(PodPatch::read_all).transpose();
                 ChosenLauncher::StaticPod(StaticPodConfig {
                     image: self.image.clone().or_else(|| defaults.node.image.clone()).unwrap_or_default(),
                     etcd_version: self.etcd_version.clone(),
                     manifests_dir: self.manifests_dir.clone().map(absolute).or_else(|| defaults.manifests_dir.clone()),
                     kubelet_config: self.kubelet_config.clone().map_or_else(|| defaults.kubelet_config.clone(), absolute),
                     startup_timeout: startup_timeout.unwrap_or(StaticPodConfig::default().startup_timeout),
-                    patches: patches.map_err(Failure::bad_input)?.unwrap_or_default(),
+                    patches: defaults.node.read_patches()?,
                     member: config,
                 })
             }

@@ -8,6 +8,7 @@ use super::cluster_args::Plain;
 use super::defaults::Defaults;
 use super::paths::absolute;
 use super::urls::{check_url, host};
+use crate::kubeadm::DefaultAddress;
 use crate::launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
 use crate::pipeline::{Failure, Finding, MemberSpec, Severity};
 use crate::pki::{NodeNames, Pki};
@@ -19,9 +20,10 @@ pub(super) struct MemberArgs {
     /// The member's name [default: this host's name]
     #[arg(long)]
     pub(super) name: Option<String>,
-    /// The address at which the other members and clients reach this node
+    /// The address at which the other members and clients reach this node; without it, a join uses
+    /// that of the default route
     #[arg(long, value_name = "IP")]
-    advertise_address: Option<IpAddr>,
+    pub(super) advertise_address: Option<IpAddr>,
     /// The peer port, with --advertise-address [default: 2380]
     #[arg(long, value_name = "PORT")]
     peer_port: Option<u16>,
@@ -64,6 +66,8 @@ pub(super) struct Planned {
 #[derive(Clone, Debug)]
 pub(super) struct MemberSettings {
     pub(super) planned: Planned,
+    /// The member's address, if runner has chosen it.
+    pub(super) chosen_address: Option<DefaultAddress>,
     pub(super) data_dir: PathBuf,
     metrics_url: String,
     /// A path, or a name without a slash that is looked up on the PATH.
@@ -78,17 +82,21 @@ pub(super) struct MemberSettings {
 impl MemberArgs {
     /// Merges the arguments with the defaults. Refuses names and URLs that a member cannot have.
     pub(super) fn resolve(&self, defaults: &Defaults, plain: Plain) -> Result<MemberSettings, Failure> {
-        let planned = self.planned(defaults, plain)?;
+        let needs_address = self.peer_url.is_empty() && self.client_url.is_empty();
+        let chosen_address = if needs_address { defaults.node.choose_address(self.advertise_address)? } else { None };
+        let planned = self.planned(defaults, plain, chosen_address.as_ref().map(|chosen| chosen.ip))?;
+        let default_metrics = of_same_family(&defaults.metrics_url, &planned.peer_urls);
+        let listeners = |urls: &[String]| urls.iter().map(|url| listen(url)).collect::<Vec<_>>();
+        let node =
+            defaults.node.merge_urls(&listeners(&planned.client_urls), &listeners(&planned.peer_urls), &default_metrics);
         let metrics: Vec<String> = self.metrics_url.iter().map(|url| format!("--listen-metrics-urls={url}")).collect();
         Ok(MemberSettings {
             data_dir: self.data_dir(defaults),
-            metrics_url: self
-                .metrics_url
-                .clone()
-                .unwrap_or_else(|| of_same_family(&defaults.metrics_url, &planned.peer_urls)),
+            metrics_url: self.metrics_url.clone().unwrap_or(default_metrics),
+            chosen_address,
             planned,
             etcd: self.etcd.clone().map_or_else(|| defaults.etcd.clone(), absolute),
-            shared_args: defaults.node.args_besides(&[self.etcd_arg.as_slice(), &metrics].concat()),
+            shared_args: node.args_besides(&[self.etcd_arg.as_slice(), &metrics].concat()),
             own_args: self.etcd_arg.clone(),
             etcd_env: defaults.node.etcd_env.clone(),
         })
@@ -110,9 +118,10 @@ impl MemberArgs {
         Ok(name)
     }
 
-    fn planned(&self, defaults: &Defaults, plain: Plain) -> Result<Planned, Failure> {
+    fn planned(&self, defaults: &Defaults, plain: Plain, chosen: Option<IpAddr>) -> Result<Planned, Failure> {
         let name = self.name(defaults)?;
-        let address = self.advertise_address.or(defaults.node.advertise_address);
+        let address =
+            chosen.or(self.advertise_address).or(defaults.node.advertise_address.filter(|ip| !ip.is_unspecified()));
         let urls = |given: &[String], port: u16, flag: &str, insecure: bool| -> Result<Vec<String>, Failure> {
             let scheme = if insecure { "http" } else { "https" };
             let urls = match (given.is_empty(), address) {
@@ -224,7 +233,16 @@ impl Planned {
 
     /// Returns the names and addresses that this node's certificates must contain.
     pub(super) fn node_names(&self) -> NodeNames {
-        let hosts: Vec<&str> = self.peer_urls.iter().chain(&self.client_urls).map(|u| host(u)).collect();
+        self.collect_names(&[self.peer_urls.as_slice(), &self.client_urls].concat())
+    }
+
+    /// Tells the pki folder which hosts each of the member's certificates must name.
+    pub(super) fn require_hosts(&self, pki: Pki) -> Pki {
+        pki.reached_at(self.collect_names(&self.client_urls), self.collect_names(&self.peer_urls))
+    }
+
+    fn collect_names(&self, urls: &[String]) -> NodeNames {
+        let hosts = urls.iter().map(|url| host(url));
         let (server, peer) = self.sans.clone();
         let mut names = NodeNames { name: self.name.clone(), server, peer, ..NodeNames::default() };
         for host in hosts {
@@ -243,7 +261,7 @@ impl Planned {
 fn listen(url: &str) -> String {
     match host(url).parse::<IpAddr>() {
         Ok(_) => url.to_owned(),
-        Err(_) => url.replacen(host(url), "0.0.0.0", 1),
+        Err(_) => url.replacen(&format!("://{}", host(url)), "://0.0.0.0", 1),
     }
 }
 

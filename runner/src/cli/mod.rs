@@ -17,6 +17,7 @@ use crate::report::Printer;
 
 mod active_profile;
 mod builtins;
+mod certificate_args;
 mod certificates;
 mod check;
 mod chosen_plugin;
@@ -37,6 +38,7 @@ mod joins;
 mod kubeadm_args;
 mod kubeadm_config_map;
 mod kubeadm_join;
+mod kubeadm_line;
 mod kubernetes_args;
 mod launcher_args;
 mod leave;
@@ -193,7 +195,8 @@ fn run(distribution: Distribution) -> ExitCode {
     if short_help::is_requested() {
         command = short_help::shorten(command);
     }
-    let matches = command.get_matches_mut();
+    let words = kubeadm_line::respell_verbosity(std::env::args_os());
+    let matches = command.try_get_matches_from_mut(words).unwrap_or_else(|error| error.exit());
     let cli = match Cli::from_arg_matches(&matches) {
         Ok(cli) => cli,
         Err(error) => error.exit(),

@@ -13,6 +13,7 @@ use clap::parser::ValueSource;
 use serde_json::Value;
 
 use super::cluster_args::Trust;
+use super::kubeadm_line::is_kubeadm_flag;
 use super::paths::absolute;
 use super::plugin_args::is_policy;
 use crate::Problem;
@@ -66,6 +67,17 @@ impl PrintedCommands {
             etcdctl_flags: Vec::new(),
             accepted: Arc::new(accepted.collect()),
         }
+    }
+
+    /// Returns the commands with these further flags, each written `--name` or `--name=value`.
+    pub(super) fn with_flags(&self, words: &[String]) -> Self {
+        let mut commands = self.clone();
+        for word in words.iter().map(|word| word.trim_start_matches('-')) {
+            commands
+                .flags
+                .push(word.split_once('=').map_or_else(|| (word.to_owned(), None), |(name, value)| flag(name, value)));
+        }
+        commands
     }
 
     /// Returns the commands for one cluster of a list.
@@ -184,6 +196,10 @@ fn path_flags<const N: usize>(paths: [(&str, &Option<PathBuf>); N]) -> Vec<Flag>
 fn read_flags(argument: &clap::Arg, matches: &clap::ArgMatches) -> Vec<Flag> {
     let id = argument.get_id().as_str();
     let Some(name) = argument.get_long().filter(|name| !DROPPED_FLAGS.contains(name)) else { return Vec::new() };
+    // Some of kubeadm's flags are secrets, and no other command takes any of them.
+    if is_kubeadm_flag(name) {
+        return Vec::new();
+    }
     let Ok(Some(values)) = matches.try_get_raw(id) else { return Vec::new() };
     if matches.value_source(id) == Some(ValueSource::DefaultValue) {
         return Vec::new();

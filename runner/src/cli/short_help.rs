@@ -19,7 +19,11 @@ const PAGES: [(&str, &str, &str); 42] = [
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
     ("join", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
-    ("kubeadm-join", "--config join.yaml", "config plugins print"),
+    (
+        "kubeadm-join",
+        "10.0.0.1:6443 --token TOKEN --control-plane \\\n    --discovery-token-ca-cert-hash HASH --certificate-key KEY",
+        "config plugins print",
+    ),
     ("promote", "cp-4", "replace endpoints plugins"),
     ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes if-present endpoints launcher plugins"),
     ("remove", "cp-2", "yes if-present endpoints plugins"),

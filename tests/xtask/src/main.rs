@@ -8,6 +8,7 @@ mod bindings;
 mod builtins;
 mod chaos;
 mod context;
+mod cosign;
 mod crates;
 mod demo;
 mod dist;
@@ -77,7 +78,7 @@ enum Command {
     Fuzz(fuzz::Arguments),
     /// Join members that begin with a copy, a thousand unless told otherwise, and hold each against all others.
     Soak {
-        /// Passed on to `runner-soak`, for example `--seeded 100 --etcd 3.7.3 --megabytes 16`; `--help` lists them.
+        /// Passed on to `runner-soak`, for example `--seeded 100 --etcd 3.7.5 --megabytes 16`; `--help` lists them.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
@@ -85,10 +86,15 @@ enum Command {
     ///
     /// The first time builds Kubernetes and containerd with Go, some five minutes for each version on two cores; they are kept.
     Node {
+        /// Only build the parts of this version, for example 1.37.
+        #[arg(long, value_name = "MINOR", conflicts_with = "arguments")]
+        build: Option<String>,
         /// Passed on to the test program, for example the name of a test; `--list` shows them.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Test signatures against the real cosign 3 and oras, from the PATH or installed with micromamba.
+    Cosign,
     /// Check formatting, clippy, documentation and the tools' lock files.
     Lint {
         /// Only the checks with this word in their name, for example `links`.
@@ -127,7 +133,9 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Chaos { arguments } => chaos::run(&context, &arguments),
         Command::Fuzz(arguments) => fuzz::run(&context, &arguments),
         Command::Soak { arguments } => soak::run(&context, &arguments),
-        Command::Node { arguments } => node::run(&context, &arguments),
+        Command::Node { build: Some(minor), .. } => node::build_only(&context, &minor),
+        Command::Node { build: None, arguments } => node::run(&context, &arguments),
+        Command::Cosign => cosign::run(&context),
         Command::Lint { only } => lint::run(&context, only.as_deref().unwrap_or_default()),
         Command::Setup => setup::everything(&context)?.require_all(),
         Command::Guests => {

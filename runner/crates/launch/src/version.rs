@@ -17,7 +17,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// How often to check whether `etcd --version` has ended.
 const EVERY: Duration = Duration::from_millis(2);
 
-/// An etcd release whose flags runner knows: 3.4 to 3.7.
+/// An etcd release that runner can start: 3.4 to 3.7, and 3.8, because etcd announces the removal
+/// of a flag one minor version ahead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EtcdVersion {
     /// The minor version: 5 for 3.5.
@@ -41,9 +42,9 @@ impl FromStr for EtcdVersion {
     fn from_str(text: &str) -> Result<Self, Problem> {
         let mut parts = text.split(['.', '-', '+']).map(str::parse::<u32>);
         match (parts.next(), parts.next(), parts.next()) {
-            (Some(Ok(3)), Some(Ok(minor @ 4..=7)), Some(Ok(patch))) => Ok(Self { minor, patch, text: text.to_owned() }),
+            (Some(Ok(3)), Some(Ok(minor @ 4..=8)), Some(Ok(patch))) => Ok(Self { minor, patch, text: text.to_owned() }),
             (Some(Ok(_)), Some(Ok(_)), Some(Ok(_))) => {
-                let hint = "use etcd 3.4 to 3.7, or a runner version that knows this etcd";
+                let hint = "use etcd 3.4 to 3.8, or a runner version that knows this etcd";
                 Err(refuse(format!("runner does not know the flags of etcd {text}"), &[hint]))
             }
             _ => Err(refuse(format!("`{text}` is not an etcd version"), &[])),
@@ -127,11 +128,11 @@ mod tests {
 
     #[test]
     fn known_versions_are_read_and_others_refused() {
-        for (text, minor) in [("3.4.23", 4), ("3.5.16", 5), ("3.6.0", 6), ("3.7.0-rc.1", 7)] {
+        for (text, minor) in [("3.4.23", 4), ("3.5.16", 5), ("3.6.0", 6), ("3.7.0-rc.1", 7), ("3.8.0", 8)] {
             assert_eq!(text.parse::<EtcdVersion>().unwrap().minor, minor);
         }
         let refusal = |text: &str| text.parse::<EtcdVersion>().unwrap_err().message;
-        for text in ["3.3.25", "3.8.0", "4.0.0"] {
+        for text in ["3.3.25", "3.9.0", "4.0.0"] {
             assert_eq!(refusal(text), format!("runner does not know the flags of etcd {text}"));
         }
         for text in ["", "3", "3.5", "v3.5.1", "3.x.1", "99999999999.1.1"] {

@@ -66,10 +66,10 @@ fn everything() -> Vec<Value> {
             },
         }),
         json!({
-            "apiVersion": api, "kind": "ClusterConfiguration", "clusterName": "prod", "kubernetesVersion": "v1.36.0",
+            "apiVersion": api, "kind": "ClusterConfiguration", "clusterName": "prod", "kubernetesVersion": "v1.37.0",
             "controlPlaneEndpoint": "api.example.org:6443", "certificatesDir": "/etc/kubernetes/pki",
             "imageRepository": "registry.example.org/k8s", "encryptionAlgorithm": "ECDSA-P256",
-            "featureGates": { "NodeLocalCRISocket": true },
+            "featureGates": { "RootlessControlPlane": false },
             "networking": { "serviceSubnet": "10.96.0.0/12", "podSubnet": "10.244.0.0/16", "dnsDomain": "cluster.local" },
             "apiServer": { "extraArgs": [{ "name": "v", "value": "4" }], "certSANs": ["api.example.org"] },
             "controllerManager": {}, "scheduler": {}, "dns": { "disabled": false }, "proxy": { "disabled": true },

@@ -22,8 +22,8 @@ resources:
 ";
 
 /// Creates a cluster with the first configuration, and joins a node with the second. `prepare` runs between them.
-async fn joined(init: &str, join: &str, prepare: impl Fn(&ControlPlane)) -> ControlPlane {
-    let plane = ControlPlane::of(&Parts::of(NEWEST), 2);
+async fn joined(minor: &str, init: &str, join: &str, prepare: impl Fn(&ControlPlane)) -> ControlPlane {
+    let plane = ControlPlane::of(&Parts::of(minor), 2);
     for node in &plane.nodes {
         // What cis.yaml names.
         node.write("/etc/kubernetes/audit/policy.yaml", AUDIT);
@@ -38,12 +38,12 @@ async fn joined(init: &str, join: &str, prepare: impl Fn(&ControlPlane)) -> Cont
     plane
 }
 
-/// kind copies the certificates itself, and skips kubeadm's checks.
+/// kind copies the certificates itself, and skips kubeadm's checks. Its v1beta3 ends with 1.36.
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn kinds_configuration() {
     let file = include_str!("../../../kubeadm/field/kind.yaml");
-    joined(file, file, |plane| {
+    joined("1.36", file, file, |plane| {
         for name in SHARED {
             let path = format!("/etc/kubernetes/pki/{name}");
             plane.nodes[1].write(&path, &plane.nodes[0].read(&path));
@@ -57,7 +57,7 @@ async fn kinds_configuration() {
 async fn kubesprays_configuration() {
     let (init, join) =
         (include_str!("../../../kubeadm/field/kubespray.yaml"), include_str!("../../../kubeadm/field/kubespray-join.yaml"));
-    let plane = joined(init, join, |_| {}).await;
+    let plane = joined(NEWEST, init, join, |_| {}).await;
     let manifest = plane.nodes[1].read("/etc/kubernetes/manifests/etcd.yaml");
     assert!(manifest.contains("--election-timeout=5000") && manifest.contains("/etc/kubernetes/ssl/etcd"), "{manifest}");
 }
@@ -68,7 +68,7 @@ async fn kubesprays_configuration() {
 async fn a_configuration_after_the_cis_benchmark() {
     let file = include_str!("../../../kubeadm/field/cis.yaml");
     let data_dir = "/var/lib/etcd";
-    let plane = joined(file, file, |plane| {
+    let plane = joined(NEWEST, file, file, |plane| {
         let path = plane.nodes[1].path(data_dir);
         fs::create_dir_all(&path).expect("a folder");
         chown(&path, Some(12345), Some(12345)).expect("root may");

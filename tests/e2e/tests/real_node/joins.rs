@@ -128,6 +128,12 @@ async fn of_an_older_kubernetes(minor: &str, copies: bool) {
 
 #[tokio::test]
 #[ignore = "cargo xtask node"]
+async fn of_kubernetes_1_36() {
+    of_an_older_kubernetes("1.36", true).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
 async fn of_kubernetes_1_35() {
     of_an_older_kubernetes("1.35", true).await;
 }

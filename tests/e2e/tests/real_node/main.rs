@@ -11,12 +11,13 @@ mod field;
 mod joins;
 mod members;
 mod orders;
+mod printed_line;
 mod standins;
 
 use runner_harness::{ControlPlane, Parts};
 
 /// The newest version of Kubernetes that `cargo xtask node` builds.
-const NEWEST: &str = "1.36";
+const NEWEST: &str = "1.37";
 
 /// Creates this many nodes with this version of Kubernetes, and a cluster of one on the first node.
 async fn begun(minor: &str, nodes: usize) -> ControlPlane {

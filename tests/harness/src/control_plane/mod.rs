@@ -137,6 +137,17 @@ impl ControlPlane {
         values.iter().fold(configuration.to_owned(), |text, (name, value)| text.replace(name, value))
     }
 
+    /// Gives a node a default route. It ends at the first node, which forwards nothing.
+    pub async fn add_default_route(&self, number: usize) {
+        let gateway = self.nodes[0].address().to_string();
+        self.nodes[number].run("ip", &["route", "add", "default", "via", &gateway]).await.expect_code(0);
+    }
+
+    /// The flag that `kubeadm join` needs on these nodes if it has no configuration file.
+    pub fn preflight_flag() -> String {
+        format!("--ignore-preflight-errors={IGNORED}")
+    }
+
     /// Gives a node the configuration of a network plugin, so that it becomes Ready.
     pub fn give_cni(&self, number: usize) {
         let config = json!({ "cniVersion": "1.0.0", "name": "none", "plugins": [{ "type": "loopback" }] });
@@ -187,7 +198,8 @@ impl ControlPlane {
         format!("{scratch}-{}", self.nodes[number].name)
     }
 
-    fn init_config(&self) -> String {
+    /// The configuration that [`init`](Self::init) uses.
+    pub fn init_config(&self) -> String {
         let node = &self.nodes[0];
         let version = &self.parts.version;
         // The kubelet must not demand what a machine with one disk, two cores and other work cannot give.

@@ -7,6 +7,7 @@
 #   pki-dir      where the certificates go: a file that names the folder
 #   asked        every line that it was asked; ran, every phase that ran
 #   fail-PHASE   there while that phase is to fail
+#   after-PHASE  commands that run after that phase
 set -eu
 here=$(dirname "$0")
 kubernetes=/etc/kubernetes
@@ -25,13 +26,16 @@ join) ;;
     ;;
 esac
 
-config='' skip=''
+config=/dev/null skip='' verbose=''
 for word in "$@"; do
     case $word in
+    --help) exec printf 'The phases:\n```\n%s\n```\n' "$(cat "$here/said/join-phases.txt")" ;;
+    --v=*) verbose=yes ;;
     --config=*) config=${word#--config=} ;;
     --skip-phases=*) skip=${word#--skip-phases=} ;;
     esac
 done
+[ -z "$verbose" ] || echo "arguments: $*" >&2
 [ -r "$config" ] || { echo "unable to read config from \"$config\"" >&2; exit 1; }
 for phase in $(echo "$skip" | tr , ' '); do
     grep -qx -- "$phase" "$here/said/skippable.txt" || { echo "invalid phase name: $phase" >&2; exit 1; }
@@ -87,6 +91,7 @@ run() {
         ;;
     wait-control-plane) etcd_runs wait-control-plane ;;
     esac
+    [ ! -e "$here/after-$1" ] || . "$here/after-$1"
 }
 
 # Those within others have a slash. The help leaves the hidden ones out, this list does not.

@@ -12,14 +12,14 @@ pub struct Kubeadm {
 }
 
 impl Kubeadm {
-    /// Creates a stand-in for this node. `minor` is a version that `tests/kubeadm` knows (33, 35 or 36), `shared` the
+    /// Creates a stand-in for this node. `minor` is a version that `tests/kubeadm` knows (33, 35 to 37), `shared` the
     /// pki folder with the CA, `kubeconfig` the cluster's `admin.conf`, and `image` the etcd image that this kubeadm
     /// chooses.
     pub fn of(node: &Node, minor: u32, shared: &Path, kubeconfig: &Path, image: &str) -> Self {
         let folder = node.state_dir.with_file_name("kubeadm");
         let kubeadm = Self { folder };
         let said = repository().join(format!("tests/kubeadm/v1.{minor}"));
-        for file in ["version.json", "skippable.txt"] {
+        for file in ["version.json", "skippable.txt", "join-phases.txt"] {
             kubeadm.write(&format!("said/{file}"), &fs::read(said.join(file)).unwrap_or_else(|e| panic!("{file}: {e}")));
         }
         write_node(&shared.join("etcd"), &kubeadm.folder.join("pki/etcd"), &node.name, &[node.address]);
@@ -48,6 +48,24 @@ impl Kubeadm {
     /// Whether it has started the kubelet.
     pub fn has_started_the_kubelet(&self) -> bool {
         self.folder.join("kubelet-runs").exists()
+    }
+
+    /// The arguments of each call.
+    pub fn calls(&self) -> Vec<String> {
+        fs::read_to_string(self.folder.join("asked")).unwrap_or_default().lines().map(str::to_owned).collect()
+    }
+
+    /// Replaces a text in one of the real kubeadm's recorded answers, to play a later version.
+    pub fn change_answer(&self, file: &str, from: &str, to: &str) {
+        let name = format!("said/{file}");
+        let text = fs::read_to_string(self.folder.join(&name)).expect("a recorded answer");
+        assert!(text.contains(from), "{file} has no {from:?}");
+        self.write(&name, text.replace(from, to).as_bytes());
+    }
+
+    /// Runs these shell commands after a phase, as a hidden phase would.
+    pub fn run_after(&self, phase: &str, commands: &str) {
+        self.write(&format!("after-{phase}"), commands.as_bytes());
     }
 
     /// Makes a phase fail until [`Kubeadm::mend`] is called.

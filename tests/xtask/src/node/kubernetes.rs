@@ -13,8 +13,8 @@ use crate::{
     setup::{etcd, go},
 };
 
-/// The minor versions that have a `go.mod` in `tests/kubeadm`.
-pub(super) const MINORS: [&str; 3] = ["1.36", "1.35", "1.33"];
+/// The minor versions that have a `go.mod` in `tests/kubeadm`. The first one is tested in full.
+pub(super) const MINORS: [&str; 4] = ["1.37", "1.36", "1.35", "1.33"];
 const MODULE: &str = "tests/kubeadm";
 pub(super) const NAMES: [&str; 6] =
     ["kubeadm", "kubelet", "kubectl", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
@@ -73,7 +73,11 @@ pub(super) fn build(context: &Context, minor: &str) -> Result<()> {
 
 /// The release line of etcd that this Kubernetes ships with (kubeadm's constants.go, `DefaultEtcdVersion`).
 fn etcd_line(minor: &str) -> &'static str {
-    if minor == "1.33" { "3.5" } else { "3.6" }
+    match minor {
+        "1.33" => "3.5",
+        "1.35" | "1.36" => "3.6",
+        _ => "3.7",
+    }
 }
 
 fn pinned(module: &str) -> Option<&str> {

@@ -36,7 +36,7 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
         bail!("real nodes cannot run here: {why}");
     }
     setup::everything(context)?.require_all()?;
-    parts(context)?;
+    parts(context, &kubernetes::MINORS)?;
     guests::everything(context)?;
     let mut listing = context.cargo(&["test"]);
     listing.args(PROGRAM.split(' ')).args(["--", "--ignored", "--list"]).args(arguments);
@@ -56,11 +56,19 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     ended
 }
 
+/// Builds what the nodes of one minor version need, and runs no test.
+pub(crate) fn build_only(context: &Context, minor: &str) -> Result<()> {
+    if !kubernetes::MINORS.contains(&minor) {
+        bail!("Kubernetes {minor} is not pinned in tests/kubeadm; hint: use one of {}", kubernetes::MINORS.join(", "));
+    }
+    parts(context, &[minor])
+}
+
 /// Builds the parts that are missing or out of date.
-fn parts(context: &Context) -> Result<()> {
+fn parts(context: &Context, minors: &[&str]) -> Result<()> {
     let _held = context.lock.hold()?;
     containerd::build(context)?;
-    for minor in kubernetes::MINORS {
+    for minor in minors {
         kubernetes::build(context, minor)?;
     }
     Ok(())
@@ -68,7 +76,7 @@ fn parts(context: &Context) -> Result<()> {
 
 /// Why the real nodes cannot be tested right away, or `None` if they can.
 pub(crate) fn lacking(context: &Context) -> Option<String> {
-    let there = || anyhow::Ok(containerd::is_there(context)? && kubernetes::is_there(context, "1.36")?);
+    let there = || anyhow::Ok(containerd::is_there(context)? && kubernetes::is_there(context, kubernetes::MINORS[0])?);
     let built =
         || (!there().unwrap_or(false)).then_some("Kubernetes and containerd are not built, or not as they are pinned now");
     unable().or_else(|| built().map(str::to_owned))

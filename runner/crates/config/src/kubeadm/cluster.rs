@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::keys::{self, Arguments};
+use super::certificates::CertificateSettings;
+use super::environment;
+use super::keys::{self, Argument, Arguments};
+use super::merged_args::{self, MergedUrls};
 use super::quantities::San;
 use super::reader::{Notice, Reader};
 use super::version::{DocumentVersion, KubernetesVersion};
@@ -14,6 +17,8 @@ const LEARNER_GATE: &str = "EtcdLearnerMode";
 /// The feature gate that makes the kubelet use its own node's API server, so that etcd has to join before the kubelet
 /// can register the node.
 const LOCAL_GATE: &str = "ControlPlaneKubeletLocalMode";
+/// The feature gate with which kubeadm runs etcd as a user of its own.
+const ROOTLESS_GATE: &str = "RootlessControlPlane";
 
 /// A cluster as its ClusterConfiguration describes it. What the document does not set is `None` or empty.
 #[derive(Clone, Debug)]
@@ -35,8 +40,15 @@ pub struct ClusterDocument {
     /// Extra arguments of etcd, without leading dashes. A name may occur several times. They are in the document's
     /// order, or, from a mapping, sorted by name as kubeadm does.
     pub extra_args: Vec<(String, String)>,
-    /// Extra variables in etcd's environment.
+    /// Extra arguments that add to a list of the node's own URLs. They are not in `extra_args`.
+    pub merged_urls: Vec<MergedUrls>,
+    /// Extra variables in etcd's environment, without those that have `valueFrom`.
     pub extra_envs: Vec<(String, String)>,
+    /// If a variable has `valueFrom`: all variables as a pod has them. They are in the document's
+    /// order, because a value can refer only to the variables before it.
+    pub pod_envs: Vec<serde_json::Value>,
+    /// How kubeadm creates certificates.
+    pub certificates: CertificateSettings,
     /// Extra names in the member's server certificate.
     pub server_sans: Vec<San>,
     /// Extra names in the member's peer certificate.
@@ -100,8 +112,11 @@ impl ClusterDocument {
         let under = |key| ["etcd", "local", key];
         let health = keys.api_server.unwrap_or_default().timeout_for_control_plane;
         let kubernetes_version = keys.kubernetes_version.filter(|text| !text.is_empty()).map(|text| text.parse());
-        let wrong_version = |what: String| reader.at(document, &["kubernetesVersion"], what);
         let text = |text: Option<String>| text.filter(|text| !text.is_empty());
+        let arguments = arguments(reader, document, &under("extraArgs"), version, local.extra_args)?;
+        let arguments = merged_args::resolve(reader, document, &under("extraArgs"), &arguments)?;
+        let variables = environment::read(reader, document, &under("extraEnvs"), local.extra_envs.unwrap_or_default())?;
+        let wrong_version = |what: String| reader.at(document, &["kubernetesVersion"], what);
         let cluster = Self {
             version,
             kubernetes_version: kubernetes_version.transpose().map_err(wrong_version)?,
@@ -110,8 +125,15 @@ impl ClusterDocument {
             data_dir: reader.folder(document, &under("dataDir"), local.data_dir)?,
             etcd_image_repository: text(local.image_repository),
             etcd_image_tag: text(local.image_tag),
-            extra_args: arguments(reader, document, &under("extraArgs"), version, local.extra_args)?,
-            extra_envs: environment(reader, document, &under("extraEnvs"), local.extra_envs)?,
+            extra_args: arguments.complete,
+            merged_urls: arguments.urls,
+            extra_envs: variables.literal,
+            pod_envs: variables.for_pod,
+            certificates: CertificateSettings {
+                algorithm: text(keys.encryption_algorithm),
+                validity: keys.certificate_validity_period,
+                ca_validity: keys.ca_certificate_validity_period,
+            },
             server_sans: sans(reader, document, &under("serverCertSANs"), local.server_cert_sans)?,
             peer_sans: sans(reader, document, &under("peerCertSANs"), local.peer_cert_sans)?,
             control_plane_health: reader.time(document, &["apiServer", "timeoutForControlPlane"], health)?,
@@ -121,6 +143,16 @@ impl ClusterDocument {
         let minor = cluster.kubernetes_version.as_ref().and_then(|version| version.minor);
         if let Some(notice) = minor.and_then(|minor| cluster.learner_gate_notice(reader.file, minor)) {
             reader.notices.push(notice);
+        }
+        if gates.get(ROOTLESS_GATE) == Some(&true) {
+            let what = "runner does not follow this gate: this node's etcd runs as root, not as kubeadm's user for etcd";
+            let how = "if etcd must not run as root, set this node up with kubeadm itself";
+            reader.notices.push(Notice::of(reader.at(document, &["featureGates", ROOTLESS_GATE], what).hint(how)));
+        }
+        if let Some(algorithm) = cluster.certificates.unsupported_algorithm() {
+            let what = format!("runner can neither create {algorithm} certificates nor connect with them");
+            let how = "if the cluster's certificates have such keys, set this node up with kubeadm itself";
+            reader.notices.push(Notice::of(reader.at(document, &["encryptionAlgorithm"], what).hint(how)));
         }
         Ok(cluster)
     }
@@ -132,12 +164,14 @@ fn arguments(
     path: &[&str],
     version: DocumentVersion,
     given: Option<Arguments>,
-) -> Result<Vec<(String, String)>, Diagnostic> {
-    let arguments = match (given, version) {
+) -> Result<Vec<Argument>, Diagnostic> {
+    let arguments: Vec<Argument> = match (given, version) {
         (None, _) => return Ok(Vec::new()),
         (Some(Arguments::Mapping(mut all)), DocumentVersion::V1Beta3) => {
             all.sort();
-            all
+            all.into_iter()
+                .map(|(name, value)| Argument { name: Some(name), value: Some(value), merge_method: None })
+                .collect()
         }
         (Some(Arguments::List(all)), DocumentVersion::V1Beta4) => all,
         (Some(Arguments::List(_)), DocumentVersion::V1Beta3) => {
@@ -150,7 +184,8 @@ fn arguments(
             return Err(reader.at(document, path, what).hint(how));
         }
     };
-    for (i, (name, _)) in arguments.iter().enumerate() {
+    for (i, argument) in arguments.iter().enumerate() {
+        let name = argument.name.as_deref().unwrap_or_default();
         let wrong = match name.strip_prefix('-') {
             _ if name.is_empty() => "the argument has no name".to_owned(),
             Some(_) => format!("{name:?} begins with a dash, but kubeadm adds the dashes itself"),
@@ -161,28 +196,6 @@ fn arguments(
         return Err(reader.at_item(document, path, i, name, wrong).hint(how));
     }
     Ok(arguments)
-}
-
-fn environment(
-    reader: &Reader<'_>,
-    document: &Node,
-    path: &[&str],
-    given: Option<Vec<keys::Environment>>,
-) -> Result<Vec<(String, String)>, Diagnostic> {
-    let mut all = Vec::new();
-    for (i, variable) in given.unwrap_or_default().into_iter().enumerate() {
-        let name = variable.name;
-        if name.is_empty() || name.contains(['=', '\0']) {
-            let what = format!("{name:?} is not a valid name for an environment variable");
-            return Err(reader.at_item(document, path, i, "", what).hint("use letters, digits and `_`"));
-        }
-        if variable.value_from.is_some() {
-            let what = format!("{name} uses `valueFrom`, but a static pod cannot read ConfigMaps or Secrets");
-            return Err(reader.at_item(document, path, i, "", what).hint("write the value itself in `value`"));
-        }
-        all.push((name, variable.value.unwrap_or_default()));
-    }
-    Ok(all)
 }
 
 fn sans(reader: &Reader<'_>, document: &Node, path: &[&str], given: Option<Vec<String>>) -> Result<Vec<San>, Diagnostic> {

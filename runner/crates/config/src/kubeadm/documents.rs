@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::cluster::ClusterDocument;
 use super::node::{NodeDocument, NodeKind};
 use super::reader::{Notice, Reader};
-use super::version::DocumentVersion;
+use super::version::{DocumentVersion, is_v1};
 use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
 
 const FORMAT: Format = Format::new("kubeadm configuration");
@@ -58,12 +58,14 @@ impl Documents {
     ///
     /// The same as [`read`](Self::read).
     pub fn of_bytes(path: &Path, bytes: &[u8], kind: NodeKind) -> Result<Self, Diagnostic> {
-        Reader { file: path, notices: Vec::new(), lenient: false }.documents(bytes, kind)
+        FORMAT.parse_with(bytes, |bytes| Reader { file: path, notices: Vec::new(), lenient: false }.documents(bytes, kind))
     }
 
     /// Like [`of_bytes`](Self::of_bytes), but an unknown or repeated key is a notice and not an error.
     pub(super) fn lenient(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        Reader { file: path, notices: Vec::new(), lenient: true }.documents(bytes, NodeKind::Join)
+        FORMAT.parse_with(bytes, |bytes| {
+            Reader { file: path, notices: Vec::new(), lenient: true }.documents(bytes, NodeKind::Join)
+        })
     }
 }
 
@@ -176,6 +178,7 @@ impl Reader<'_> {
         }
         let version = match DocumentVersion::ALL.into_iter().find(|known| known.name() == version) {
             Some(version) => version,
+            None if is_v1(document) => DocumentVersion::V1Beta4,
             None => return Err(self.unknown_version(api_version, version).at(version_at)),
         };
         match kind {
@@ -212,7 +215,7 @@ impl Reader<'_> {
                     .hint(format!("kubeadm {last} converts it: `kubeadm config migrate --old-config FILE --new-config NEW`"))
             }
             None => diagnostic(format!("this runner does not support `{api_version}`"))
-                .hint("it supports `kubeadm.k8s.io/v1beta3` and `kubeadm.k8s.io/v1beta4`"),
+                .hint("it supports `kubeadm.k8s.io/v1beta3`, `kubeadm.k8s.io/v1beta4` and `kubeadm.k8s.io/v1`"),
         }
     }
 }

@@ -65,9 +65,9 @@ mappings! {
         image_repository: Option<String>,
         feature_gates: Option<BTreeMap<String, bool>>,
         cluster_name: Unread,
-        encryption_algorithm: Unread,
-        certificate_validity_period: Unread,
-        ca_certificate_validity_period: Unread,
+        encryption_algorithm: Option<String>,
+        certificate_validity_period: Option<String>,
+        ca_certificate_validity_period: Option<String>,
     }
     NodeRegistration {
         name: Option<String>,
@@ -139,11 +139,28 @@ mappings! {
     Argument {
         name: Option<String>,
         value: Option<String>,
+        merge_method: Option<String>,
     }
     Environment {
         name: String,
         value: Option<String>,
-        value_from: Option<Unread>,
+        value_from: Option<ValueSource>,
+    }
+    ValueSource {
+        field_ref: Option<FieldRef>,
+        resource_field_ref: Option<ResourceFieldRef>,
+        config_map_key_ref: Option<Unread>,
+        secret_key_ref: Option<Unread>,
+        file_key_ref: Option<Unread>,
+    }
+    FieldRef {
+        api_version: Option<String>,
+        field_path: String,
+    }
+    ResourceFieldRef {
+        container_name: Option<String>,
+        resource: String,
+        divisor: Option<serde_json::Value>,
     }
 }
 
@@ -151,7 +168,7 @@ mappings! {
 /// version is known.
 pub(super) enum Arguments {
     Mapping(Vec<(String, String)>),
-    List(Vec<(String, String)>),
+    List(Vec<Argument>),
 }
 
 impl<'de> Deserialize<'de> for Arguments {
@@ -175,8 +192,8 @@ impl<'de> Deserialize<'de> for Arguments {
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Arguments, A::Error> {
                 let mut all = Vec::new();
-                while let Some(Argument { name, value }) = items.next_element()? {
-                    all.push((name.unwrap_or_default(), value.unwrap_or_default()));
+                while let Some(argument) = items.next_element()? {
+                    all.push(argument);
                 }
                 Ok(Arguments::List(all))
             }

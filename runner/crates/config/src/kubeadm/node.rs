@@ -45,6 +45,7 @@ pub struct NodeDocument {
     /// section `controlPlane`.
     pub control_plane: bool,
     /// The address of the API server on this node, which is also the address of the node's etcd member.
+    /// `0.0.0.0` and `::` ask for the address of the default route.
     pub advertise_address: Option<IpAddr>,
     /// The port of the API server on this node.
     pub bind_port: Option<u16>,

@@ -23,41 +23,47 @@ impl FromStr for GoDuration {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        const HOW: &str = "write a duration such as `90s`, `2m30s` or `1h`";
         const YEAR: f64 = 365.0 * 24.0 * 3600.0;
-        if text == "0" {
-            return Ok(Self(Duration::ZERO));
-        }
-        let mut rest = text;
-        let mut sum = 0.0_f64;
-        if rest.is_empty() {
-            return Err(format!("the duration is empty; {HOW}"));
-        }
-        if rest.starts_with('-') {
-            return Err(format!("{text:?} is negative; {HOW}"));
-        }
-        while !rest.is_empty() {
-            let digits = rest.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(rest.len());
-            let (number, tail) = rest.split_at(digits);
-            let letters = tail.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(tail.len());
-            let (unit, tail) = tail.split_at(letters);
-            let seconds = match unit {
-                "ns" => 1e-9,
-                "us" | "µs" | "μs" => 1e-6,
-                "ms" => 1e-3,
-                "s" => 1.0,
-                "m" => 60.0,
-                "h" => 3600.0,
-                "" => return Err(format!("{text:?} has a number without a unit; {HOW}")),
-                "d" => return Err(format!("{text:?} is in days, which kubeadm does not support; write hours: `24h`")),
-                _ => return Err(format!("{text:?} is not a duration; {HOW}")),
-            };
-            let number: f64 = number.parse().map_err(|_| format!("{text:?} is not a duration; {HOW}"))?;
-            sum += number * seconds;
-            rest = tail;
-        }
+        let sum = parse_seconds(text)?;
         if sum > YEAR { Err(format!("{text:?} is longer than a year")) } else { Ok(Self(Duration::from_secs_f64(sum))) }
     }
+}
+
+/// Parses one of Go's durations, of any length.
+pub(super) fn parse_seconds(text: &str) -> Result<f64, String> {
+    const HOW: &str = "write a duration such as `90s`, `2m30s` or `1h`";
+    if text == "0" {
+        return Ok(0.0);
+    }
+    let mut rest = text;
+    let mut sum = 0.0_f64;
+    if rest.is_empty() {
+        return Err(format!("the duration is empty; {HOW}"));
+    }
+    if rest.starts_with('-') {
+        return Err(format!("{text:?} is negative; {HOW}"));
+    }
+    while !rest.is_empty() {
+        let digits = rest.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(rest.len());
+        let (number, tail) = rest.split_at(digits);
+        let letters = tail.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(tail.len());
+        let (unit, tail) = tail.split_at(letters);
+        let seconds = match unit {
+            "ns" => 1e-9,
+            "us" | "µs" | "μs" => 1e-6,
+            "ms" => 1e-3,
+            "s" => 1.0,
+            "m" => 60.0,
+            "h" => 3600.0,
+            "" => return Err(format!("{text:?} has a number without a unit; {HOW}")),
+            "d" => return Err(format!("{text:?} is in days, which kubeadm does not support; write hours: `24h`")),
+            _ => return Err(format!("{text:?} is not a duration; {HOW}")),
+        };
+        let number: f64 = number.parse().map_err(|_| format!("{text:?} is not a duration; {HOW}"))?;
+        sum += number * seconds;
+        rest = tail;
+    }
+    Ok(sum)
 }
 
 impl<'de> Deserialize<'de> for GoDuration {
@@ -115,10 +121,6 @@ pub(super) fn address(text: &str) -> Result<IpAddr, (String, String)> {
         }
         Err(_) => return Err((format!("{text:?} is not an IP address"), how())),
     };
-    if ip.is_unspecified() {
-        let why = format!("{text:?} lets kubeadm choose the address, but etcd's certificates and URLs need a specific one");
-        return Err((why, "write this node's own address".to_owned()));
-    }
     Ok(ip)
 }
 

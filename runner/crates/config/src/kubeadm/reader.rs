@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::quantities::GoDuration;
 use super::since;
-use super::version::DocumentVersion;
+use super::version::{DocumentVersion, is_v1};
 use crate::document::{Content, Diagnostic, Node};
 
 /// Something in a file that the operator should know of.
@@ -42,13 +42,19 @@ impl Reader<'_> {
             let what = "`metadata` is not used, as a kubeadm document has none";
             self.notices.push(Notice::of(Diagnostic::of_file(self.file, what).at(metadata)));
         }
-        if !self.lenient {
-            return document.decode(self.file);
+        if !self.lenient && !is_v1(&document) {
+            return document.decode(self.file).map_err(|mut diagnostic| {
+                // Do not suggest a key that only v1 has.
+                diagnostic.hints.iter_mut().for_each(|hint| *hint = hint.replace(", mergeMethod", ""));
+                diagnostic
+            });
         }
         loop {
             match document.decode_or_unknown(self.file) {
                 Ok(decoded) => return Ok(decoded),
-                Err((diagnostic, unknown)) if unknown && document.remove(&diagnostic) => {
+                Err((diagnostic, unknown))
+                    if unknown && (self.lenient || may_be_new(&diagnostic)) && document.remove(&diagnostic) =>
+                {
                     self.notices.push(Notice::of(Diagnostic { hints: Vec::new(), ..*diagnostic }));
                 }
                 Err((diagnostic, _)) => return Err(*diagnostic),
@@ -107,6 +113,12 @@ impl Reader<'_> {
             other => Ok(other),
         }
     }
+}
+
+/// Whether an unknown key may be one that a later kubeadm has added to `v1`, and that the member can
+/// do without: it is not about etcd, and is no misspelling of a known key.
+fn may_be_new(unknown: &Diagnostic) -> bool {
+    !unknown.path.starts_with("etcd") && !unknown.hints.iter().any(|hint| hint.starts_with("did you mean"))
 }
 
 impl Notice {

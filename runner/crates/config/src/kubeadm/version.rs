@@ -3,12 +3,15 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::document::Node;
+
 /// The version of a document's format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DocumentVersion {
     /// `kubeadm.k8s.io/v1beta3`: Kubernetes 1.22 to 1.36, deprecated since 1.31.
     V1Beta3,
-    /// `kubeadm.k8s.io/v1beta4`: Kubernetes 1.31 and newer.
+    /// `kubeadm.k8s.io/v1beta4`: Kubernetes 1.31 and newer. Also stands for `kubeadm.k8s.io/v1`,
+    /// which only adds keys.
     V1Beta4,
 }
 
@@ -61,6 +64,11 @@ impl FromStr for KubernetesVersion {
             false => Err(format!("{text:?} is not a Kubernetes version: write it as `v1.33.2`")),
         }
     }
+}
+
+/// Whether this is a document of `kubeadm.k8s.io/v1`.
+pub(super) fn is_v1(document: &Node) -> bool {
+    document.get("apiVersion").and_then(Node::text) == Some("kubeadm.k8s.io/v1")
 }
 
 #[cfg(test)]

@@ -15,6 +15,9 @@ pub struct Version {
 }
 
 impl Version {
+    /// The newest release line that runner is tested with.
+    pub const NEWEST_TESTED_LINE: (u32, u32) = (3, 7);
+
     /// Parses `3.5.16`, `v3.5.16` or `3.7.0-rc.1`. Returns `None` for anything else.
     pub fn parse(text: &str) -> Option<Self> {
         let plain = text.trim().trim_start_matches('v').split(['-', '+']).next()?;
@@ -26,6 +29,17 @@ impl Version {
     /// Returns the release line: major and minor version.
     pub fn line(self) -> (u32, u32) {
         (self.major, self.minor)
+    }
+
+    /// Returns a warning if this release line is newer than the tested ones.
+    pub fn warn_if_untested(self) -> Option<String> {
+        let (major, minor) = Self::NEWEST_TESTED_LINE;
+        (self.line() > Self::NEWEST_TESTED_LINE).then(|| {
+            format!(
+                "etcd {self} is not tested with this runner: the rules of {major}.{minor} are \
+                 applied, and no member begins with a copy"
+            )
+        })
     }
 }
 

@@ -422,6 +422,7 @@ fn version_findings(view: &View, ours: Option<MemberId>, version: Option<&str>, 
         .filter_map(|m| Some((m.member.label(), Version::parse(&m.status.as_ref().ok()?.version)?)))
         .collect();
     findings.extend(versions::judge(&members, version.and_then(Version::parse)));
+    findings.extend(versions::find_untested(view, version));
 }
 
 #[cfg(test)]

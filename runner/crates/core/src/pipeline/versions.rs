@@ -94,6 +94,30 @@ const ASIDES: &[Aside] = &[
         what: "cannot promote a learner after a member update (etcd#21694; runner never updates one)",
         fixed: 12,
     },
+    // server/etcdserver/api/snap/db.go
+    Aside {
+        line: (3, 7),
+        patches: 0..=1,
+        what: "can lose a received snapshot in a power cut after a join without a copy",
+        fixed: 2,
+    },
+    // server/etcdserver/raft.go
+    Aside { line: (3, 7), patches: 0..=2, what: "sends the raft messages of a batch in reverse order", fixed: 3 },
+    // server/etcdserver/apply/apply.go
+    Aside { line: (3, 7), patches: 0..=3, what: "panics on v2 log entries that 3.5 has written", fixed: 4 },
+    // server/storage/backend/backend.go
+    Aside {
+        line: (3, 6),
+        patches: 0..=17,
+        what: "can bring the old database back in a crash after a defragmentation",
+        fixed: 18,
+    },
+    Aside {
+        line: (3, 7),
+        patches: 0..=4,
+        what: "can bring the old database back in a crash after a defragmentation",
+        fixed: 5,
+    },
 ];
 
 /// Returns one finding for each version that has such defects. With one finding for each defect, the report on an old
@@ -114,6 +138,21 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
         })
     };
     versions.into_iter().filter_map(known).collect()
+}
+
+/// Returns one warning for each version, of a member or of the newcomer, that is newer than the
+/// tested ones.
+pub(super) fn find_untested(view: &View, newcomer: Option<&str>) -> Vec<Finding> {
+    let members = view.members.iter().filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str()));
+    let versions: std::collections::BTreeSet<Version> = members.chain(newcomer).filter_map(Version::parse).collect();
+    let finding = |message| Finding {
+        severity: Severity::Warning,
+        code: "version-untested".to_owned(),
+        message,
+        remedy: Some("use a newer runner if there is one".to_owned()),
+        member: None,
+    };
+    versions.into_iter().filter_map(Version::warn_if_untested).map(finding).collect()
 }
 
 /// Refuses a new member while a downgrade is enabled. etcd then starts one of neither version
@@ -192,12 +231,12 @@ mod tests {
     #[test]
     fn skew_and_traps() {
         assert_eq!(codes(&["3.5.35", "3.5.35"], "3.5.35"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.5.35"], "3.6.16"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.5.35", "3.6.16"], "3.5.35"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.6.16"], "3.5.35"), ["version-skew"]);
-        assert_eq!(codes(&["3.4.44"], "3.6.16"), ["version-skew"]);
+        assert_eq!(codes(&["3.5.35"], "3.6.18"), [] as [&str; 0]);
+        assert_eq!(codes(&["3.5.35", "3.6.18"], "3.5.35"), [] as [&str; 0]);
+        assert_eq!(codes(&["3.6.18"], "3.5.35"), ["version-skew"]);
+        assert_eq!(codes(&["3.4.44"], "3.6.18"), ["version-skew"]);
         assert_eq!(codes(&["3.5.16"], "3.5.35"), ["promotion-not-persisted", "version-defects"]);
-        assert_eq!(codes(&["3.6.16"], "3.6.2"), ["promotion-replay", "version-defects"]);
+        assert_eq!(codes(&["3.6.18"], "3.6.2"), ["promotion-replay", "version-defects"]);
         assert_eq!(codes(&["3.5.25"], "3.5.25"), ["version-defects"]);
     }
 
@@ -211,6 +250,6 @@ mod tests {
         for issue in ["etcd#15096", "etcd#20896", "etcd#21694"] {
             assert!(finding.message.contains(issue), "{}", finding.message);
         }
-        assert!(judge(&[], Version::parse("3.7.3")).is_empty());
+        assert!(judge(&[], Version::parse("3.7.5")).is_empty());
     }
 }

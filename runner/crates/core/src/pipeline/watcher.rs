@@ -16,6 +16,7 @@ use super::absent::Presence;
 use super::quiet::{self, Quiet};
 use super::removal::makes_way;
 use super::selection::{FRESH, LeftAlone, STALE, Selection};
+use super::versions::find_untested;
 use super::{Absent, Consent, JoinLock, NodeSource, Selector};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
@@ -105,6 +106,8 @@ pub struct Watcher {
     lost: Option<(Member, Option<Moment>)>,
     /// Why the cluster could not be read, or `None` if it could.
     silent: Option<Reason>,
+    /// The warnings about untested versions that were reported.
+    version_warnings: BTreeSet<String>,
 }
 
 /// What is known about a learner that has no vote yet.
@@ -156,6 +159,7 @@ impl Watcher {
             learners,
             list,
             lost: None,
+            version_warnings: BTreeSet::new(),
             silent: None,
         }
     }
@@ -328,6 +332,11 @@ impl Watcher {
         let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
         let view = View::observe_only(cluster, &endpoints, self.cluster).await?;
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
+        for finding in find_untested(&view, None) {
+            if self.version_warnings.insert(finding.message.clone()) {
+                tell(finding.message);
+            }
+        }
         if !self.any(&view.list(), tell).await {
             return Ok(None);
         }

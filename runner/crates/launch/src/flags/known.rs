@@ -203,8 +203,17 @@ const GATES: &[(u32, &str)] = &[
     (7, "PriorityRequest"),
 ];
 
+/// The newest minor version in the lists above.
+const NEWEST_LISTED_MINOR: u32 = 7;
+
+/// The flags whose removal that version announces for the next one.
+const ANNOUNCED_REMOVALS: [&str; 2] = ["max-snapshots", "v2-deprecation"];
+
 /// Whether etcd 3.`minor` has this flag.
 pub fn has_flag(minor: u32, flag: &str) -> bool {
+    if minor > NEWEST_LISTED_MINOR {
+        return has_flag(NEWEST_LISTED_MINOR, flag) && !ANNOUNCED_REMOVALS.contains(&flag);
+    }
     FLAGS.iter().any(|(minors, flags)| minors.contains(&minor) && flags.contains(&flag))
 }
 
@@ -218,12 +227,15 @@ pub(crate) fn check(arguments: &[String], minor: u32) -> Result<(), Problem> {
     // A negative number is the value of the flag before it.
     let is_flag = |flag: &&str| !flag.starts_with(|c: char| c.is_ascii_digit());
     let mut flags = arguments.iter().filter_map(|argument| name(argument)).filter(is_flag);
-    if let Some(flag) = flags.find(|flag| !has_flag(minor, flag)) {
+    // A later version may have flags and gates that no list has.
+    let is_listed = minor <= NEWEST_LISTED_MINOR;
+    let may_be_new = |flag: &str| !is_listed && FLAGS.iter().all(|(_, flags)| !flags.contains(&flag));
+    if let Some(flag) = flags.find(|flag| !has_flag(minor, flag) && !may_be_new(flag)) {
         return Err(refuse(format!("etcd 3.{minor} has no flag --{flag}"), &[HINT]));
     }
     let gates = values(arguments, "feature-gates").flat_map(|gates| gates.split(','));
     let unknown = gates.map(|gate| gate.split('=').next().unwrap_or_default().trim()).find(|gate| !has_gate(minor, gate));
-    match unknown.filter(|gate| !gate.is_empty()) {
+    match unknown.filter(|gate| is_listed && !gate.is_empty()) {
         Some(gate) => Err(refuse(format!("etcd 3.{minor} has no feature gate {gate}"), &[HINT])),
         None => Ok(()),
     }

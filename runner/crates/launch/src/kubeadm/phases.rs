@@ -1,13 +1,13 @@
 //! The phases of `kubeadm join`, version by version.
 //!
 //! Taken from `cmd/kubeadm/app/cmd/join.go`, `cmd/phases/join/controlplanejoin.go` and `features/features.go` of 1.29
-//! to 1.37. The tests compare them with what the real 1.33, 1.35 and 1.36 report, which is recorded in
+//! to 1.38. The tests compare them with what the real 1.33 and 1.35 to 1.37 report, which is recorded in
 //! `tests/kubeadm/`.
 
 /// The minor version of the oldest Kubernetes 1 whose phases are known.
 pub const OLDEST: u32 = 29;
 /// The minor version of the newest one.
-pub const NEWEST: u32 = 36;
+pub const NEWEST: u32 = 38;
 
 /// kubeadm's own check of the etcd members. It asks every member, even if a majority is enough, so runner's check
 /// replaces it.
@@ -18,8 +18,24 @@ pub(super) const KUBELET_START: &str = "kubelet-start";
 const ETCD_JOIN: &str = "etcd-join";
 const KUBELET_WAIT: &str = "kubelet-wait-bootstrap";
 const CONTROL_PLANE_JOIN: &str = "control-plane-join";
-const ETCD_IN_CONTROL_PLANE_JOIN: &str = "control-plane-join/etcd";
+pub(super) const ETCD_IN_CONTROL_PLANE_JOIN: &str = "control-plane-join/etcd";
 const WAIT_CONTROL_PLANE: &str = "wait-control-plane";
+
+/// The phases that `kubeadm join --help` of the newest known version lists, in order.
+pub(super) const LISTED_BY_NEWEST: [&str; 12] = [
+    PREFLIGHT,
+    PREPARE,
+    "control-plane-prepare/download-certs",
+    "control-plane-prepare/certs",
+    "control-plane-prepare/kubeconfig",
+    "control-plane-prepare/control-plane",
+    KUBELET_START,
+    ETCD_JOIN,
+    KUBELET_WAIT,
+    CONTROL_PLANE_JOIN,
+    "control-plane-join/mark-control-plane",
+    WAIT_CONTROL_PLANE,
+];
 
 /// A version of kubeadm whose phases are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -66,6 +66,17 @@ impl Plan {
         let before = [phases::PREFLIGHT, phases::PREPARE, phases::KUBELET_START];
         Self { lines: vec![input.kubeadm(Part::Prepare, &before), input.member(), input.finish()] }
     }
+
+    /// Gives kubeadm's commands these arguments in place of `--config`.
+    #[must_use]
+    pub fn with_kubeadm_arguments(mut self, arguments: &[String]) -> Self {
+        for line in self.lines.iter_mut().filter(|line| !matches!(line.part, Part::Check | Part::Member)) {
+            if let Some(at) = line.words.iter().position(|word| word.starts_with("--config=")) {
+                line.words.splice(at..=at, arguments.iter().cloned());
+            }
+        }
+        self
+    }
 }
 
 impl PlanInput<'_> {

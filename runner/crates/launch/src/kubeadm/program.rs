@@ -2,13 +2,14 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use serde::Deserialize;
 use tokio::process::Command;
 
 use super::phases::{Known, NEWEST, OLDEST};
+use super::probe;
 use runner_core::pipeline::{Failure, Outcome};
 
 /// How long kubeadm may take to answer. It usually takes about 100 ms, but a slow disk may need longer to load it.
@@ -35,26 +36,40 @@ pub struct Version {
 }
 
 impl Program {
-    /// Asks the program for its version.
+    /// Asks the program for its version, and one that is newer than the known ones for its phases.
     ///
     /// # Errors
     ///
-    /// Fails if the program cannot be run, does not answer as kubeadm does, or is a version whose phases are not known.
+    /// Fails if the program cannot be run, does not answer as kubeadm does, is too old, or has other phases.
     pub async fn ask(path: &Path) -> Result<Self, Failure> {
         let bad = |what: String| Failure::new(Outcome::BadInput, what);
         let said = ask(path, &["version", "-o", "json"]).await?;
         let version = Version::of_json(&said).ok_or_else(|| {
             bad(format!("{} does not report a kubeadm version", path.display())).hint("set kubeadm's path with --kubeadm")
         })?;
-        let known = Known::minor(version.minor).ok_or_else(|| {
-            bad(format!(
-                "{} is kubeadm {version}, but runner knows only the phases of 1.{OLDEST} to 1.{NEWEST}",
+        let known = Known::minor(version.minor.min(NEWEST)).ok_or_else(|| {
+            bad(format!("{} is kubeadm {version}, but runner needs 1.{OLDEST} or later", path.display()))
+                .hint("nothing was changed; join this node with `kubeadm join` itself")
+        })?;
+
+        let program = Self { path: path.to_owned(), version, known };
+        if program.is_untested()
+            && let Some(difference) = probe::find_difference(path, known).await?
+        {
+            let version = &program.version;
+            return Err(bad(format!(
+                "{} is kubeadm {version}, whose join differs from that of 1.{NEWEST}: {difference}",
                 path.display()
             ))
-            .hint("an unknown version may join etcd in another phase, and etcd would then join twice: nothing was changed")
-            .hint("use a kubeadm version that runner knows, or a runner version that knows this kubeadm")
-        })?;
-        Ok(Self { path: path.to_owned(), version, known })
+            .hint("it may join etcd in another phase, and etcd would then join twice: nothing was changed")
+            .hint("use a runner version that knows this kubeadm, or `kubeadm join` itself"));
+        }
+        Ok(program)
+    }
+
+    /// Whether this version is newer than the known ones. It may then have new hidden phases.
+    pub fn is_untested(&self) -> bool {
+        self.version.minor > NEWEST
     }
 
     /// Returns the etcd image that this kubeadm chooses for a version of Kubernetes and a registry. Asks only the
@@ -75,22 +90,30 @@ impl Program {
 }
 
 /// Runs the program with these arguments and returns its standard output.
-async fn ask(path: &Path, arguments: &[&str]) -> Result<String, Failure> {
-    let shown = format!("{} {}", path.display(), arguments.join(" "));
-    let failed =
-        |why: String| Failure::new(Outcome::BadInput, format!("`{shown}` {why}")).hint("set kubeadm's path with --kubeadm");
-    let mut command = Command::new(path);
-    command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
-    let output = tokio::time::timeout(LIMIT, command.output())
-        .await
-        .map_err(|_| failed(format!("did not answer within {}", humantime::format_duration(LIMIT))))?
-        .map_err(|error| failed(format!("cannot be run: {error}")))?;
+pub(super) async fn ask(path: &Path, arguments: &[&str]) -> Result<String, Failure> {
+    let output = run(path, arguments).await?;
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
         let last = said.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("it printed no error").trim().to_owned();
-        return Err(failed(format!("failed ({}): {last}", output.status)));
+        return Err(describe_failure(path, arguments, &format!("failed ({}): {last}", output.status)));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Runs the program with these arguments, and returns its output whatever its exit status is.
+pub(super) async fn run(path: &Path, arguments: &[&str]) -> Result<Output, Failure> {
+    let failed = |why: String| describe_failure(path, arguments, &why);
+    let mut command = Command::new(path);
+    command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
+    tokio::time::timeout(LIMIT, command.output())
+        .await
+        .map_err(|_| failed(format!("did not answer within {}", humantime::format_duration(LIMIT))))?
+        .map_err(|error| failed(format!("cannot be run: {error}")))
+}
+
+fn describe_failure(path: &Path, arguments: &[&str], why: &str) -> Failure {
+    Failure::bad_input(format!("`{} {}` {why}", path.display(), arguments.join(" ")))
+        .hint("set kubeadm's path with --kubeadm")
 }
 
 impl Version {

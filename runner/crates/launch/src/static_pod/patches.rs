@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{flags, refuse};
-use runner_core::Problem;
+use runner_config::document::{Format, MAX_SIZE};
+use runner_core::{Problem, user_file};
 
 mod strategic;
 
@@ -35,6 +36,12 @@ pub struct PodPatch {
 }
 
 impl PodPatch {
+    /// Creates a patch that gives etcd exactly these variables, each written as in a pod.
+    pub fn with_environment(variables: &[Value]) -> Self {
+        let operations = serde_json::json!([{ "op": "add", "path": "/spec/containers/0/env", "value": variables }]);
+        Self { file: PathBuf::from("etcd.local.extraEnvs/etcd+json.json"), text: operations.to_string() }
+    }
+
     /// Reads the patches for etcd in this folder, in the order in which they are applied.
     ///
     /// # Errors
@@ -42,7 +49,10 @@ impl PodPatch {
     pub fn read_all(folder: &Path) -> Result<Vec<Self>, Problem> {
         let unreadable = |e: io::Error| refuse(format!("cannot read the patches in {}: {e}", folder.display()), &[]);
         let of_etcd = |file: &PathBuf| kind(&name(file)).is_some();
-        let read = |file: PathBuf| Ok(Self { text: fs::read_to_string(&file)?, file });
+        let read = |file: PathBuf| match user_file::read_text(&file, MAX_SIZE) {
+            Ok(text) => Ok(Self { file, text }),
+            Err(error) => Err(io::Error::other(format!("{}: {error}", name(&file)))),
+        };
         files(folder)
             .map_err(unreadable)?
             .into_iter()
@@ -62,15 +72,15 @@ fn name(file: &Path) -> String {
 /// # Errors
 /// Names the first one that cannot be applied, or what the patches must leave to runner.
 pub(super) fn apply(pod: &Pod, patches: &[PodPatch]) -> Result<Pod, Problem> {
-    let Some(folder) = patches.first().and_then(|patch| patch.file.parent()) else { return Ok(pod.clone()) };
+    let Some(folder) = patches.last().and_then(|patch| patch.file.parent()) else { return Ok(pod.clone()) };
     let mut patched = serde_json::to_value(pod).map_err(|e| refuse(format!("the pod cannot be patched: {e}"), &[]))?;
     for PodPatch { file, text } in patches.iter().filter(|patch| !patch.text.is_empty()) {
         let failed =
             |why: String| refuse(format!("the patch {} cannot be applied to etcd's pod: {why}", file.display()), &[]);
         let Some(kind) = kind(&name(file)) else { continue };
         let kind = kind.map_err(|why| failed(why.to_owned()))?;
-        let documents: Vec<Value> = serde_saphyr::from_multiple(text).map_err(|e| failed(e.to_string()))?;
-        for document in documents.into_iter().filter(|document| !document.is_null()) {
+        let documents = Format::new("patch").kubernetes_yaml(name(file).as_ref(), text.as_bytes());
+        for document in documents.map_err(|e| Problem { message: failed(e.to_string()).message, hints: e.hints })? {
             one(&mut patched, kind, document).map_err(failed)?;
         }
     }

@@ -22,6 +22,7 @@ mod seeded;
 mod silent;
 mod standby;
 mod suspended;
+mod untested_versions;
 mod unwell;
 mod watch;
 mod watch_nodes;

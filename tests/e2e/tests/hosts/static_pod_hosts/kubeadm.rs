@@ -11,6 +11,11 @@ use serde_json::{Value, json};
 
 use super::site::{Site, done};
 
+mod addresses;
+mod later_versions;
+mod printed_line;
+mod settings;
+
 /// kubeadm's phases in a whole join, in order. None of them is run twice, and none is about etcd.
 const WHOLE: [&str; 6] = [
     "preflight",
@@ -80,6 +85,17 @@ impl Scene {
         Spawned::start(self.site.machines[self.joiner].host.command(&command))
     }
 
+    /// Runs a command with further arguments on the joining host, whose kubelet stays down.
+    async fn run(&self, mut command: Command, more: &[&str]) -> Finished {
+        command.args(more);
+        done(self.site.machines[self.joiner].host.command(&command)).await
+    }
+
+    /// Changes the joining host's network.
+    async fn run_ip(&self, arguments: &str) {
+        self.run(Command::new("ip"), &arguments.split(' ').collect::<Vec<_>>()).await.expect_code(0);
+    }
+
     /// Does what the node's kubelet does: it runs once kubeadm has started it, and registers the node as soon as it
     /// can. Never returns.
     async fn live(&self) {
@@ -134,6 +150,11 @@ impl Scene {
     }
 }
 
+#[track_caller]
+fn assert_says(ended: &Finished, text: &str) {
+    assert!(ended.stderr.contains(text) || ended.stdout.contains(text), "no {text:?} in {ended:?}");
+}
+
 async fn a_whole_join(minor: u32) {
     let scene = Scene::set(minor).await;
     let ended = scene.end(scene.start()).await.expect_code(0);
@@ -156,7 +177,7 @@ async fn kubeadm_and_runner_make_a_node_together() {
 #[tokio::test]
 async fn also_where_the_kubelet_waits_for_its_own_node_s_etcd() {
     if in_a_network_of_its_own() {
-        a_whole_join(36).await;
+        a_whole_join(37).await;
     }
 }
 

@@ -8,7 +8,7 @@ fn texts_that_are_no_yaml() {
     kubeadm.yaml:4:2: not valid YAML: tabs disallowed within this context (block indentation)
     hint: YAML does not allow tabs for indentation: use spaces
     ");
-    says!(init("skipPhases: [\n"), @"kubeadm.yaml:4:1: not valid YAML: while parsing a node, did not find expected node content");
+    says!(init("skipPhases: [\n"), @"kubeadm.yaml:3:13: not valid YAML: unclosed bracket '['");
     says!(init("nodeRegistration: {name: a}\nnodeRegistration: {}\n"), @"kubeadm.yaml:4:1: the key `nodeRegistration` is given twice");
     says!(cluster("etcd: {local: {dataDir: /a, dataDir: /b}}\n"), @"kubeadm.yaml:3:29: the key `dataDir` is given twice");
     says!(b"\xff\xfe", @r"
@@ -113,14 +113,9 @@ fn names_and_addresses() {
     kubeadm.yaml:3:38: localAPIEndpoint.advertiseAddress: "10.0.0" is not an IP address
     hint: write an address such as 10.0.0.1 or fd00::1
     "#);
-    says!(at("0.0.0.0"), @r#"
-    kubeadm.yaml:3:38: localAPIEndpoint.advertiseAddress: "0.0.0.0" lets kubeadm choose the address, but etcd's certificates and URLs need a specific one
-    hint: write this node's own address
-    "#);
-    says!(at("::"), @r#"
-    kubeadm.yaml:3:38: localAPIEndpoint.advertiseAddress: "::" lets kubeadm choose the address, but etcd's certificates and URLs need a specific one
-    hint: write this node's own address
-    "#);
+    for unspecified in ["0.0.0.0", "::"] {
+        assert_eq!(read(at(unspecified)).unwrap().node.unwrap().advertise_address, unspecified.parse().ok());
+    }
     assert!(read(at("fd00::1")).is_ok());
     says!(init("localAPIEndpoint: {bindPort: 70000}\n"), @r"
     kubeadm.yaml:3:30: localAPIEndpoint.bindPort: 70000 is not a valid port

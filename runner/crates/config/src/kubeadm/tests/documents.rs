@@ -52,7 +52,7 @@ fn unknown_ones() {
     ");
     says!(document("v1beta5", "InitConfiguration", ""), @r"
     kubeadm.yaml:1:13: this runner does not support `kubeadm.k8s.io/v1beta5`
-    hint: it supports `kubeadm.k8s.io/v1beta3` and `kubeadm.k8s.io/v1beta4`
+    hint: it supports `kubeadm.k8s.io/v1beta3`, `kubeadm.k8s.io/v1beta4` and `kubeadm.k8s.io/v1`
     ");
     says!(document("v1beta2", "ClusterConfiguration", ""), @r"
     kubeadm.yaml:1:13: `kubeadm.k8s.io/v1beta2` is too old for runner and for every kubeadm that it supports

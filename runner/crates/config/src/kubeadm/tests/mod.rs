@@ -9,6 +9,7 @@ mod any_text;
 mod diagnostics;
 mod documents;
 mod good;
+mod recent;
 
 fn read(text: impl AsRef<[u8]>) -> Result<Documents, Diagnostic> {
     read_for(NodeKind::Join, text)

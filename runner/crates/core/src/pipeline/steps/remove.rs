@@ -10,6 +10,7 @@ use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::removal::remove_down;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Reversible as _, begin, fail, finish};
+use crate::pipeline::versions::find_untested;
 use crate::pipeline::{Failure, Finding, Interrupt, Purpose, removable, remove, remove_absent};
 use crate::terms::{Outcome, Severity, Step};
 
@@ -61,6 +62,7 @@ async fn check(run: &mut Run, member: &Member) -> Result<String, Failure> {
     if view.get(member.id).is_none() {
         return Err(Failure::new(Outcome::Overtaken, format!("{} was removed by somebody else", member.label())));
     }
+    findings::tell_all(run, &find_untested(&view, None), &mut Counts::default());
     // During an election nobody can tell. The removal itself waits for the leader, and looks again.
     if view.leader_view().is_some() {
         removable(&view, member.id)?;

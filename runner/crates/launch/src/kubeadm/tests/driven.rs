@@ -181,9 +181,9 @@ async fn the_program_is_asked_for_its_version_and_its_image() {
         failure.message.replace(&folder.path().display().to_string(), "FOLDER")
     };
     says("v1.28.9");
-    insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm is kubeadm v1.28.9, but runner knows only the phases of 1.29 to 1.36");
+    insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm is kubeadm v1.28.9, but runner needs 1.29 or later");
     says("v1.99.0");
-    insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm is kubeadm v1.99.0, but runner knows only the phases of 1.29 to 1.36");
+    insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm is kubeadm v1.99.0, whose join differs from that of 1.38: `kubeadm join --help` lists no phases");
     script(folder.path(), "echo hello\n");
     insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm does not report a kubeadm version");
     script(folder.path(), "echo 'no way' >&2\nexit 1\n");

@@ -94,7 +94,7 @@ fn the_kubelet_s_local_mode_by_version_and_gate() {
     ] {
         assert_eq!((local(minor, Some(false)), local(minor, None), local(minor, Some(true))), (off, unset, on), "1.{minor}");
     }
-    assert!(Known::minor(28).is_none() && Known::minor(37).is_none());
+    assert!(Known::minor(28).is_none() && Known::minor(39).is_none());
 }
 
 #[test]

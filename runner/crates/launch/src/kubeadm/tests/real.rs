@@ -2,7 +2,7 @@
 
 use super::*;
 
-const KEPT: [u32; 3] = [33, 35, 36];
+const KEPT: [u32; 4] = [33, 35, 36, 37];
 
 #[test]
 fn the_phases_are_those_of_its_help() {

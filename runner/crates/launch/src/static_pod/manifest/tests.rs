@@ -216,12 +216,9 @@ fn loopback_is_listened_on_once() {
 fn what_the_pod_cannot_see_is_refused() {
     let mut scattered = config("3.6.5");
     if let Some(tls) = &mut scattered.member.tls {
-        tls.ca = "/elsewhere/ca.crt".into();
+        tls.ca = "/ca.crt".into();
     }
-    assert_eq!(
-        written(&scattered, "3.6.5", true).unwrap_err().message,
-        "the certificates are in several folders (/elsewhere, /etc/kubernetes/pki/etcd), but the pod mounts only one"
-    );
+    assert_eq!(written(&scattered, "3.6.5", true).unwrap_err().message, "the pod cannot mount the folder of /ca.crt");
 }
 
 /// A flag that one of the recorded configurations passes to etcd as an extra argument. runner has an option of its own
@@ -322,7 +319,7 @@ fn lines_apart(a: &str, b: &str) -> Vec<String> {
 /// The patches make the same of our manifest as of kubeadm's: what differs between the two is what differs without them.
 #[test]
 fn patches_are_applied_as_kubeadm_applies_them() {
-    for minor in ["v1.33", "v1.35", "v1.36"] {
+    for minor in ["v1.33", "v1.35", "v1.36", "v1.37"] {
         let plain = kubeadms(minor, "v1beta4-ipv6.etcd.yaml");
         let ours = ours_like(&plain, Some(recorded().join("patches")));
         let theirs = kubeadms(minor, "v1beta4-patched.etcd.yaml");
@@ -366,8 +363,12 @@ fn it_is_what_real_kubeadm_writes_but_for_the_comment_and_the_startup_probe() {
         "+ - --experimental-watch-progress-notify-interval=5s",
         "- - --watch-progress-notify-interval=5s",
     ];
-    for minor in ["v1.35", "v1.36"] {
+    for minor in ["v1.35", "v1.36", "v1.37"] {
         for name in ["v1beta3-ipv4.etcd.yaml", "v1beta4-ipv4.etcd.yaml", "v1beta4-ipv6.etcd.yaml"] {
+            // 1.37 reads no v1beta3.
+            if minor == "v1.37" && name.starts_with("v1beta3") {
+                continue;
+            }
             let moved = MOVED.iter().filter(|_| name == "v1beta4-ipv4.etcd.yaml").copied();
             let older = older.iter().filter(|_| (minor, name) == ("v1.36", "v1beta3-ipv4.etcd.yaml")).copied();
             let flags = [comment].into_iter().chain(moved).chain(older);
