@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
+use super::certificate_args::CertificateArgs;
 use super::defaults::Defaults;
 use super::etcd_user::User;
 use super::kubernetes_args::{Found, KubernetesArgs, answers, discovered};
@@ -19,8 +20,9 @@ use super::urls::endpoint;
 use crate::cluster::etcd::EtcdCluster;
 use crate::config::clusters::ClusterEntry;
 use crate::kubernetes::KubernetesSettings;
+use crate::launch::MEMBER_FILES_HINT;
 use crate::pipeline::Failure;
-use crate::pki::{Pki, PkiError};
+use crate::pki::{GivenFiles, Pki, PkiError};
 use crate::tls::{ClientTls, TlsError};
 
 /// Arguments about the cluster.
@@ -48,13 +50,13 @@ pub(super) struct TrustArgs {
     #[arg(long, value_name = "DIR")]
     pub(super) pki_dir: Option<PathBuf>,
     /// The CA that signed the members' server certificates, instead of the one in the pki folder
-    #[arg(long, env = "ETCDCTL_CACERT", value_name = "FILE")]
+    #[arg(long, env = unless_empty("ETCDCTL_CACERT"), value_name = "FILE")]
     pub(super) cacert: Option<PathBuf>,
     /// The client certificate, instead of the one in the pki folder
-    #[arg(long, env = "ETCDCTL_CERT", value_name = "FILE", requires = "key")]
+    #[arg(long, env = unless_empty("ETCDCTL_CERT"), value_name = "FILE", requires = "key")]
     pub(super) cert: Option<PathBuf>,
     /// The client certificate's key
-    #[arg(long, env = "ETCDCTL_KEY", value_name = "FILE", requires = "cert")]
+    #[arg(long, env = unless_empty("ETCDCTL_KEY"), value_name = "FILE", requires = "cert")]
     pub(super) key: Option<PathBuf>,
     /// etcd's user, if etcd asks for one, as etcdctl's ETCDCTL_USER; the password is in ETCDCTL_PASSWORD or
     /// --password-file
@@ -75,6 +77,11 @@ pub(super) struct TrustArgs {
         hide_possible_values = true
     )]
     insecure: Option<Insecure>,
+    /// etcdctl's flag. It is known only to be refused, because clap would suggest --insecure
+    #[arg(long, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    insecure_skip_tls_verify: Option<bool>,
+    #[command(flatten)]
+    pub(super) member_files: CertificateArgs,
 }
 
 /// The connections that use no TLS.
@@ -139,6 +146,8 @@ impl ClusterArgs {
             user: entry.user.clone(),
             password_file: entry.password_file.clone(),
             insecure: self.trust.insecure,
+            insecure_skip_tls_verify: self.trust.insecure_skip_tls_verify,
+            member_files: CertificateArgs::default(),
         };
         Self {
             endpoints: entry.endpoints.clone(),
@@ -204,7 +213,7 @@ impl TrustArgs {
             self.user = Some(user.name().to_owned());
             self.password_file.clone_from(&user.password_file);
         }
-        if self.pki_dir.is_some() || self.plain().clients {
+        if self.pki_dir.is_some() || self.member_files.is_given() || self.plain().clients {
             return;
         }
         if stored.insecure && self.cacert.is_none() && self.cert.is_none() {
@@ -227,10 +236,22 @@ impl TrustArgs {
 
     /// Refuses certificates for connections that use none.
     pub(super) fn check(&self) -> Result<(), Failure> {
+        if self.insecure_skip_tls_verify == Some(true) {
+            return Err(Failure::bad_input(
+                "--insecure-skip-tls-verify is not supported: runner always verifies the members",
+            )
+            .hint("give --cacert with the members' CA, or with their own certificates if those are self-signed"));
+        }
+        if self.plain().all() && self.member_files.is_given() {
+            return Err(Failure::bad_input("--insecure cannot be used with certificates for the member")
+                .hint("omit --insecure, or say which URLs are http: --insecure=peers or --insecure=clients"));
+        }
         let given = [("--cacert", &self.cacert), ("--cert", &self.cert), ("--key", &self.key)];
         match given.iter().find(|(_, file)| file.is_some()) {
             Some((flag, _)) if self.plain().clients => {
-                Err(Failure::bad_input(format!("--insecure cannot be used with {flag}"))
+                let variable = format!("ETCDCTL_{}", flag[2..].to_uppercase());
+                let origin = std::env::var_os(&variable).map(|_| format!(", which {variable} sets")).unwrap_or_default();
+                Err(Failure::bad_input(format!("--insecure cannot be used with {flag}{origin}"))
                     .hint("omit --insecure, or use --insecure=peers if only the members' peer URLs are http"))
             }
             _ => Ok(()),
@@ -248,7 +269,12 @@ impl TrustArgs {
         if self.plain().clients {
             return Trust { insecure: true, ca: None, cert: None, key: None, user };
         }
-        let folder = pki.client_tls();
+        let mut folder = pki.client_tls();
+        // As for etcdctl, a CA is enough where the members ask for no client certificate.
+        let is_ca_alone = self.cacert.is_some() && self.pki_dir.is_none() && !pki.has_given_files();
+        if is_ca_alone && folder.cert.take_if(|cert| !cert.exists()).is_some() {
+            folder.key = None;
+        }
         // A client certificate belongs to its key: both are given, or both are the folder's.
         let (cert, key) =
             if self.cert.is_some() { (self.cert.clone(), self.key.clone()) } else { (folder.cert, folder.key) };
@@ -279,6 +305,21 @@ impl TrustArgs {
         ClientTls { ca, cert: None, key: None, server_name: None }.load().map(drop).map_err(|e| tls_failure(&e))
     }
 
+    /// Fails if a new CA would sign the first member's certificates, although `--cacert` names
+    /// another one: runner would not trust the member that it starts.
+    pub(super) fn check_new_ca(&self, pki: &Pki) -> Result<(), Failure> {
+        let own = pki.ca_cert();
+        match self.cacert.clone().map(absolute) {
+            Some(ca) if ca != own && !own.exists() && !pki.has_given_files() => Err(Failure::bad_input(format!(
+                "--cacert is {}, but the member has no certificate of that CA",
+                ca.display()
+            ))
+            .hint(MEMBER_FILES_HINT)
+            .hint("or omit --cacert and ETCDCTL_CACERT: runner then creates a CA")),
+            _ => Ok(()),
+        }
+    }
+
     /// Fails if etcd's user has no password, or has it among the arguments.
     pub(super) fn check_user(&self) -> Result<(), Failure> {
         let user = User::named(self.user.as_deref(), self.password_file.clone().map(absolute));
@@ -288,7 +329,9 @@ impl TrustArgs {
     /// Returns the pki folder, with the certificates for the connections that use TLS.
     pub(super) fn pki(&self, defaults: &Defaults) -> Pki {
         let plain = self.plain();
+        let of_profile = if self.pki_dir.is_some() { GivenFiles::default() } else { defaults.pki_files.clone() };
         Pki::with_layout(absolute(self.pki_dir(defaults).to_owned()), defaults.pki_layout.clone())
+            .with_files(self.member_files.merge(of_profile, self.cacert.as_deref()))
             .only_for(!plain.peers, !plain.clients)
     }
 
@@ -338,6 +381,11 @@ impl Trust {
     }
 }
 
+/// Returns a variable's name for clap, or `None` if it is set to nothing, which etcdctl ignores.
+fn unless_empty(variable: &'static str) -> Option<&'static str> {
+    std::env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
+}
+
 /// Leaves a pki folder as it is: certificates that it lacks are created in a temporary folder, which is also returned.
 pub(super) fn aside(pki: Pki) -> Result<(Pki, TempDir), Failure> {
     let private = Permissions::from_mode(0o700);
@@ -352,13 +400,25 @@ pub(super) fn aside(pki: Pki) -> Result<(Pki, TempDir), Failure> {
 pub(super) fn tls_failure(error: &TlsError) -> Failure {
     let failure = Failure::bad_input(error.to_string()).hint(error.hint());
     match error {
-        TlsError::Missing { .. } => failure.hint(
-            "give --pki-dir, or --cacert, --cert and --key; --insecure is only for a cluster without TLS and protects nothing",
-        ),
+        TlsError::Missing { path } => {
+            let failure = failure.hint(
+                "give --pki-dir, or --cacert, --cert and --key; --insecure is only for a cluster without TLS and protects nothing",
+            );
+            match path.ends_with("ca.crt") {
+                true => {
+                    failure.hint("runner trusts the system's CAs only if --cacert names their bundle, in /etc/ssl/certs")
+                }
+                false => failure,
+            }
+        }
         _ => failure,
     }
 }
 
 pub(super) fn pki_failure(error: &PkiError) -> Failure {
-    Failure::bad_input(error.to_string()).hint(error.hint())
+    let failure = Failure::bad_input(error.to_string()).hint(error.hint());
+    match error {
+        PkiError::FilesNeeded { .. } | PkiError::File(TlsError::Missing { .. }) => failure.hint(MEMBER_FILES_HINT),
+        _ => failure,
+    }
 }

@@ -14,7 +14,7 @@ use crate::distribution::Distribution;
 use crate::kubernetes::{Names, client};
 use crate::launch::{KUBELET_CONFIG, UNIT_DIR};
 use crate::pipeline::{Failure, Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
-use crate::pki::Layout;
+use crate::pki::{GivenFiles, Layout};
 use crate::terms::LauncherKind;
 
 mod node;
@@ -52,6 +52,8 @@ pub(super) struct Defaults {
     pub(super) kubernetes: Names,
     /// The names of the files below the pki folder.
     pub(super) pki_layout: Layout,
+    /// The files that replace those of the pki folder.
+    pub(super) pki_files: GivenFiles,
     /// The folder for the runs' journals. `None` uses the default folder of the current user.
     pub(super) state_dir: Option<PathBuf>,
     /// The folder for accepted plugins. `None` uses the default folder of the current user.
@@ -100,6 +102,7 @@ impl Defaults {
             lock_prefix: LOCK_PREFIX.to_owned(),
             kubernetes: Names::default(),
             pki_layout: Layout::kubeadm(),
+            pki_files: GivenFiles::default(),
             state_dir: None,
             plugin_store: None,
             cache_dir: None,

@@ -3,6 +3,7 @@
 use std::env;
 use std::path::PathBuf;
 
+use runner_core::user_file;
 use serde::{Deserialize, Serialize};
 
 use crate::pipeline::Failure;
@@ -12,6 +13,9 @@ pub(super) const USER: &str = "ETCDCTL_USER";
 
 /// etcdctl's variable for the password.
 pub(super) const PASSWORD: &str = "ETCDCTL_PASSWORD";
+
+/// The size of the largest password file, in bytes.
+const MAX_FILE_SIZE: u64 = 64 << 10;
 
 /// One of etcd's users. The journal keeps this: the password's file, but never the password.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +47,7 @@ impl User {
         }
         let with_name = || Some(env::var(USER).ok()?.split_once(':').filter(|(name, _)| *name == self.name)?.1.to_owned());
         let of_environment = || env::var(PASSWORD).ok().or_else(with_name);
-        match self.password_file.as_ref().map(|path| (path, std::fs::read_to_string(path))) {
+        match self.password_file.as_ref().map(|path| (path, user_file::read_text(path, MAX_FILE_SIZE))) {
             Some((_, Ok(text))) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),
             Some((path, Err(error))) => of_environment().ok_or_else(|| {
                 Failure::bad_input(format!("cannot read the password in {}: {error}", path.display())).hint(hint)

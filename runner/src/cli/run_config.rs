@@ -345,6 +345,20 @@ impl ChosenLauncher {
         }
     }
 
+    /// Lets the launcher's checks pass over certificates that are created before the member starts.
+    pub(super) fn expect_certificates(mut self) -> Self {
+        let member = match &mut self {
+            Self::Process(config) => &mut config.member,
+            Self::StaticPod(config) => &mut config.member,
+            Self::Systemd(config) => &mut config.member,
+            Self::External(_) | Self::Unmanaged(_) => return self,
+        };
+        if let Some(tls) = &mut member.tls {
+            tls.made_later = true;
+        }
+        self
+    }
+
     /// Gives the member the cluster's quota if it has none. Returns what the operator should know.
     pub(super) fn use_quota(&mut self, quota: ClusterQuota) -> Option<Finding> {
         match self {

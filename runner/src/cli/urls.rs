@@ -5,6 +5,13 @@ use crate::pipeline::Failure;
 /// Checks an endpoint. Adds `https://`, or `http://` without TLS, if the endpoint has no scheme.
 pub(super) fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
     let text = text.trim().trim_end_matches('/');
+    if text.split_once(':').is_some_and(|(scheme, rest)| matches!(scheme, "unix" | "unixs") && rest.parse::<u16>().is_err())
+    {
+        return Err(Failure::bad_input(format!(
+            "--endpoints: {text:?} is a Unix socket, and runner reaches members over TCP"
+        ))
+        .hint("give a client URL that `etcdctl member list` shows, such as https://10.0.0.1:2379"));
+    }
     let scheme = if insecure { "http" } else { "https" };
     let url = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
     check_url(&url, "--endpoints", insecure)?;

@@ -19,7 +19,7 @@ use tonic::codegen::Service;
 use tonic::codegen::http::Uri;
 use tonic::transport::Endpoint;
 
-use super::CONNECT_TIMEOUT;
+use super::{CONNECT_TIMEOUT, proxy};
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_tls::{Explainer, LoadedTls};
 
@@ -122,7 +122,10 @@ impl Target {
         if let Some(fault) = self.take_fault() {
             return Err(fault);
         }
-        let unreachable = |message: String| Fault { reason: Reason::Unreachable, message };
+        let unreachable = |message: String| Fault {
+            reason: Reason::Unreachable,
+            message: message + proxy::explain_unused(&self.host, &self.authority()),
+        };
         let attempt = async {
             let tcp = TcpStream::connect((self.host.as_str(), self.port))
                 .await

@@ -34,6 +34,7 @@ mod lock;
 mod metrics;
 mod peer_port;
 mod peers;
+mod proxy;
 mod quota;
 mod read;
 mod snapshot;
@@ -221,6 +222,7 @@ impl Cluster for EtcdCluster {
             })
         })
         .await
+        .and_then(|list| proxy::refuse_grpc_proxy(list, endpoint))
     }
 
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {

@@ -154,6 +154,10 @@ fn content(dirs: &Directories) -> Result<Content, Problem> {
         return Ok(Content::Empty);
     }
     if !names.iter().any(|name| name == MEMBER) {
+        // A package's etcd keeps its data one level down.
+        if let Some(name) = names.iter().find(|name| path.join(name).join(wal_dir::USUAL).is_dir()) {
+            return Ok(Content::NoData(format!("the data of another etcd in `{name}`")));
+        }
         return Ok(Content::NoData(format!("no etcd data, but {}", some(&names))));
     }
     Ok(match wal::read_header(&path.join(wal_dir::USUAL)) {

@@ -6,9 +6,10 @@ use async_trait::async_trait;
 
 use super::data_dir::{Claim, Directories};
 use super::flags::{self, Flag, FlagInput};
-use super::{EtcdVersion, ExternalConfig, data_dir};
+use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::Member;
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// Tells the operator what to do, in several lines.
 pub type Announce = Box<dyn Fn(String) + Send + Sync>;
@@ -92,6 +93,10 @@ impl Launcher for ExternalLauncher {
     /// Checks only that runner knows the flags of this etcd version: the member may run on another machine.
     async fn preflight(&self) -> Result<(), Problem> {
         self.config.version.as_deref().map_or(Ok(()), |version| version.parse::<EtcdVersion>().map(drop))
+    }
+
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        host_names::check_external(peer_urls, client_urls, others).await
     }
 
     fn version(&self) -> Option<String> {

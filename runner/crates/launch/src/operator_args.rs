@@ -262,7 +262,7 @@ mod tests {
     fn a_contradiction_names_runners_own_way() {
         let said = |argument: &str| add(argument, ArgOrigin::Cluster).unwrap_err();
         insta::assert_snapshot!(said("--data-dir=/srv/etcd"), @"etcd's argument data-dir=/srv/etcd contradicts runner's, /var/lib/etcd; use --data-dir, or `etcd.local.dataDir` in kubeadm's document");
-        insta::assert_snapshot!(said("--cert-file=/srv/etcd.crt"), @"etcd's argument cert-file=/srv/etcd.crt contradicts runner's, /pki/server.crt; use --pki-dir, or the names under `pki` in a profile");
+        insta::assert_snapshot!(said("--cert-file=/srv/etcd.crt"), @"etcd's argument cert-file=/srv/etcd.crt contradicts runner's, /pki/server.crt; use runner's own --trusted-ca-file, --cert-file and --key-file");
         insta::assert_snapshot!(add("--name=cp-1", ArgOrigin::Node).unwrap_err(), @"etcd's argument name=cp-1 contradicts runner's, cp-2; use --name");
         insta::assert_snapshot!(add("--listen-peer-urls=https://192.0.2.1:2380", ArgOrigin::Node).unwrap_err(), @"etcd's argument listen-peer-urls=https://192.0.2.1:2380 contradicts runner's, https://127.0.0.1:2380; use an address of this node that includes the advertised one, for example 0.0.0.0");
         insta::assert_snapshot!(add("--listen-metrics-urls=http://192.0.2.1:2381", ArgOrigin::Node).unwrap_err(), @"http://192.0.2.1:2381 is not an address of this node; see `ip address`");

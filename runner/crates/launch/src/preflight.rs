@@ -10,6 +10,10 @@ use super::{MemberConfig, ProcessConfig, data_dir, flags, mounts, refuse};
 use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
+/// The hint for a member whose certificates are not where runner looks for them.
+pub const MEMBER_FILES_HINT: &str = "give the member's files under any name with --trusted-ca-file, --cert-file and \
+                                     --key-file; --cert and --key are only for runner's own connections";
+
 /// Checks the configuration of a process: what [`member`] checks, and the log file.
 pub(super) fn process(config: &ProcessConfig) -> Result<(), Problem> {
     member(&config.member, flags::outputs())?;
@@ -99,7 +103,7 @@ fn addresses(config: &MemberConfig, peer: &[String], client: &[String], free: bo
 }
 
 fn readable(path: &Path) -> Result<(), Problem> {
-    let cannot = |e: std::io::Error| refuse(format!("cannot read {}: {e}", path.display()), &[]);
+    let cannot = |e: std::io::Error| refuse(format!("cannot read {}: {e}", path.display()), &[MEMBER_FILES_HINT]);
     let found = File::open(path).and_then(|file| file.metadata()).map_err(cannot)?;
     if found.is_file() { Ok(()) } else { Err(refuse(format!("{} is not a file", path.display()), &[])) }
 }

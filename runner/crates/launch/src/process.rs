@@ -16,9 +16,10 @@ use super::member_processes::MemberProcesses;
 use super::process_table::{self, Process};
 use super::program::EtcdProgram;
 use super::version::EtcdVersion;
-use super::{ProcessConfig, blocking, data_dir, log, preflight, refuse};
+use super::{ProcessConfig, blocking, data_dir, host_names, log, preflight, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::Member;
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;
@@ -193,6 +194,10 @@ impl Launcher for ProcessLauncher {
         })
         .await?;
         self.program.accepts(&self.config.member.extra_args).await
+    }
+
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        host_names::check(peer_urls, client_urls, others).await
     }
 
     fn version(&self) -> Option<String> {

@@ -11,16 +11,21 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 
+use diagnosis::DiagnosingVerifier;
 pub use error::TlsError;
 pub use explain::Explainer;
 use verifier::Verifier;
+#[doc(hidden)]
+pub use verifier::build_verifier;
 
 pub mod pem;
 pub mod pki;
 
+mod diagnosis;
 mod error;
 mod explain;
 mod private_key;
+mod unsupported;
 mod verifier;
 
 /// Returns the cryptography of all TLS connections.
@@ -100,6 +105,7 @@ impl ClientTls {
         // The provider is named here, so that nothing depends on a process-wide default.
         let provider = Arc::new(crypto_provider());
         let verifier = Verifier::new(ca.clone(), ca_path, &provider)?;
+        let verifier = DiagnosingVerifier { inner: verifier, cas: ca.clone(), ca_path: ca_path.into() };
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|e| TlsError::Refused { reason: e.to_string() })?
@@ -115,7 +121,8 @@ impl ClientTls {
                 let chain = pem::certificates(cert_path)?;
                 pem::check_validity(&chain[0], cert_path)?;
                 let key = private_key::signing(key_path, &chain[0], cert_path)?;
-                explainer = explainer.with_client_certificate(cert_path, pem::trusted(&chain, &ca));
+                explainer =
+                    explainer.with_client_certificate(cert_path, pem::trusted(&chain, &ca)).with_flaws_of(&chain, &ca);
                 // Not `with_client_auth_cert`: it refuses certificates of version 1, which etcd accepts.
                 builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))))
             }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::certificate::BasicExtension;
-use x509_parser::extensions::KeyUsage;
+use x509_parser::extensions::{ExtendedKeyUsage, KeyUsage};
 use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 use super::TlsError;
@@ -22,7 +22,11 @@ const MAX_SIZE: u64 = 1 << 20;
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let text = read(path)?;
     let certs: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
-    let certs = certs.map_err(|e| TlsError::BadCertificate { path: path.into(), reason: words(&e) })?;
+    let certs = certs.map_err(|e| match no_pem(path, &text, "certificate") {
+        // The headers of such a key in the same file are no base64.
+        encrypted @ TlsError::Encrypted { .. } => encrypted,
+        _ => TlsError::BadCertificate { path: path.into(), reason: words(&e) },
+    })?;
     if certs.is_empty() {
         return Err(no_pem(path, &text, "certificate"));
     }
@@ -32,10 +36,23 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsErro
     Ok(certs)
 }
 
+/// Refuses a CA file with a key or a revocation list in it: etcd takes each block for a certificate
+/// (`NewCertPool`, client/pkg/tlsutil/tlsutil.go).
+pub(crate) fn check_only_certificates(path: &Path) -> Result<(), TlsError> {
+    let text = read(path)?;
+    let text = String::from_utf8_lossy(&text);
+    let mut labels = text.lines().filter_map(|line| line.trim_end().strip_prefix("-----BEGIN ")?.strip_suffix("-----"));
+    let Some(label) = labels.find(|label| !label.ends_with("CERTIFICATE")) else { return Ok(()) };
+    let reason = format!("it also holds a block {label:?}, and etcd starts only with a CA file of certificates alone");
+    Err(TlsError::BadCertificate { path: path.into(), reason })
+}
+
 /// Returns the first private key in the file.
 pub fn key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
     let text = read(path)?;
-    PrivateKeyDer::from_pem_slice(&text).map_err(|_| no_pem(path, &text, "private key"))
+    let labelled = PrivateKeyDer::from_pem_slice(&text).map_err(|_| no_pem(path, &text, "private key"))?;
+    // Go finds the encoding from the content, so a wrong label goes unnoticed with etcd.
+    Ok(PrivateKeyDer::try_from(labelled.secret_der().to_vec()).unwrap_or(labelled))
 }
 
 /// Parses a certificate. `path` is its file, for errors.
@@ -85,6 +102,21 @@ pub fn in_date(certs: Vec<CertificateDer<'static>>, path: &Path) -> Result<Vec<C
 pub fn may_sign(cert: &X509Certificate<'_>) -> bool {
     let signs = |usage: Option<BasicExtension<&KeyUsage>>| usage.is_none_or(|usage| usage.value.key_cert_sign());
     (cert.is_ca() || cert.version() != X509Version::V3) && cert.key_usage().is_ok_and(signs)
+}
+
+/// Whether etcd accepts the certificate's extended key usage from a client.
+pub(crate) fn is_for_clients(cert: &CertificateDer<'_>) -> bool {
+    has_usage(cert, |usage| usage.client_auth || usage.any)
+}
+
+/// Whether etcd accepts the certificate's extended key usage from a server.
+pub(crate) fn is_for_servers(cert: &CertificateDer<'_>) -> bool {
+    has_usage(cert, |usage| usage.server_auth || usage.any)
+}
+
+fn has_usage(cert: &CertificateDer<'_>, fits: impl Fn(&ExtendedKeyUsage<'_>) -> bool) -> bool {
+    let Ok((_, cert)) = X509Certificate::from_der(cert) else { return false };
+    cert.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| fits(usage.value)))
 }
 
 /// Whether someone who trusts these CAs accepts the first certificate of the chain, with the help of the others. As in
@@ -143,6 +175,14 @@ fn no_pem(path: &Path, text: &[u8], wanted: &'static str) -> TlsError {
     let has = |part: &str| text.windows(part.len()).any(|window| window == part.as_bytes());
     match () {
         () if encrypted.into_iter().any(has) => TlsError::Encrypted { path },
+        () if has("\u{feff}-----BEGIN") || text.starts_with(&[0xff, 0xfe]) => {
+            let reason = "it has a byte order mark, which etcd cannot read either; save it as plain ASCII".to_owned();
+            if wanted == "certificate" {
+                TlsError::BadCertificate { path, reason }
+            } else {
+                TlsError::BadKey { path, reason }
+            }
+        }
         // The beginning of a long sequence (X.690), which certificates and most keys are.
         () if text.starts_with(&[0x30, 0x82]) => TlsError::Binary { path, wanted },
         () => TlsError::NotPem { path, wanted },

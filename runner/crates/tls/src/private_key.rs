@@ -9,7 +9,7 @@ use tokio_rustls::rustls::sign::SigningKey;
 use x509_parser::prelude::X509Certificate;
 use yasna::{ASN1Result, Tag, parse_der};
 
-use crate::{TlsError, pem};
+use crate::{TlsError, pem, unsupported};
 
 /// An elliptic-curve key: `ECPrivateKey` (RFC 5915).
 struct EcKey {
@@ -106,7 +106,7 @@ pub(crate) fn signing(path: &Path, cert: &CertificateDer<'_>, cert_path: &Path) 
     let key = any_supported_type(&completed(given.clone_key(), &cert)).map_err(|_| match lacks_public_part(&given) {
         // ring has compared the key with the certificate's public part.
         true if supported(&cert) => mismatch(),
-        _ => refused(&given, path),
+        _ => explain_refusal(&given, path, &cert),
     })?;
     match key.public_key() {
         Some(public) if public.as_ref() != cert.public_key().raw => Err(mismatch()),
@@ -117,6 +117,17 @@ pub(crate) fn signing(path: &Path, cert: &CertificateDer<'_>, cert_path: &Path) 
 /// Whether ring supports the certificate's elliptic curve: a point of P-256 or P-384 has this many bytes.
 fn supported(cert: &X509Certificate<'_>) -> bool {
     matches!(cert.public_key().subject_public_key.data.len(), 65 | 97)
+}
+
+/// Says why the key of this certificate cannot be used, with its size if that is the reason.
+pub(crate) fn explain_refusal(key: &PrivateKeyDer<'_>, path: &Path, cert: &X509Certificate<'_>) -> TlsError {
+    match unsupported::count_rsa_bits(cert).filter(|bits| ![2048, 3072, 4096].contains(bits)) {
+        Some(bits) => TlsError::BadKey {
+            path: path.into(),
+            reason: format!("it is an RSA key of {bits} bits, and runner needs one of 2048, 3072 or 4096"),
+        },
+        None => refused(key, path),
+    }
 }
 
 /// Says why a key that ring refuses cannot be used.

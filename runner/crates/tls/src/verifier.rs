@@ -44,11 +44,31 @@ impl Verifier {
                 roots.add(cert.clone()).map_err(bad)?;
             }
         }
+        Self::with_roots(roots, trusted, provider)
+    }
+
+    fn with_roots(
+        roots: RootCertStore,
+        trusted: Vec<CertificateDer<'static>>,
+        provider: &Arc<CryptoProvider>,
+    ) -> Result<Self, TlsError> {
         let build = |roots| WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider)).build();
         let by_cas = (!roots.is_empty()).then(|| build(roots)).transpose();
         let by_cas = by_cas.map_err(|e| TlsError::Refused { reason: e.to_string() })?;
         Ok(Self { by_cas, trusted, algorithms: provider.signature_verification_algorithms })
     }
+}
+
+/// Builds the check for a server other than etcd: its certificate must lead to one of the `roots`,
+/// or be one of those that the user has `listed`.
+///
+/// # Errors
+/// If rustls cannot use the roots.
+pub fn build_verifier(
+    roots: RootCertStore,
+    listed: Vec<CertificateDer<'static>>,
+) -> Result<Arc<dyn ServerCertVerifier>, TlsError> {
+    Ok(Arc::new(Verifier::with_roots(roots, listed, &Arc::new(crate::crypto_provider()))?))
 }
 
 /// Checks everything but the signature of a certificate that is trusted by itself.

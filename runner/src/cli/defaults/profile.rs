@@ -8,7 +8,7 @@ use super::Defaults;
 use crate::config::policy;
 use crate::config::profile::{AbsolutePath, Floors, PkiName, PkiNames, ProfileFile, Program};
 use crate::pipeline::Gate;
-use crate::pki::Layout;
+use crate::pki::{GivenFiles, Layout};
 
 impl Defaults {
     /// Applies a profile on top of these defaults.
@@ -51,6 +51,7 @@ impl Defaults {
         self.kubernetes = kubernetes;
         self.lock_prefix = names.lock.as_ref().map_or(self.lock_prefix, |prefix| prefix.0.clone());
         self.pki_layout = layout(self.pki_layout, &profile.pki);
+        self.pki_files = locate_certificates(&file);
         self.gate = gate(self.gate, &profile.gate, &profile.floors);
         self.timeouts = profile.timeouts.over(self.timeouts);
         self.start_elsewhere = profile.timeouts.start.map_or(self.start_elsewhere, |span| span.0);
@@ -84,6 +85,20 @@ impl Defaults {
             *path = Some(below(path.as_deref().unwrap_or(Path::new(usual))));
         }
     }
+}
+
+/// Returns the files of the profile's `[certificates]`, below its root.
+fn locate_certificates(file: &ProfileFile) -> GivenFiles {
+    let root = file.profile.root.as_ref().map_or(Path::new("/"), |root| &root.0);
+    let path = |given: &Option<AbsolutePath>| Some(root.join(given.as_ref()?.0.strip_prefix("/").ok()?));
+    let table = &file.certificates;
+    let mut files = GivenFiles::default();
+    files.ca = path(&table.trusted_ca_file);
+    files.peer_ca = path(&table.peer_trusted_ca_file);
+    files.server = path(&table.cert_file).zip(path(&table.key_file));
+    files.peer = path(&table.peer_cert_file).zip(path(&table.peer_key_file));
+    files.client = path(&table.client_cert_file).zip(path(&table.client_key_file));
+    files
 }
 
 /// Returns the certificates' names, with those that the profile changes.

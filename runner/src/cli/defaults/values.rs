@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Defaults;
 use crate::cli::paths::absolute;
 use crate::pipeline::Failure;
+use crate::pki::Pki;
 use crate::terms::LauncherKind;
 
 impl Defaults {
@@ -19,6 +20,8 @@ impl Defaults {
         let time = |time: Duration| humantime::format_duration(time).to_string();
         let certificate = |name: &str| path(&absolute(self.pki_dir.join(format!("{name}.crt"))));
         let pki = &self.pki_layout;
+        let files = Pki::with_layout(absolute(self.pki_dir.clone()), pki.clone()).with_files(self.pki_files.clone());
+        let client = files.client_tls().cert.filter(|_| self.pki_files.client.is_some() || self.pki_files.server.is_some());
         let kubelet = || format!("staticPodPath of {}", self.kubelet_config.display());
         let mut timeouts = self.timeouts;
         if self.launcher == LauncherKind::External {
@@ -41,11 +44,11 @@ impl Defaults {
             ("launcher.image", self.node.image.clone().unwrap_or_else(|| "none".to_owned())),
             ("launcher.unitName", self.unit_name.clone()),
             ("launcher.unitDir", path(&self.unit_dir)),
-            ("pki.ca", certificate(&pki.ca)),
-            ("pki.peerCa", certificate(pki.peer_ca.as_ref().unwrap_or(&pki.ca))),
-            ("pki.server", certificate(&pki.server)),
-            ("pki.peer", certificate(&pki.peer)),
-            ("pki.client", certificate(&pki.client)),
+            ("pki.ca", path(&files.ca_cert())),
+            ("pki.peerCa", path(&files.peer_ca_cert().unwrap_or_else(|| files.ca_cert()))),
+            ("pki.server", path(&files.server().0)),
+            ("pki.peer", path(&files.peer().0)),
+            ("pki.client", client.as_deref().map_or_else(|| certificate(&pki.client), path)),
             ("pki.apiserver", pki.apiserver.as_deref().map_or_else(|| "none".to_owned(), certificate)),
             ("gate.maxLag", self.gate.max_lag.to_string()),
             ("gate.stability", time(self.gate.stability)),

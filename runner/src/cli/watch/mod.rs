@@ -47,7 +47,7 @@ pub(super) struct Args {
     #[arg(
         long,
         value_name = "FILE",
-        conflicts_with_all = ["pki_dir", "user", "password_file", "kubeconfig", "kubernetes", "node_name"]
+        conflicts_with_all = ["pki_dir", "CertificateArgs", "user", "password_file", "kubeconfig", "kubernetes", "node_name"]
     )]
     clusters: Option<PathBuf>,
     /// Answer /livez and /readyz at this address, for example 127.0.0.1:2383; anybody who reaches it sees the clusters' names

@@ -1,5 +1,6 @@
 //! Tests with hosts: their networks, static pods, systemd, and the profiles of distributions.
 
+mod existing;
 mod installed;
 mod network;
 mod peer_ports;

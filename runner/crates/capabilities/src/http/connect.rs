@@ -117,6 +117,10 @@ impl Connector {
         let config = self.trust.config(grants).await?;
         match timeout(CONNECT_TIMEOUT, TlsConnector::from(config).connect(name, tcp)).await {
             Ok(Ok(stream)) => Ok(Box::new(stream)),
+            // rustls has no variant for this error of webpki's.
+            Ok(Err(error)) if error.to_string().contains("CaUsedAsEndEntity") => {
+                Err(failed("its certificate is marked as a CA's, and is not itself in the grant's caFile".to_owned()))
+            }
             Ok(Err(error)) => Err(failed(plain(&error))),
             Err(_) => Err(failed(format!("no answer within {}", humantime::format_duration(CONNECT_TIMEOUT)))),
         }

@@ -397,8 +397,13 @@ async fn what_is_no_http_is_a_failure() {
 
 /// Returns a TLS server with a self-signed certificate for `a.example`, and the file of that certificate.
 fn certificate(dir: &std::path::Path) -> (TlsAcceptor, std::path::PathBuf) {
+    self_signed(dir, rcgen::IsCa::NoCa)
+}
+
+fn self_signed(dir: &std::path::Path, is_ca: rcgen::IsCa) -> (TlsAcceptor, std::path::PathBuf) {
     let key = rcgen::KeyPair::generate().unwrap();
-    let params = rcgen::CertificateParams::new(vec!["a.example".to_owned()]).unwrap();
+    let mut params = rcgen::CertificateParams::new(vec!["a.example".to_owned()]).unwrap();
+    params.is_ca = is_ca;
     let cert = params.self_signed(&key).unwrap();
     let file = dir.join("ca.crt");
     std::fs::write(&file, cert.pem()).unwrap();
@@ -432,6 +437,24 @@ async fn tls_trusts_whom_the_grant_names_for_the_name_that_was_asked() {
     assert!(other_name.message.contains("cannot establish TLS with https://b.example"), "{other_name}");
     grants.http[0].ca_file = Some(dir.path().join("none.crt"));
     assert!(send(&http, &grants, &url("a.example")).await.unwrap_err().message.contains("caFile"));
+}
+
+/// `openssl req -x509` marks its certificates as a CA's.
+#[tokio::test]
+async fn a_ca_file_may_hold_the_servers_own_ca_certificate() {
+    let dir = tempfile::tempdir().unwrap();
+    let (tls, ca) = self_signed(dir.path(), rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained));
+    let server = Server::start(ok("in TLS"), Some(tls)).await;
+    let http = names(&[("a.example", &["127.0.0.1"]), ("b.example", &["127.0.0.1"])]);
+    let mut grants = local(&["a.example", "b.example"], &[server.port]);
+    let url = |host: &str| request("GET", &format!("https://{host}:{}/", server.port));
+
+    let untrusted = send(&http, &grants, &url("a.example")).await.unwrap_err();
+    grants.http[0].ca_file = Some(ca);
+    assert_eq!(send(&http, &grants, &url("a.example")).await.unwrap().body, b"in TLS");
+    assert!(untrusted.message.contains("caFile"), "{untrusted}");
+    let other_name = send(&http, &grants, &url("b.example")).await.unwrap_err();
+    assert!(other_name.message.contains("not valid for name"), "{other_name}");
 }
 
 #[tokio::test]

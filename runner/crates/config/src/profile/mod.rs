@@ -7,10 +7,12 @@
 //!
 //! A mistake is reported with its file, line, column and key. For an unknown key, the nearest known one is suggested.
 
+pub use certificates::CertificateFiles;
 pub use model::{Banned, Floors, Launcher, Names, Paths, PkiNames, Ports, Profile};
 pub use read::ProfileFile;
 pub use values::{AbsolutePath, FlagName, KeyPrefix, KubeName, PkiName, Program, UnitName};
 
+mod certificates;
 mod model;
 mod read;
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::certificates::{self, CertificateFiles};
 use super::model::{Profile, name_in_program};
 use super::trust;
 use crate::document::{Diagnostic, Format, Location, Node};
@@ -16,6 +17,8 @@ pub struct ProfileFile {
     pub path: PathBuf,
     /// The profile.
     pub profile: Profile,
+    /// The table `[certificates]`. It is not in [`Profile`], which other programs build field by field.
+    pub certificates: CertificateFiles,
     document: Node,
 }
 
@@ -37,13 +40,20 @@ impl ProfileFile {
     ///
     /// Returns the first mistake in the text, with its place.
     pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
+        FORMAT.parse_with(bytes, |bytes| Self::decode(path, bytes))
+    }
+
+    fn decode(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let document = FORMAT.toml(path, bytes)?;
         let begin = |m: Diagnostic| match m.what.starts_with("`apiVersion` is missing") {
             true => m.hint("a profile begins with `apiVersion = \"runner.dev/v1alpha1\"` and `name = \"…\"`"),
             false => m,
         };
-        let profile: Profile = document.decode(path).map_err(begin)?;
-        let file = Self { path: path.to_owned(), profile, document };
+        let mut rest = document.clone();
+        rest.take(certificates::TABLE);
+        let profile: Profile = rest.decode(path).map_err(begin)?;
+        let certificates = CertificateFiles::decode(&document, path)?;
+        let file = Self { path: path.to_owned(), profile, certificates, document };
         file.check()?;
         Ok(file)
     }

@@ -69,12 +69,20 @@ impl FromStr for PkiName {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let path = Path::new(text);
-        if let Some(bare) = [".crt", ".key", ".pem"].iter().find_map(|ending| text.strip_suffix(ending)) {
+        if text.ends_with(".pem") {
+            return Err(format!(
+                "{text:?} is not a name to which runner can add `.crt` and `.key`: give whole paths under \
+                 `[certificates]` (trustedCaFile, certFile, keyFile), or with --trusted-ca-file, --cert-file and --key-file"
+            ));
+        }
+        if let Some(bare) = [".crt", ".key"].iter().find_map(|ending| text.strip_suffix(ending)) {
             return Err(format!("{text:?} has a file extension: write {bare:?}, and runner adds `.crt` and `.key`"));
         }
         match straight(path) && !path.is_absolute() {
             true => Ok(Self(text.to_owned())),
-            false => Err(format!("{text:?} is not a path below the pki folder: write it like `etcd/server`")),
+            false => Err(format!(
+                "{text:?} is not a path below the pki folder: write it like `etcd/server`, or use `[certificates]`"
+            )),
         }
     }
 }

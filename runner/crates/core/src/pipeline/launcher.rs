@@ -7,8 +7,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use super::Finding;
 use crate::Problem;
-use crate::cluster::MemberId;
+use crate::cluster::{Member, MemberId};
 
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
 pub const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -138,6 +139,13 @@ pub trait Launcher: Send + Sync {
     /// Checks everything that can be checked before the cluster is changed: the binary, its version, ports, files,
     /// folders. Changes nothing.
     async fn preflight(&self) -> Result<(), Problem>;
+
+    /// Returns what speaks against a new member with these URLs beside these other members, such as
+    /// a host name that leads elsewhere. Changes nothing.
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        let _ = (peer_urls, client_urls, others);
+        Vec::new()
+    }
 
     /// Fails if the unit or manifest of an earlier member would start etcd during a join, in the
     /// directory that is being prepared. `ours` is the joining member, if it has been added.

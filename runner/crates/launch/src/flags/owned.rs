@@ -17,16 +17,17 @@ pub(crate) const OWNED: [(&str, &str, &str); 18] = [
     ("trusted-ca-file", "", FILES),
     ("cert-file", "", FILES),
     ("key-file", "", FILES),
-    ("peer-trusted-ca-file", "", FILES),
-    ("peer-cert-file", "", FILES),
-    ("peer-key-file", "", FILES),
+    ("peer-trusted-ca-file", "", PEER_FILES),
+    ("peer-cert-file", "", PEER_FILES),
+    ("peer-key-file", "", PEER_FILES),
     ("logger", "zap|capnslog", "omit it: runner reads etcd's log, and understands only zap's"),
 ];
 
 const OMIT: &str = "omit it: runner takes it from the cluster that the node joins";
 const LISTEN: &str = "use an address of this node that includes the advertised one, for example 0.0.0.0";
 const CLIENTS: &str = "omit it: without client certificates, everybody on the network could read and write all data";
-const FILES: &str = "use --pki-dir, or the names under `pki` in a profile";
+const FILES: &str = "use runner's own --trusted-ca-file, --cert-file and --key-file";
+const PEER_FILES: &str = "use runner's own --peer-trusted-ca-file, --peer-cert-file and --peer-key-file";
 
 /// Returns the entry of a flag that runner sets itself, or `None` if the operator may set it.
 pub(crate) fn owned(flag: &str) -> Option<(&'static str, &'static str, &'static str)> {

@@ -19,10 +19,12 @@ use super::probes::Probes;
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::process_table::{self, Process};
-use crate::{EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, log, mark, preflight, refuse};
+use crate::{
+    EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, host_names, log, mark, preflight, refuse,
+};
 use runner_core::Problem;
-use runner_core::cluster::MemberId;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 mod installed;
 
@@ -265,6 +267,10 @@ impl Launcher for StaticPodLauncher {
         }
         let member = self.config.member.clone();
         blocking(move || preflight::given_addresses(&member, !runs)).await
+    }
+
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        host_names::check(peer_urls, client_urls, others).await
     }
 
     async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {

@@ -21,7 +21,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::probes::Probes;
-use super::{log_dir, patches, yaml};
+use super::{certificate_folders, log_dir, patches, yaml};
 use crate::flags::{self, FlagInput};
 use crate::{EtcdVersion, MemberConfig, StaticPodConfig, mark, refuse, url};
 use runner_core::Problem;
@@ -36,6 +36,10 @@ const ADVERTISED: &str = "kubeadm.kubernetes.io/etcd.advertise-client-urls";
 /// The annotation with the member's id. The kubelet takes two pods with the same content for the same pod (`applyDefaults`,
 /// pkg/kubelet/config/common.go), and would count the ends of an earlier attempt's container against this one.
 const MEMBER: &str = "runner.dev/member";
+
+/// How the volumes' names begin if the certificates are in several folders. Those may be shared with
+/// other programs, like /etc/ssl/private, and are mounted read-only.
+const NUMBERED_VOLUME_PREFIX: &str = "etcd-certs-";
 
 /// The value of the priority class `system-node-critical`.
 const NODE_CRITICAL: i32 = 2_000_001_000;
@@ -114,7 +118,8 @@ fn pod(spec: &MemberSpec, config: &StaticPodConfig, version: &EtcdVersion) -> Re
                 .iter()
                 .map(|(name, path)| VolumeMount {
                     mount_path: path.clone(),
-                    name: (*name).to_owned(),
+                    name: name.clone(),
+                    read_only: name.starts_with(NUMBERED_VOLUME_PREFIX).then_some(true),
                     ..VolumeMount::default()
                 })
                 .collect(),
@@ -171,35 +176,25 @@ fn command(spec: &MemberSpec, member: &MemberConfig, version: &EtcdVersion) -> R
     Ok(std::iter::once("etcd".to_owned()).chain(arguments).collect())
 }
 
-/// Returns the paths of the node that the pod mounts, with the volumes' names: the data directory and the folder of the
+/// Returns the paths of the node that the pod mounts, with the volumes' names: the data directory and the folders of the
 /// certificates. Each has the same path in the pod.
-pub(super) fn mounts(member: &MemberConfig) -> Result<Vec<(&'static str, String)>, Problem> {
-    let mut mounts = vec![("etcd-data", member.data_dir.display().to_string())];
-    if member.tls.is_some() {
-        let mut folders: Vec<_> = member.tls_files().iter().filter_map(|file| file.parent()).collect();
-        folders.sort();
-        folders.dedup();
-        match folders.as_slice() {
-            [] => {}
-            [folder] => mounts.push(("etcd-certs", folder.display().to_string())),
-            _ => {
-                let list: Vec<_> = folders.iter().map(|folder| folder.display().to_string()).collect();
-                let text =
-                    format!("the certificates are in several folders ({}), but the pod mounts only one", list.join(", "));
-                return Err(refuse(text, &["put them into one folder, for example /etc/kubernetes/pki/etcd"]));
-            }
-        }
+pub(super) fn mounts(member: &MemberConfig) -> Result<Vec<(String, String)>, Problem> {
+    let mut mounts = vec![("etcd-data".to_owned(), member.data_dir.display().to_string())];
+    let folders = certificate_folders::find(member)?;
+    for (number, folder) in (1..).zip(&folders) {
+        let name = if folders.len() == 1 { "etcd-certs".to_owned() } else { format!("{NUMBERED_VOLUME_PREFIX}{number}") };
+        mounts.push((name, folder.display().to_string()));
     }
     Ok(mounts)
 }
 
 /// Returns the volumes, sorted by name as in kubeadm's manifest.
-fn volumes(mounts: &[(&'static str, String)]) -> Vec<Volume> {
+fn volumes(mounts: &[(String, String)]) -> Vec<Volume> {
     let mut volumes: Vec<_> = mounts
         .iter()
         .map(|(name, path)| Volume {
             host_path: Some(HostPathVolumeSource { path: path.clone(), type_: Some("DirectoryOrCreate".to_owned()) }),
-            name: (*name).to_owned(),
+            name: name.clone(),
             ..Volume::default()
         })
         .collect();

@@ -4,6 +4,7 @@ pub use launcher::StaticPodLauncher;
 pub use manifest::listen_client_urls;
 pub use patches::PodPatch;
 
+mod certificate_folders;
 mod edit;
 mod folder;
 mod image;

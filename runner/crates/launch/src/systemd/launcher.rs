@@ -7,14 +7,14 @@ use std::time::{Duration, SystemTime};
 use async_trait::async_trait;
 
 use super::files::Paths;
-use super::{systemctl, unit};
+use super::{package, systemctl, unit};
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::program::EtcdProgram;
-use crate::{SystemdConfig, blocking, data_dir, flags, log, mounts, preflight, refuse};
+use crate::{SystemdConfig, blocking, data_dir, flags, host_names, log, mounts, preflight, refuse};
 use runner_core::Problem;
-use runner_core::cluster::MemberId;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 mod installed;
 
@@ -92,14 +92,18 @@ impl SystemdLauncher {
             let text = format!("the unit {} would be inside the data directory", paths.unit.display());
             return Err(refuse(text, &["put it outside the data directory, which is removed when a join is rolled back"]));
         }
+        self.check_unit_name().await
+    }
+
+    /// Checks that the unit's name is free, or belongs to the file that this launcher writes.
+    ///
+    /// # Errors
+    /// Fails if systemd has such a unit from elsewhere, such as a package, or does not answer.
+    pub async fn check_unit_name(&self) -> Result<(), Problem> {
+        let own = self.paths()?.unit;
         let known = systemctl::show(&self.unit()).await?;
-        let elsewhere = !known.file.is_empty() && data_dir::normal(known.file.as_ref()) != paths.unit;
-        if elsewhere {
-            let text = format!("systemd already has a unit {}, in {}", self.unit(), known.file);
-            return Err(refuse(
-                text,
-                &["choose another unit name with --unit-name, or remove the package that installed it, if nothing needs it"],
-            ));
+        if !known.file.is_empty() && data_dir::normal(known.file.as_ref()) != own {
+            return Err(package::refuse_taken_name(&self.unit(), &known, &self.config.member.data_dir));
         }
         Ok(())
     }
@@ -143,6 +147,12 @@ impl Launcher for SystemdLauncher {
         }
         blocking(move || preflight::given_addresses(&member, !runs)).await?;
         self.program.accepts(&self.config.member.extra_args).await
+    }
+
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        let mut findings = host_names::check(peer_urls, client_urls, others).await;
+        findings.extend(package::find_conflicts(&self.unit(), &self.config.member.data_dir).await);
+        findings
     }
 
     async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {

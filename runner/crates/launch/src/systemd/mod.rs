@@ -5,5 +5,6 @@ pub use launcher::SystemdLauncher;
 mod edit;
 mod files;
 mod launcher;
+mod package;
 pub(super) mod systemctl;
 mod unit;

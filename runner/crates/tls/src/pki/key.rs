@@ -62,7 +62,7 @@ pub(super) fn load_with<'a>(
     let readable = parse(&key).is_some() || private_key::lacks_public_part(&key);
     Err(match readable {
         true => TlsError::KeyMismatch { cert: certs_path.into(), key: path.into() },
-        false => private_key::refused(&key, path),
+        false => private_key::explain_refusal(&key, path, &pem::parse(&certs[0], certs_path)?),
     }
     .into())
 }

@@ -8,7 +8,8 @@
 //! <pki>/apiserver-etcd-client.{crt,key}       what the API server shows
 //! ```
 //!
-//! Distributions may give the files other names, see [`Layout`].
+//! Distributions may give the files other names, see [`Layout`]. Files that other tools have made
+//! can be anywhere, see [`GivenFiles`].
 //!
 //! No existing file is ever overwritten: one that fits is used, and one that does not is an error.
 
@@ -20,11 +21,14 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 
 use crate::{ClientTls, TlsError, pem};
 pub use error::PkiError;
+pub use given::GivenFiles;
 use issue::{Authority, Usage};
 pub use layout::Layout;
 
+mod check;
 mod error;
 mod files;
+mod given;
 mod issue;
 mod key;
 mod layout;
@@ -41,6 +45,9 @@ pub struct Pki {
     clients: bool,
     /// Where certificates are that `dir` lacks, see [`Pki::with_missing_in`].
     missing_in: Option<PathBuf>,
+    given: GivenFiles,
+    /// The hosts of the client URLs and of the peer URLs, see [`Pki::reached_at`].
+    hosts: Option<(NodeNames, NodeNames)>,
 }
 
 /// The names and addresses in a node's certificates.
@@ -84,7 +91,31 @@ impl Pki {
 
     /// The folder at this path, with these file names. Does not read or create anything yet.
     pub fn with_layout(dir: impl Into<PathBuf>, layout: Layout) -> Self {
-        Self { dir: dir.into(), layout, peers: true, clients: true, missing_in: None }
+        Self {
+            dir: dir.into(),
+            layout,
+            peers: true,
+            clients: true,
+            missing_in: None,
+            given: GivenFiles::default(),
+            hosts: None,
+        }
+    }
+
+    /// Uses these files in place of the folder's. If one is the member's, nothing is created.
+    pub fn with_files(self, given: GivenFiles) -> Self {
+        Self { given, ..self }
+    }
+
+    /// Requires only the hosts of the client URLs in an existing server certificate, and only those
+    /// of the peer URLs in a peer certificate.
+    pub fn reached_at(self, clients: NodeNames, peers: NodeNames) -> Self {
+        Self { hosts: Some((clients, peers)), ..self }
+    }
+
+    /// Whether any of the member's files is given by its path.
+    pub fn has_given_files(&self) -> bool {
+        self.given.has_member_files()
     }
 
     /// Leaves out the certificates that nobody needs, because members or clients use no TLS.
@@ -111,7 +142,7 @@ impl Pki {
     /// Whether the CAs and their keys are here, so that [`issue_node`](Self::issue_node) can create certificates.
     pub fn can_issue(&self) -> bool {
         let mut files = self.authorities().into_iter().map(|name| layout::pair(&self.dir, name));
-        files.all(|(cert, key)| cert.exists() && key.exists())
+        !self.has_given_files() && files.all(|(cert, key)| cert.exists() && key.exists())
     }
 
     /// Returns the path of the folder.
@@ -122,7 +153,7 @@ impl Pki {
     /// Returns the path of `etcd/ca.crt`: etcd's `--trusted-ca-file`, and also its `--peer-trusted-ca-file` if there is
     /// no [`peer_ca_cert`](Self::peer_ca_cert).
     pub fn ca_cert(&self) -> PathBuf {
-        layout::pair(&self.dir, &self.layout.ca).0
+        self.ca_of(Leaf::Server)
     }
 
     /// Returns the path of `etcd/ca.key`, which is needed only to issue certificates.
@@ -133,7 +164,7 @@ impl Pki {
     /// Returns the path of etcd's `--peer-trusted-ca-file` if the members have a CA of their own for each other, else
     /// `None`.
     pub fn peer_ca_cert(&self) -> Option<PathBuf> {
-        self.layout.peer_ca.as_deref().map(|name| layout::pair(&self.dir, name).0)
+        Some(self.ca_of(Leaf::Peer)).filter(|ca| *ca != self.ca_cert())
     }
 
     /// Returns the paths of `etcd/server.crt` and `.key`: etcd's `--cert-file` and `--key-file`.
@@ -156,8 +187,14 @@ impl Pki {
     /// Returns the files with which runner itself connects to the cluster: the client's certificate, or the server's if
     /// there is none (etcd's server certificates are valid for clients, too).
     pub fn client_tls(&self) -> ClientTls {
-        let (client, server) = (self.paths(Leaf::HealthcheckClient), self.paths(Leaf::Server));
-        let (cert, key) = if client.0.exists() { client } else { server };
+        let is_for_clients =
+            |(cert, _): &(PathBuf, PathBuf)| pem::certificates(cert).is_ok_and(|chain| pem::is_for_clients(&chain[0]));
+        let found = match self.given.server {
+            // Other tools' server certificates are often for servers only.
+            Some(_) => [self.server(), self.peer()].into_iter().find(is_for_clients),
+            None => Some(self.paths(Leaf::HealthcheckClient)).filter(|(cert, _)| cert.exists()),
+        };
+        let (cert, key) = self.given.client.clone().or(found).unwrap_or_else(|| self.paths(Leaf::Server));
         ClientTls { ca: Some(self.ca_cert()), cert: Some(cert), key: Some(key), server_name: None }
     }
 
@@ -169,6 +206,9 @@ impl Pki {
     /// # Errors
     /// A file exists but cannot be used, or the folder cannot be written.
     pub fn ensure_ca(&self) -> Result<bool, PkiError> {
+        if self.has_given_files() {
+            return Ok(false);
+        }
         let mut any = false;
         for name in self.authorities() {
             let files = layout::pair(&self.dir, name);
@@ -194,6 +234,10 @@ impl Pki {
     /// # Errors
     /// [`PkiError::FilesNeeded`] names the missing files. Other errors name an existing file that does not fit.
     pub fn issue_node(&self, names: &NodeNames) -> Result<Vec<PathBuf>, PkiError> {
+        if self.has_given_files() {
+            self.leaves().try_for_each(|leaf| pem::certificates(&self.paths(leaf).0).map(drop))?;
+            return self.check(names).map(|_| Vec::new());
+        }
         let missing: Vec<Leaf> = self.leaves().filter(|leaf| !self.paths(*leaf).0.exists()).collect();
         let authorities: Vec<_> = self.authorities().into_iter().map(|name| layout::pair(&self.dir, name)).collect();
         let lacking: Vec<_> = authorities.iter().map(|(cert, _)| cert.clone()).filter(|cert| !cert.exists()).collect();
@@ -238,39 +282,37 @@ impl Pki {
     /// # Errors
     /// Names the first file that does not fit.
     pub fn check(&self, names: &NodeNames) -> Result<Vec<Expiry>, PkiError> {
-        let mut expiries = Vec::new();
-        for name in self.authorities() {
-            let path = layout::pair(&self.dir, name).0;
-            check_ca(&path)?;
+        let mut expiries: Vec<Expiry> = Vec::new();
+        for path in self.leaves().map(|leaf| self.ca_of(leaf)) {
+            if expiries.iter().any(|known| known.path == path) {
+                continue;
+            }
+            pem::check_only_certificates(&path)?;
+            // A given file may list the members' self-signed certificates instead.
+            if !self.has_given_files() {
+                check_ca(&path)?;
+            }
             expiries.push(expiry(&path)?);
         }
         for leaf in self.leaves() {
-            let (cert, key) = self.paths(leaf);
-            let ca_path = layout::pair(&self.dir, self.layout.authority_of(leaf)).0;
-            let ca = check_ca(&ca_path)?;
-            if !cert.exists() {
-                continue;
+            let (cert, _) = self.paths(leaf);
+            if cert.exists() {
+                self.check_leaf(leaf, names)?;
+                expiries.push(expiry(&cert)?);
             }
-            if !key.exists() {
-                return Err(PkiError::KeyMissing { cert, key });
-            }
-            // A client's files go through the same checks: in date, and certificate and key belong together.
-            ClientTls { ca: Some(ca_path.clone()), cert: Some(cert.clone()), key: Some(key), server_name: None }.load()?;
-            let chain = pem::certificates(&cert)?;
-            if !pem::trusted(&chain, &ca) {
-                return Err(PkiError::ForeignCertificate { cert, ca: ca_path });
-            }
-            if leaf.serves() {
-                names::check_cover(&chain[0], &cert, names)?;
-            }
-            expiries.push(expiry(&cert)?);
         }
         Ok(expiries)
     }
 
     /// Returns the certificates that are needed.
     fn leaves(&self) -> impl Iterator<Item = Leaf> {
-        self.layout.leaves().filter(|leaf| if *leaf == Leaf::Peer { self.peers } else { self.clients })
+        let in_use = self.layout.leaves().filter(|leaf| if *leaf == Leaf::Peer { self.peers } else { self.clients });
+        in_use.filter(|leaf| leaf.serves() || !self.has_given_files())
+    }
+
+    /// Returns the file with the CA of a certificate.
+    fn ca_of(&self, leaf: Leaf) -> PathBuf {
+        self.given.ca_of(leaf).unwrap_or_else(|| layout::pair(&self.dir, self.layout.authority_of(leaf)).0)
     }
 
     /// Returns the names of the CAs that sign them, each once.
@@ -287,7 +329,7 @@ impl Pki {
     /// Returns the paths of a certificate and its key in this folder. The layout must have the certificate, see
     /// [`Layout::leaves`].
     fn own(&self, leaf: Leaf) -> (PathBuf, PathBuf) {
-        layout::pair(&self.dir, self.layout.leaf(leaf).unwrap_or_default())
+        self.given.pair_of(leaf).unwrap_or_else(|| layout::pair(&self.dir, self.layout.leaf(leaf).unwrap_or_default()))
     }
 
     /// Returns the paths at which runner finds or creates a certificate and its key. A key without a certificate is used,

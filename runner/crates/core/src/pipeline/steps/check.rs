@@ -159,6 +159,8 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     let mut findings = checks::built_in(view, &run.plan, &adoption, joiner);
     if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
         versions::check_downgrade(&*run.services.cluster, view, &mut findings).await;
+        let others: Vec<_> = list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
+        findings.extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
     }
     findings.extend(replace::refused(run, whole, &adoption));
     findings.extend(peer_ports::check(&*run.services.cluster, view, ours).await);
