@@ -1,7 +1,6 @@
 //! Arguments about the plugins: which are asked, with which settings, and what happens to the join when one fails.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::builtins;
@@ -15,6 +14,10 @@ use crate::pipeline::{Failure, FailurePolicy};
 use crate::plugins;
 use crate::supply;
 use crate::terms::Word;
+use runner_core::{invisible, user_file};
+
+/// The largest file with settings, in bytes.
+const MAX_SETTINGS_SIZE: u64 = 16 << 20;
 
 /// Arguments about plugins.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -191,12 +194,13 @@ fn by_name<T>(
 
 fn read_settings(_name: &str, text: &str) -> Result<serde_json::Value, String> {
     let (text, place) = match text.strip_prefix('@') {
-        Some(file) => {
-            (fs::read_to_string(Path::new(file)).map_err(|e| format!("cannot read {file}: {e}"))?, format!("{file}: "))
-        }
+        Some(file) => (
+            user_file::read_text(Path::new(file), MAX_SETTINGS_SIZE).map_err(|e| format!("cannot read {file}: {e}"))?,
+            format!("{file}: "),
+        ),
         None => (text.to_owned(), String::new()),
     };
-    match serde_json::from_str(&text) {
+    match invisible::parse(&text, str::parse::<serde_json::Value>) {
         Ok(value @ serde_json::Value::Object(_)) => Ok(value),
         Ok(_) => Err(format!("{place}the settings must be a JSON object, for example {{\"maxLag\": 10}}")),
         Err(error) => Err(format!("{place}not JSON: {error}")),
@@ -221,7 +225,7 @@ mod tests {
     #[test]
     fn a_policy_and_further_plugins_stand_in_their_order() {
         let folder = tempfile::tempdir().unwrap();
-        let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
+        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
         ["late.wasm", "first.wasm", "extra.wasm"].iter().for_each(|name| write(name, "x"));
         write(
             "policy.yaml",

@@ -10,11 +10,13 @@ pub mod clock;
 pub mod cluster;
 pub mod event;
 pub mod human;
+pub mod invisible;
 pub mod lockable_file;
 pub mod owned;
 pub mod pipeline;
 mod problem;
 pub mod terms;
 pub mod text;
+pub mod user_file;
 
 pub use problem::Problem;

@@ -104,7 +104,7 @@ fn skip_string(chars: &mut Chars<'_>) {
 
 /// Whether a character has no width of its own and hides or reorders others (Unicode's bidirectional controls,
 /// zero-width and tag characters).
-fn invisible(c: char) -> bool {
+pub(crate) fn invisible(c: char) -> bool {
     matches!(c, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}'
         | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }

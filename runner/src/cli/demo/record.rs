@@ -8,6 +8,9 @@ use serde::Deserialize;
 
 use crate::pipeline::{Failure, Outcome};
 
+/// The largest record that is read, in bytes.
+const MAX_RECORD_SIZE: u64 = 64 << 20;
+
 /// The parts of a run's record that the demo shows.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -48,7 +51,7 @@ impl Record {
             name.starts_with("run-") && name.ends_with(".json")
         });
         let file = names.next().ok_or_else(|| bad("there is no file run-*.json".to_owned()))?;
-        let text = std::fs::read_to_string(file).map_err(|e| bad(e.to_string()))?;
+        let text = runner_core::user_file::read_text(&file, MAX_RECORD_SIZE).map_err(|e| bad(e.to_string()))?;
         serde_json::from_str(&text).map_err(|e| bad(e.to_string()))
     }
 

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
+use runner_core::invisible::reveal;
 use runner_core::text::one_line;
 
 /// The most characters of a path or a message that are shown. A sentence about a value of usual length fits.
@@ -67,9 +68,9 @@ impl fmt::Display for Diagnostic {
         }
         // Keys and values come from the file: they may be of any length and contain terminal control sequences.
         if !self.path.is_empty() {
-            write!(f, ": {}", one_line(&self.path, MOST))?;
+            write!(f, ": {}", one_line(&reveal(&self.path), MOST))?;
         }
-        write!(f, ": {}", one_line(&self.what, MOST))
+        write!(f, ": {}", one_line(&reveal(&self.what), MOST))
     }
 }
 

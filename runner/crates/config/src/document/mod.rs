@@ -10,11 +10,15 @@ pub(crate) use nearest::nearest;
 pub use tree::Node;
 pub(crate) use tree::{Content, Repeated};
 
+mod controls;
 mod decode;
 mod diagnostic;
 mod explain;
 mod format;
 mod nearest;
+mod scalars;
+#[cfg(test)]
+mod tests;
 mod toml;
 mod tree;
 mod yaml;

@@ -125,6 +125,10 @@ impl Project {
     ///
     /// Returns the first mistake in the file, with its place.
     pub fn of_bytes(dir: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
+        FORMAT.parse_with(bytes, |bytes| Self::decode(dir, bytes))
+    }
+
+    fn decode(dir: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let file = dir.join(PROJECT_FILE);
         let document = FORMAT.toml(&file, bytes)?;
         let at = |keys: &[&str], what: String| document.diagnostic(&file, keys, what);

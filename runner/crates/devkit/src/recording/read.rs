@@ -12,6 +12,9 @@ use runner_core::cluster::View;
 use runner_core::pipeline::{PluginFault, Sample};
 use runner_host::{Answered, Exchange, Question, Role};
 
+/// The largest recording that is read, in bytes: several times what the recorder writes.
+const MAX_RECORDING_SIZE: u64 = 256 << 20;
+
 /// The recording of a run.
 #[derive(Debug, Default)]
 pub struct Recording {
@@ -67,7 +70,8 @@ pub struct Recorded {
 ///
 /// Fails if the file cannot be read, is not a recording, or was written by a version of runner with another format.
 pub fn read(path: &Path) -> Result<Recording, String> {
-    let text = std::fs::read(path).map_err(|e| format!("cannot read {}: {e}", path.display()))?;
+    let text = runner_core::user_file::read(path, MAX_RECORDING_SIZE)
+        .map_err(|e| format!("cannot read {}: {e}", path.display()))?;
     let text = String::from_utf8_lossy(&text);
     let mut reader = Reader::default();
     let mut damaged = 0;

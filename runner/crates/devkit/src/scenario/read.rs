@@ -22,6 +22,10 @@ pub fn read(path: &Path) -> Result<Vec<Scenario>, Diagnostic> {
 ///
 /// The same as [`read`].
 pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
+    FORMAT.parse_with(bytes, |bytes| decode(path, bytes))
+}
+
+fn decode(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
     let documents = FORMAT.yaml(path, bytes)?;
     if documents.is_empty() {
         return Err(Diagnostic::of_file(path, "contains no scenario"));
@@ -113,7 +117,7 @@ mod tests {
         s.yaml:2:15: cluster.id: expected a string, found `8299`
         hint: put it in quotes
         ");
-        insta::assert_snapshot!(wrong("name: [a\n"), @"s.yaml:2:1: not valid YAML: while parsing a flow sequence, expected ',' or ']'");
+        insta::assert_snapshot!(wrong("name: [a\n"), @"s.yaml:1:7: not valid YAML: unclosed bracket '['");
         let began = std::time::Instant::now();
         let long = wrong(&format!("name: a\n{}: 1\n{}", "e".repeat(1 << 20), "\n".repeat(1 << 20)));
         assert!(long.starts_with("s.yaml:2:") && long.len() < 3_000, "{long:.300}");

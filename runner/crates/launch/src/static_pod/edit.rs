@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::yaml;
 use crate::flags::{self, INITIAL_CLUSTER};
+use runner_config::document::Format;
 use runner_core::Problem;
 
 /// Returns the manifest with this value for the flag. Comments and layout stay if the flags are
@@ -22,7 +23,10 @@ pub(super) fn set_option(text: &str, flag: &str, value: &str) -> Result<String, 
 }
 
 fn parse(text: &str) -> Result<Value, Problem> {
-    serde_saphyr::from_str(text).map_err(|error| format!("the manifest cannot be read: {}", error.without_snippet()).into())
+    let documents = Format::new("manifest").kubernetes_yaml("etcd.yaml".as_ref(), text.as_bytes());
+    let documents = documents.map_err(|error| format!("the manifest cannot be read: {error}"))?;
+    let [pod] = <[Value; 1]>::try_from(documents).map_err(|_| "the manifest cannot be read: it must have one document")?;
+    Ok(pod)
 }
 
 fn set_in_pod(pod: &mut Value, flag: &str, value: &str) -> Option<()> {

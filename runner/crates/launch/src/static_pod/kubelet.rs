@@ -1,13 +1,13 @@
 //! The settings of this node's kubelet: where it looks for manifests, and where it keeps the pods' logs.
 
-use std::fs::File;
-use std::io::{ErrorKind, Read};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
 use crate::{MANIFESTS_DIR, StaticPodConfig, data_dir, refuse};
-use runner_core::Problem;
+use runner_config::document::Format;
+use runner_core::{Problem, user_file};
 
 /// The folder in which a kubelet keeps pods' logs by default.
 const POD_LOGS: &str = "/var/log/pods";
@@ -28,20 +28,24 @@ impl Kubelet {
     /// Reads the configuration. If the file does not exist or may not be read, nothing is set: a distribution may keep
     /// it elsewhere.
     pub(super) fn read(path: &Path) -> Result<Self, Problem> {
-        let mut text = String::new();
-        match File::open(path).and_then(|file| file.take(MOST).read_to_string(&mut text)) {
-            Ok(_) => {}
+        let text = match user_file::read_text(path, MOST) {
+            Ok(text) => text,
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
                 return Ok(Self::default());
             }
             Err(error) => return Err(refuse(format!("cannot read {}: {error}", path.display()), &[])),
-        }
-        // An empty file is read as `None`.
-        let found: Option<Self> = serde_saphyr::from_str(&text).map_err(|error| {
-            let text = format!("the kubelet's configuration {} cannot be read: {}", path.display(), error.without_snippet());
+        };
+        let unreadable = |why: String| {
+            let text = format!("the kubelet's configuration {} cannot be read: {why}", path.display());
             refuse(text, &["set the right file with --kubelet-config"])
-        })?;
-        Ok(found.unwrap_or_default())
+        };
+        let name = Path::new(path.file_name().unwrap_or_default());
+        let documents = Format::new("kubelet configuration").kubernetes_yaml(name, text.as_bytes());
+        match documents.map_err(|error| unreadable(error.to_string()))?.as_slice() {
+            [] => Ok(Self::default()),
+            [document] if document.is_object() => Self::deserialize(document).map_err(|error| unreadable(error.to_string())),
+            _ => Err(unreadable("it must be one mapping".to_owned())),
+        }
     }
 
     /// Returns the manifests folder: the given one, which must be the kubelet's if that is known; otherwise the

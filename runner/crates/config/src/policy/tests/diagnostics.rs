@@ -186,11 +186,11 @@ fn texts_that_are_no_yaml() {
     policy.yaml:7:2: not valid YAML: tabs disallowed within this context (block indentation)
     hint: YAML does not allow tabs for indentation: use spaces
     ");
-    says!(spec("  plugins: [\n"), @"policy.yaml:7:1: not valid YAML: while parsing a node, did not find expected node content");
+    says!(spec("  plugins: [\n"), @"policy.yaml:6:12: not valid YAML: unclosed bracket '['");
     says!(spec("  gate: {maxLag: 1}\n  gate: {maxLag: 2}\n"), @"policy.yaml:7:3: the key `gate` is given twice");
     says!(plugin("source: c.wasm"), @"policy.yaml:9:5: the key `source` is given twice");
-    says!(spec("  plugins: *nobody\n"), @"policy.yaml:6:12: not valid YAML: while parsing node, found unknown anchor");
-    says!(spec("  name: 'open\n"), @"policy.yaml:6:9: not valid YAML: while scanning a quoted scalar, found unexpected end of stream");
+    says!(spec("  plugins: *nobody\n"), @"policy.yaml:6:12: not valid YAML: no anchor of this name is defined before the alias");
+    says!(spec("  name: 'open\n"), @"policy.yaml:6:9: not valid YAML: unclosed quote");
     says!([HEAD.as_bytes(), b"  plugins: \xff\xfe\n"].concat(), @r"
     policy.yaml:6:12: is not valid UTF-8
     hint: save it as UTF-8
@@ -208,7 +208,7 @@ fn too_much() {
         let uses = vec![format!("*{before}"); 9].join(", ");
         bomb.push_str(&format!("{name}: &{name} [{uses}]\n"));
     }
-    says!(bomb, @"policy.yaml:1:20: its aliases expand to more values than a policy may have");
+    says!(bomb, @"policy.yaml:5:12: its aliases expand to more values than a policy may have");
     says!(spec(&format!("  plugins: {}{}\n", "[".repeat(100), "]".repeat(100))), @"policy.yaml:6:74: it is nested more than 64 levels deep");
     says!(spec(&format!("  plugins: [{}]\n", "1,".repeat(60_000))), @"policy.yaml:6:99987: it has more values than a policy may have");
     says!(vec![b'#'; MAX_SIZE as usize + 1], @r"
