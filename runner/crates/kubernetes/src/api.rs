@@ -7,19 +7,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::version::Info;
+use kube::Resource;
 use kube::core::Request;
 use kube::core::params::{DeleteParams, GetParams, ListParams, Patch, PostParams, Preconditions};
-use kube::{Client, Resource};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::OnceCell;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
-use super::request::{TransportError, send_request, status_message};
-use super::{ApiError, client};
-
-/// How long one request may take. A healthy API answers within milliseconds; a run can do without a slow one.
-const DEADLINE: Duration = Duration::from_secs(3);
+use super::error::BUSY_PREFIX;
+use super::request::{TransportError, status_message};
+use super::{ApiError, client, retry};
 
 /// How long an API that did not answer counts as silent, so that an unreachable API costs one deadline in all, not one
 /// per request.
@@ -31,7 +29,7 @@ const LARGEST: usize = 8 << 20;
 /// The Kubernetes API of this cluster. Reads no file and does not connect before the first request.
 pub struct Api {
     kubeconfig: Option<PathBuf>,
-    client: OnceCell<Client>,
+    client: OnceCell<client::Connection>,
     /// When the API last failed to answer, and the error.
     silent: Mutex<Option<(Instant, ApiError)>>,
 }
@@ -152,11 +150,12 @@ impl Api {
         if let Some(silent) = self.still_silent() {
             return Err(silent);
         }
-        let client = self.client.get_or_try_init(|| client::connect(self.kubeconfig.as_deref())).await?;
-        let answer = match timeout(DEADLINE, send_request(client, request, LARGEST)).await {
-            Ok(answer) => answer,
-            Err(_) => Err(TransportError::Unreachable(format!("no answer within {}", humantime::format_duration(DEADLINE)))),
-        };
+        let connection = self.client.get_or_try_init(|| client::open(self.kubeconfig.as_deref())).await?;
+        let answer = retry::send(&connection.client, &request, LARGEST).await.unwrap_or_else(|| {
+            let limit = humantime::format_duration(retry::REQUEST_TIMEOUT);
+            let program = connection.program.as_ref().map(|name| format!(" from it or the credential program `{name}`"));
+            Err(TransportError::Unreachable(format!("no answer within {limit}{}", program.unwrap_or_default())))
+        });
         let judged = judge(answer, what);
         if let Err(error @ ApiError::Unreachable { .. }) = &judged {
             *self.silent.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), error.clone()));
@@ -216,7 +215,8 @@ fn judge(answer: Result<(u16, Bytes), TransportError>, what: &str) -> Result<Byt
         404 => ApiError::NotFound { what },
         409 => ApiError::Conflict { what, reason: reason() },
         400 | 405 | 415 | 422 => ApiError::Rejected { what, reason: reason() },
-        408 | 429 | 500..=599 => ApiError::Unreachable { reason: reason() },
+        429 => ApiError::Unreachable { reason: format!("{BUSY_PREFIX}{}", reason()) },
+        408 | 500..=599 => ApiError::Unreachable { reason: reason() },
         _ => ApiError::Garbage { what },
     })
 }

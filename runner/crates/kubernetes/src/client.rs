@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
 
-use super::{ApiError, proxy};
+use super::{ApiError, credential_program, kubeconfig};
 
 /// kubeadm's kubeconfig for the cluster's administrator (kubernetes/kubernetes, `cmd/kubeadm/app/constants`).
 pub const ADMIN: &str = "/etc/kubernetes/admin.conf";
@@ -37,6 +36,17 @@ pub fn forbid_programs() {
 /// # Errors
 /// [`ApiError::NoWay`] if none of them exists, [`ApiError::Unusable`] if the first that exists cannot be used.
 pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
+    Ok(open(kubeconfig).await?.client)
+}
+
+/// A client, and the program that renews its credentials during requests.
+pub(super) struct Connection {
+    pub(super) client: Client,
+    pub(super) program: Option<String>,
+}
+
+/// Like [`connect`].
+pub(super) async fn open(kubeconfig: Option<&Path>) -> Result<Connection, ApiError> {
     let unusable = |source: &str, e: &dyn std::fmt::Display| ApiError::Unusable {
         source_name: source.to_owned(),
         reason: e.to_string(),
@@ -45,13 +55,13 @@ pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
     let (mut config, source) = match kubeconfig.or_else(|| (!named).then(admin).flatten()) {
         Some(path) => {
             let source = path.display().to_string();
-            let read = Kubeconfig::read_from(path).map_err(|e| unusable(&source, &e))?;
-            (of(read).await.map_err(|e| unusable(&source, &e))?, source)
+            (kubeconfig::load(&[path.to_owned()]).map_err(|e| unusable(&source, &e))?, source)
         }
         None if named => {
             let source = "KUBECONFIG".to_owned();
-            let read = Kubeconfig::read().map_err(|e| unusable(&source, &e))?;
-            (of(read).await.map_err(|e| unusable(&source, &e))?, source)
+            let list = env::var_os("KUBECONFIG").unwrap_or_default();
+            let paths: Vec<_> = env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect();
+            (kubeconfig::load(&paths).map_err(|e| unusable(&source, &e))?, source)
         }
         None if in_a_pod() => {
             let source = "this pod's service account".to_owned();
@@ -64,18 +74,19 @@ pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
     if config.cluster_url.scheme_str() == Some("http") || config.accept_invalid_certs {
         config.root_cert.get_or_insert_default();
     }
+    // The module `retry` says why.
+    config.default_retry = false;
     runner_tls::name_provider();
-    let client = if config.auth_info.exec.is_none() && config.auth_info.auth_provider.is_none() {
-        Client::try_from(config)
-    } else if NO_PROGRAMS.load(Ordering::Relaxed) {
-        let why =
-            "it runs a program for its credentials, which a list of clusters does not allow: use a certificate or a token";
-        return Err(unusable(&source, &why));
-    } else {
-        // kube waits for the program on the calling thread.
-        tokio::task::spawn_blocking(|| Client::try_from(config)).await.map_err(|e| unusable(&source, &e))?
+
+    let program = credential_program::find(&config.auth_info);
+    let client = match &program {
+        None => Client::try_from(config).map_err(|e| e.to_string()),
+        Some(_) if NO_PROGRAMS.load(Ordering::Relaxed) => Err("it runs a program for its credentials, which a list of \
+             clusters does not allow: use a certificate or a token"
+            .to_owned()),
+        Some(program) => credential_program::build_client(config, program).await,
     };
-    client.map_err(|e| unusable(&source, &e))
+    Ok(Connection { client: client.map_err(|e| unusable(&source, &e))?, program })
 }
 
 /// Whether a kubeconfig or a pod's service account leads to the API. Does not read them. `admin` is the path of the
@@ -95,13 +106,6 @@ pub fn only_kubeconfig(admin: &Path) -> Option<PathBuf> {
         }
         None => admin.exists().then(|| admin.to_owned()),
     }
-}
-
-async fn of(kubeconfig: Kubeconfig) -> Result<Config, KubeconfigError> {
-    let own = proxy::named(&kubeconfig).is_some();
-    let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
-    proxy::settle(&mut config, own, &proxy::exceptions());
-    Ok(config)
 }
 
 fn kubeconfigs_named() -> bool {

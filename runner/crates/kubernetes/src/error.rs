@@ -2,6 +2,9 @@
 
 use std::path::PathBuf;
 
+/// What the reason of [`ApiError::Unreachable`] begins with if the server sheds load.
+pub(super) const BUSY_PREFIX: &str = "it is overloaded: ";
+
 /// Why a request to the API failed, in one sentence; [`hint`](Self::hint) says what to do.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApiError {
@@ -69,6 +72,9 @@ impl ApiError {
         match self {
             Self::NoWay { .. } => "give --kubeconfig, or --kubernetes off to run without the Kubernetes API",
             Self::Unusable { .. } => "check the kubeconfig with `kubectl --kubeconfig FILE version`, or give another one",
+            Self::Unreachable { reason } if reason.starts_with(BUSY_PREFIX) => {
+                "try again later; membership changes need only etcd"
+            }
             Self::Unreachable { .. } => {
                 "check the address in the kubeconfig and that the API server is running; membership changes need only etcd"
             }

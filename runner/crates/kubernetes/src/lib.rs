@@ -24,16 +24,19 @@ pub mod lease;
 pub mod rbac;
 
 mod api;
+mod credential_program;
 mod discovery;
 mod error;
 mod joins;
 mod kubeadm_config;
+mod kubeconfig;
 mod locks;
 mod names;
 mod nodes;
 mod progress;
 mod proxy;
 mod request;
+mod retry;
 mod session;
 #[cfg(test)]
 mod simulated;

@@ -1,34 +1,22 @@
-//! The proxy on the way to the API server.
+//! The proxy on the way to the API server. kube's rules differ from kubectl's: it applies `NO_PROXY`
+//! to a kubeconfig's own proxy, sends loopback through a proxy, and refuses empty exceptions.
 
-use std::env;
 use std::net::IpAddr;
 
 use http::Uri;
 use ipnet::IpNet;
-use kube::Config;
-use kube::config::Kubeconfig;
 
-/// Returns the proxy that a kubeconfig itself names for the cluster of its current context (`proxy-url`).
-pub(super) fn named(kubeconfig: &Kubeconfig) -> Option<String> {
-    let current = kubeconfig.current_context.as_ref()?;
-    let context = kubeconfig.contexts.iter().find(|named| named.name == *current)?.context.as_ref()?;
-    let cluster = kubeconfig.clusters.iter().find(|named| named.name == context.cluster)?.cluster.as_ref()?;
-    cluster.proxy_url.clone().filter(|url| !url.is_empty())
-}
-
-/// Returns the exceptions from the proxies in this process's environment.
-pub(super) fn exceptions() -> String {
-    let value = |name| env::var(name).ok().filter(|value| !value.is_empty());
-    value("NO_PROXY").or_else(|| value("no_proxy")).unwrap_or_default()
-}
-
-/// Decides as kubectl does whether a proxy leads to the API server. `kube` uses the kubeconfig's `proxy-url` or else
-/// `HTTPS_PROXY`, but does not know the exceptions from the latter. `own`: whether the kubeconfig names the proxy.
-pub(super) fn settle(config: &mut Config, own: bool, exceptions: &str) {
-    if !own && excepted(&config.cluster_url, exceptions) {
-        config.proxy_url = None;
-    }
-    config.proxy_url = config.proxy_url.take().map(with_scheme);
+/// Returns the proxy for `server`: the kubeconfig's `own`, or else that of the environment.
+pub(super) fn choose(
+    server: &Uri,
+    own: Option<String>,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<Option<Uri>, String> {
+    let read = |names: [&str; 2]| names.into_iter().filter_map(&variable).find(|value| !value.is_empty());
+    let exceptions = read(["NO_PROXY", "no_proxy"]).unwrap_or_default();
+    let inherited = read(["HTTPS_PROXY", "https_proxy"]).filter(|_| !excepted(server, &exceptions));
+    let proxy = own.filter(|url| !url.is_empty()).or(inherited);
+    proxy.map(|url| url.parse().map(with_scheme).map_err(|error| format!("the proxy is not a URL: {error}"))).transpose()
 }
 
 /// Whether no proxy leads to this server, by the rules of Go (`useProxy` and `init`,
@@ -129,25 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn a_kubeconfig_names_the_proxy_of_its_current_cluster() {
-        let kubeconfig = |current: &str| {
-            let text = format!(
-                "{{clusters: [{{name: a, cluster: {{server: 'https://a', proxy-url: 'socks5://p:1080'}}}}, {{name: b, cluster: {{server: \
-                 'https://b'}}}}], contexts: [{{name: x, context: {{cluster: a, user: u}}}}, {{name: y, context: {{cluster: b, user: \
-                 u}}}}], current-context: {current}}}"
-            );
-            Kubeconfig::from_yaml(&text).unwrap()
-        };
-        assert_eq!((named(&kubeconfig("x")).as_deref(), named(&kubeconfig("y"))), (Some("socks5://p:1080"), None));
-    }
-
-    #[test]
     fn a_proxy_of_the_environment_has_exceptions() {
-        let proxy = |own, exceptions| {
-            let mut config = Config::new("https://10.0.0.1:6443".parse().unwrap());
-            config.proxy_url = "proxy.example.com:3128".parse().ok();
-            settle(&mut config, own, exceptions);
-            config.proxy_url.map(|url| url.to_string())
+        let proxy = |own: bool, exceptions: &str| {
+            let address = "proxy.example.com:3128";
+            let variable = |name: &str| Some(if name == "NO_PROXY" { exceptions } else { address }.to_owned());
+            let chosen = choose(&"https://10.0.0.1:6443".parse().unwrap(), own.then(|| address.to_owned()), variable);
+            chosen.unwrap().map(|url| url.to_string())
         };
         let there = Some("http://proxy.example.com:3128/".to_owned());
         assert_eq!((proxy(false, ""), proxy(false, "*"), proxy(true, "*")), (there.clone(), None, there));

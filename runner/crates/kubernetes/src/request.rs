@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::Client;
-use kube::client::Body;
+use kube::client::{AuthError, Body};
 
 /// How much of an error's text is shown, in characters.
 const SHOWN: usize = 300;
@@ -28,17 +28,44 @@ pub async fn send_request(
     request: http::Request<Vec<u8>>,
     most: usize,
 ) -> Result<(u16, Bytes), TransportError> {
-    let response = client.send(request.map(Body::from)).await.map_err(|error| match &error {
-        kube::Error::Auth(e) => TransportError::Credentials(e.to_string()),
-        other => TransportError::Unreachable(innermost(other)),
+    let response = exchange(client, request, most).await?;
+    Ok((response.status().as_u16(), response.into_body()))
+}
+
+/// Like [`send_request`], with the answer's headers.
+pub(super) async fn exchange(
+    client: &Client,
+    request: http::Request<Vec<u8>>,
+    most: usize,
+) -> Result<http::Response<Bytes>, TransportError> {
+    let response = client.send(request.map(Body::from)).await.map_err(|error| match find_auth_error(&error) {
+        Some(_) => TransportError::Credentials(describe_error(&error)),
+        None => TransportError::Unreachable(innermost(&error)),
     })?;
-    let status = response.status().as_u16();
-    let body = Limited::new(response.into_body(), most).collect().await;
+    let (head, body) = response.into_parts();
+    let body = Limited::new(body, most).collect().await;
     let body = body.map_err(|e| match e.downcast_ref::<LengthLimitError>() {
         Some(_) => TransportError::TooLarge,
         None => TransportError::BrokeOff(innermost(&*e)),
     })?;
-    Ok((status, body.to_bytes()))
+    Ok(http::Response::from_parts(head, body.to_bytes()))
+}
+
+/// Returns kube's message without a credential program's stdout, which may hold a token.
+pub(super) fn describe_error(error: &kube::Error) -> String {
+    match find_auth_error(error) {
+        Some(AuthError::AuthExecParse(_)) => "the program's output is not an ExecCredential".to_owned(),
+        Some(AuthError::AuthExecRun { out, .. }) => {
+            let text = format!("the program failed ({}) {}", out.status, String::from_utf8_lossy(&out.stderr));
+            runner_core::text::one_line(&text, SHOWN)
+        }
+        Some(other) => other.to_string(),
+        None => error.to_string(),
+    }
+}
+
+fn find_auth_error<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a AuthError> {
+    std::iter::successors(Some(error), |e| e.source()).find_map(|e| e.downcast_ref())
 }
 
 /// Returns the API's message from an error answer, or a sentence with the status if there is no message.

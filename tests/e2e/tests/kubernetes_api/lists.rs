@@ -43,7 +43,7 @@ async fn lists_come_in_pages_of_one_moment_and_by_selection() {
             unknown.2
         );
         let now: u64 = first.metadata.resource_version.expect("a version").parse().expect("a number");
-        let future = ListParams::default().at(&(now + 1_000_000).to_string()).timeout(1);
+        let future = ListParams::default().at(&(now + 1_000_000).to_string());
         let future = refused(maps.list(&future).await);
         assert_eq!((future.0, future.1.as_str()), (504, "Timeout"));
         assert!(future.2.contains("Too large resource version"), "{}", future.2);

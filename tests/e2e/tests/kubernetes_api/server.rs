@@ -24,7 +24,10 @@ impl Server {
         #[expect(deprecated, reason = "ring is the one crypto library that runner builds")]
         let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let read = Kubeconfig::read_from(kubeconfig).expect("a kubeconfig");
-        let config = Config::from_custom_kubeconfig(read, &KubeConfigOptions::default()).await.expect("a way to the API");
+        let mut config =
+            Config::from_custom_kubeconfig(read, &KubeConfigOptions::default()).await.expect("a way to the API");
+        // These tests are about the server's first answer.
+        config.default_retry = false;
         let client = Client::try_from(config.clone()).expect("a client");
         let server = Self { config, client, namespace: String::new(), standin };
         let namespace = json!({ "metadata": { "generateName": "runner-suite-" } });

@@ -11,6 +11,8 @@ pub enum InjectedFault {
     SlowAfter(Duration),
     /// The server answers with this status and body, and changes nothing.
     Status(u16, String),
+    /// The server answers 429 with this many seconds in `Retry-After`, and changes nothing.
+    Busy(u32),
     /// The server answers with status 200 and a body that never ends.
     Endless,
     /// The server closes the connection without handling the request.

@@ -98,6 +98,12 @@ pub(super) async fn respond(wire: &mut Wire, code: u16, body: &str) -> io::Resul
     wire.flush().await
 }
 
+/// Asks the client to come back after some seconds.
+pub(super) async fn respond_busy(wire: &mut Wire, seconds: u32) -> io::Result<()> {
+    wire.write_all(format!("HTTP/1.1 429 x\r\nRetry-After: {seconds}\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
+    wire.flush().await
+}
+
 /// Sends the first half of an answer.
 pub(super) async fn respond_half(wire: &mut Wire, code: u16, body: &str) -> io::Result<()> {
     let bytes = whole(code, body);

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
 use super::failure::{Answer, Outcome, failure};
-use super::http::{Request, Wire, respond, respond_half};
+use super::http::{Request, Wire, respond, respond_busy, respond_half};
 use super::route::{Route, route, verb};
 use super::watch::Watch;
 use super::{Call, InjectedFault, State, access, kinds, list, lock, patch, write};
@@ -46,6 +46,10 @@ async fn converse(mut wire: Wire, state: &Arc<Mutex<State>>) -> std::io::Result<
             Some(InjectedFault::Hang) => std::future::pending::<()>().await,
             Some(InjectedFault::Status(code, body)) => {
                 respond(&mut wire, code, &body).await?;
+                continue;
+            }
+            Some(InjectedFault::Busy(seconds)) => {
+                respond_busy(&mut wire, seconds).await?;
                 continue;
             }
             Some(InjectedFault::Endless) => {

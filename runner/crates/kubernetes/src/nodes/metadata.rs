@@ -43,7 +43,7 @@ impl NodeReader {
 #[async_trait]
 impl NodeSource for NodeReader {
     async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem> {
-        let late = |_| Problem::new("the kubeconfig's credentials do not come");
+        let late = |_| Problem::new("the Kubernetes API is overloaded, or the kubeconfig's credentials do not come");
         let nodes = timeout(DEADLINE, self.list(name)).await.map_err(late)?.map_err(|error| match error {
             ApiError::Denied { .. } => {
                 Problem::new(error.to_string()).hint("check that its credentials are valid, and may list nodes")
