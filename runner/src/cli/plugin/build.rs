@@ -6,6 +6,7 @@ use crate::authoring::{self, Project};
 use crate::cli::context::{CommandResult, Context, Output};
 use crate::cli::exit_status::ExitStatus;
 use crate::pipeline::Failure;
+use runner_core::Problem;
 
 /// Arguments of `runner plugin build`.
 #[derive(Debug, clap::Args)]
@@ -27,7 +28,7 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     let say = |line: &str| printer.say(line);
     let place = args.to.clone().unwrap_or_else(|| project.component());
     let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)
-        .map_err(Failure::bad_input)?;
+        .map_err(|problem| Failure::bad_input(print_tool_output(problem, context)))?;
     let shown = match context.global.output {
         Output::Text => built.to_string(),
         Output::Json => serde_json::to_string_pretty(&built).unwrap_or_default(),
@@ -39,4 +40,16 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     ));
     let _ = printer.data(shown.trim_end());
     Ok(ExitStatus::Success)
+}
+
+/// Prints a failed tool's output line by line, and returns the rest of the problem. An error is
+/// shown as one line, which would make a compiler's messages unreadable.
+fn print_tool_output(problem: Problem, context: &Context) -> Problem {
+    let (Output::Text, Some((summary, output))) = (context.global.output, problem.message.split_once(":\n")) else {
+        return problem;
+    };
+    for line in output.lines() {
+        context.printer.say(&context.printer.stderr.style.clean(line));
+    }
+    Problem { message: format!("{summary}; its output is above"), hints: problem.hints }
 }

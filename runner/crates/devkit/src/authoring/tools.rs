@@ -56,6 +56,12 @@ pub fn run(command: &mut Command) -> Result<String, Problem> {
     Err(Problem::new(format!("{name} failed ({}):{end}", output.status)))
 }
 
+/// Returns the hint for a folder of installed tools that do not run.
+pub(crate) fn suggest_reinstall(folder: &Path) -> String {
+    let folder = runner_core::text::quote_for_shell(&folder.to_string_lossy());
+    format!("the tools may be from another machine: run `rm -r {folder}`, and build again without --offline")
+}
+
 /// Returns the file name of a command's program.
 fn name(command: &Command) -> String {
     Path::new(command.get_program()).file_name().map(OsStr::to_string_lossy).unwrap_or_default().into_owned()

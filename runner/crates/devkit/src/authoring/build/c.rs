@@ -75,21 +75,19 @@ fn find_or_install(job: &Job<'_>) -> Result<Command, Problem> {
         command.env("ZIG_GLOBAL_CACHE_DIR", zig_cache(job.project));
         command
     };
-    if let Some(zig) = tools::on_path("zig") {
+    if let Some(zig) = tools::on_path("zig").filter(|zig| tools::run(Command::new(zig).arg("version")).is_ok()) {
         return Ok(cc(&zig, &[]));
     }
     let venv = Venv::of(&job.project.dir);
-    let pythons = venv.command("python").into_iter().chain(tools::on_path("python3"));
-    for python in pythons {
-        if tools::run(Command::new(&python).args(["-m", "ziglang", "version"])).is_ok() {
-            return Ok(cc(&python, &["-m", "ziglang"]));
-        }
+    let has_zig = |python: &PathBuf| tools::run(Command::new(python).args(["-m", "ziglang", "version"])).is_ok();
+    if let Some(python) = venv.command("python").into_iter().chain(tools::on_path("python3")).find(has_zig) {
+        return Ok(cc(&python, &["-m", "ziglang"]));
     }
     if let Some(clang) = clang() {
         return Ok(clang);
     }
     venv.install(job, PACKAGE.0, PACKAGE.1, "it compiles C for WebAssembly")?;
-    let python = venv.command("python").ok_or_else(|| Problem::new("pip installed ziglang, but .venv has no python"))?;
+    let python = venv.command("python").filter(has_zig).ok_or_else(|| venv.report_broken(PACKAGE.0))?;
     Ok(cc(&python, &["-m", "ziglang"]))
 }
 

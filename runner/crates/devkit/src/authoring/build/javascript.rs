@@ -106,6 +106,7 @@ fn find_or_install(job: &Job<'_>) -> Result<Vec<PathBuf>, Problem> {
     let wanted: Vec<String> = PACKAGES.iter().map(|(name, version)| format!("{name}@{version}")).collect();
     let by_hand = format!("npm install --save-dev {}   # in {}", wanted.join(" "), dir.display());
     if job.offline {
+        check_installed(&dir)?;
         return Err(Problem::new(format!(
             "{} are not installed, and --offline forbids downloading them",
             wanted.join(" and ")
@@ -132,7 +133,26 @@ fn find_or_install(job: &Job<'_>) -> Result<Vec<PathBuf>, Problem> {
         "--no-dry-run",
     ]);
     tools::run(install.args(&wanted).current_dir(&dir))?;
+    check_installed(&dir)?;
     find(&dir).ok_or_else(|| Problem::new("npm installed the tools, but they are not in node_modules/.bin").hint(by_hand))
+}
+
+/// Fails if the project has a tool that does not run. npm does not always repair that.
+fn check_installed(dir: &Path) -> Result<(), Problem> {
+    let modules = dir.join("node_modules");
+    let installed = PACKAGES.iter().map(|(name, _)| modules.join(".bin").join(name));
+    installed.filter(|file| file.exists()).try_for_each(|file| try_tool(&file)).map_err(|problem| {
+        if tools::on_path("node").is_none() {
+            problem.hint("install Node.js 18 or newer")
+        } else {
+            problem.hint(tools::suggest_reinstall(&modules))
+        }
+    })
+}
+
+/// Starts a tool. Its native part is a package of its own, for one platform.
+fn try_tool(path: &Path) -> Result<(), Problem> {
+    tools::run(tool(path).arg("--help")).map(drop)
 }
 
 fn find(dir: &Path) -> Option<Vec<PathBuf>> {
@@ -141,7 +161,7 @@ fn find(dir: &Path) -> Option<Vec<PathBuf>> {
         .map(|(name, version)| {
             let above = dir.ancestors().map(|folder| folder.join("node_modules/.bin").join(name));
             let mut there = above.filter(|file| tools::is_executable(file)).chain(tools::on_path(name));
-            there.find(|file| is_release(file, version))
+            there.find(|file| is_release(file, version) && try_tool(file).is_ok())
         })
         .collect()
 }

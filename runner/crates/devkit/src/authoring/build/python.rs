@@ -79,7 +79,7 @@ fn find_or_install(job: &Job<'_>) -> Result<PathBuf, Problem> {
     }
     venv.install(job, TOOL, VERSION, "it builds the component")?;
     let place = venv.command(TOOL).filter(|file| is_release(file));
-    place.ok_or_else(|| Problem::new(format!("pip installed {TOOL}, but it does not run")))
+    place.ok_or_else(|| venv.report_broken(TOOL))
 }
 
 fn is_release(tool: &Path) -> bool {

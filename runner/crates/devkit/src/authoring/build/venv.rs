@@ -40,6 +40,11 @@ impl Venv {
         Some(self.dir.join("bin").join(name)).filter(|file| tools::is_executable(file))
     }
 
+    /// Returns the error for a package that pip considers installed, but that does not run.
+    pub(super) fn report_broken(&self, package: &str) -> Problem {
+        Problem::new(format!("pip installed {package}, but it does not run")).hint(tools::suggest_reinstall(&self.dir))
+    }
+
     /// Announces and installs a package. Creates the environment first if it does not exist.
     pub(super) fn install(&self, job: &Job<'_>, package: &str, version: &str, purpose: &str) -> Result<(), Problem> {
         let wanted = format!("{package}=={version}");
