@@ -36,13 +36,28 @@ impl Registry {
     /// Starts a registry with its files under `scratch`, with or without TLS, and with or without a password.
     pub async fn start(scratch: &Scratch, name: &str, tls: Tls, with_password: bool) -> Self {
         let folder = scratch.join(name);
-        let host = format!("127.0.0.1:{}", free_port());
         fs::create_dir_all(&folder).expect("the folder can be made");
         let ca = (tls == Tls::On).then(|| {
             let files = write_ca(&folder.join("pki"));
             write_member(&files, &folder.join("tls"), "registry");
             files.client.ca
         });
+        Self::serve(folder, ca, with_password).await
+    }
+
+    /// Starts a registry whose certificate is its own CA, as `openssl req -x509` makes it.
+    pub async fn start_self_signed(scratch: &Scratch, name: &str) -> Self {
+        let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).expect("a valid address");
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        let key = rcgen::KeyPair::generate().expect("a key");
+        scratch.write(format!("{name}/tls/server.key"), key.serialize_pem());
+        let ca = scratch.write(format!("{name}/tls/server.crt"), params.self_signed(&key).expect("a certificate").pem());
+        Self::serve(scratch.join(name), Some(ca), false).await
+    }
+
+    async fn serve(folder: PathBuf, ca: Option<PathBuf>, with_password: bool) -> Self {
+        let host = format!("127.0.0.1:{}", free_port());
+        let tls = if ca.is_some() { Tls::On } else { Tls::Off };
         fs::write(folder.join("htpasswd"), HTPASSWD).expect("the folder can be written");
         let config = folder.join("config.yml");
         fs::write(&config, configuration(&folder, &host, tls, with_password)).expect("the folder can be written");

@@ -4,13 +4,10 @@ use std::path::{Path, PathBuf};
 
 use super::lock::{Entry, Signer, is_name};
 use super::signature::{Signature, SignedContent};
-use super::{Access, Digest, ProgressFn, PublicKey, Source, Store, SupplyError, files, oci};
+use super::{Access, Digest, ProgressFn, PublicKey, Source, Store, SupplyError, detached, files, oci};
 use runner_core::Problem;
 use runner_core::human::bytes;
 use runner_host::{ComponentNames, Description};
-
-/// The largest file with a detached signature, in bytes.
-const MAX_SIGNATURE_FILE: u64 = 64 << 10;
 
 /// How a plugin is fetched, and what it must be to become a candidate.
 #[derive(Debug, Default)]
@@ -76,6 +73,34 @@ impl Candidate {
         let cache = spec.cache.clone();
         let looked = tokio::task::spawn_blocking(move || Self::look(name, fetched, cache.as_deref()));
         looked.await.unwrap_or_else(|e| Err(internal(&e.to_string())))
+    }
+
+    /// Like [`fetch`](Self::fetch), for a plugin that replaces `accepted`. Unless `spec` names an
+    /// origin, the signature may also be for the repository that the accepted one was made for.
+    ///
+    /// # Errors
+    ///
+    /// The same as those of [`fetch`](Self::fetch).
+    pub async fn fetch_update(
+        source: &Source,
+        mut spec: FetchSpec,
+        store: &Store,
+        accepted: &Entry,
+        progress: ProgressFn<'_>,
+    ) -> Result<Self, SupplyError> {
+        // An update also repairs a store that has lost the signature.
+        let stored = store.signature(accepted).ok().flatten().map(|signature| signature.over);
+        if let (None, Source::Oci(reference), Some(SignedContent::Manifest { repository, .. })) =
+            (&spec.signed_as, source, stored)
+            && repository != reference.name()
+        {
+            spec.signed_as = Some(repository);
+            match Self::fetch(source, &spec, progress).await {
+                Err(SupplyError::BadSignature { .. }) => spec.signed_as = None,
+                result => return result,
+            }
+        }
+        Self::fetch(source, &spec, progress).await
     }
 
     /// Fetches and verifies a plugin's bytes. Does not examine the component any further.
@@ -152,25 +177,9 @@ impl Fetched {
             |e: std::io::Error| SupplyError::File { doing: "cannot read", path: path.to_owned(), reason: e.to_string() };
         let path = path.canonicalize().map_err(failed)?;
         let component = files::read(&path, runner_host::MAX_SIZE, "the component")?;
-        let signature = spec.key.as_ref().map(|key| detached(&path, &component, key)).transpose()?;
+        let signature = spec.key.as_ref().map(|key| detached::find_signature(&path, &component, key)).transpose()?;
         Ok(Self { source: Source::File(path), component, manifest: None, signature })
     }
-}
-
-/// Reads the signature from the file beside a component: `FILE.sig`, as `cosign sign-blob --output-signature` writes
-/// it.
-fn detached(path: &Path, component: &[u8], key: &PublicKey) -> Result<Signature, SupplyError> {
-    let source = Source::File(path.to_owned());
-    let mut file = path.as_os_str().to_owned();
-    file.push(".sig");
-    let file = PathBuf::from(file);
-    if !file.exists() {
-        return Err(SupplyError::NotSigned { what: source.to_string(), key: key.fingerprint().short() });
-    }
-    let text = files::read(&file, MAX_SIGNATURE_FILE, "the signature")?;
-    let text = String::from_utf8(text).map_err(|_| bad_signature(&source, key, "the signature is not base64".to_owned()))?;
-    key.verify(component, &text).map_err(|why| bad_signature(&source, key, why.to_owned()))?;
-    Ok(Signature { key: key.to_pem(), signature: text.trim().to_owned(), over: SignedContent::Component })
 }
 
 /// Describes a component. Fails if this runner cannot use it.

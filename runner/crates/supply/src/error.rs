@@ -4,8 +4,11 @@ use std::path::PathBuf;
 
 use super::Digest;
 use runner_core::Problem;
-use runner_core::human::bytes;
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::user_file::describe_excess;
+
+/// What the reason of [`SupplyError::Unreachable`] begins with if the registry is busy or down.
+pub(super) const BUSY_PREFIX: &str = "it answers ";
 
 /// What went wrong between a plugin's source and its use.
 ///
@@ -38,7 +41,7 @@ pub enum SupplyError {
         reason: String,
     },
     /// Something is larger than allowed.
-    #[error("{what} is {size}; the limit is {limit}", size = bytes(*.size), limit = bytes(*.limit))]
+    #[error("{what} is {excess}", excess = describe_excess(*.size, *.limit))]
     TooLarge {
         /// What is too large.
         what: String,
@@ -333,6 +336,9 @@ impl SupplyError {
             Self::Credentials { .. } => {
                 one("log in again with `docker login`; DOCKER_CONFIG names the directory of config.json")
             }
+            Self::Unreachable { reason, .. } if reason.starts_with(BUSY_PREFIX) => {
+                one("try again later; plugins that are already accepted need no registry")
+            }
             Self::Unreachable { .. } => one(
                 "name the certificate of a private CA with --registry-ca; use --plain-http only if the registry has no TLS",
             ),
@@ -340,8 +346,8 @@ impl SupplyError {
                 "a public key is a cosign.pub (`cosign generate-key-pair`), or what `openssl pkey -pubout` prints (ECDSA P-256, Ed25519)",
             ),
             Self::NotSigned { .. } => one(
-                "sign it with `cosign sign --key` (an index: with `--recursive`; a file: `cosign sign-blob --key --output-signature \
-                 FILE.sig`), or with `runner plugin push --sign-key`",
+                "sign it with `cosign sign --key` (an index: with `--recursive`; a file: `cosign sign-blob --key --bundle \
+                 FILE.sigstore.json`), or with `runner plugin push --sign-key`",
             ),
             Self::BadSignature { .. } => one("do not use it until you know who signed it; --key names the key to trust"),
             Self::NobodyToAsk(_) => one("run the command on a terminal, or pass --yes after you have read the difference"),

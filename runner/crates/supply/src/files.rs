@@ -1,10 +1,9 @@
 //! Reads and writes the user's own files, each as a whole.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 use super::SupplyError;
+use runner_core::user_file::{self, TooLarge};
 
 /// Reads a regular file of at most `limit` bytes. `what` names the file in a message about its size.
 ///
@@ -17,15 +16,10 @@ pub fn read(path: &Path, limit: u64, what: &str) -> Result<Vec<u8>, SupplyError>
     if !std::fs::metadata(path).map_err(|e| failed(e.to_string()))?.is_file() {
         return Err(failed("it is not a file".to_owned()));
     }
-    let mut bytes = Vec::new();
-    let file = File::open(path).map_err(|e| failed(e.to_string()))?;
-    file.take(limit + 1).read_to_end(&mut bytes).map_err(|e| failed(e.to_string()))?;
-    let size = bytes.len() as u64;
-    if size > limit {
-        let what = format!("{what} {}", path.display());
-        return Err(SupplyError::TooLarge { what, size, limit });
-    }
-    Ok(bytes)
+    user_file::read(path, limit).map_err(|error| match error.downcast() {
+        Ok(TooLarge { size, limit }) => SupplyError::TooLarge { what: format!("{what} {}", path.display()), size, limit },
+        Err(error) => failed(error.to_string()),
+    })
 }
 
 /// Writes a whole file in one step: under another name beside it, then renamed.

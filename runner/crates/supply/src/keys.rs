@@ -13,6 +13,7 @@ use x509_parser::prelude::FromDer;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
 use super::{Digest, SupplyError};
+use runner_core::invisible;
 
 /// The largest key file, in bytes; real ones have a few hundred.
 const MAX_FILE: u64 = 64 << 10;
@@ -55,7 +56,7 @@ impl PublicKey {
     /// The file cannot be read, is not a public key, or is of another kind than ECDSA P-256 and Ed25519.
     pub fn read(path: &Path) -> Result<Self, SupplyError> {
         let text = read(path)?;
-        Self::from_pem(&text).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
+        invisible::parse(&text, Self::from_pem).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
     }
 
     /// Parses a public key in PEM.
@@ -126,7 +127,7 @@ impl SigningKey {
     /// encrypted form is not supported: sign with `cosign sign --key` instead.
     pub fn read(path: &Path) -> Result<Self, SupplyError> {
         let text = read(path)?;
-        Self::from_pem(&text).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
+        invisible::parse(&text, Self::from_pem).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
     }
 
     fn from_pem(text: &str) -> Result<Self, String> {
@@ -198,6 +199,7 @@ fn public(kind: Kind, point: &[u8]) -> PublicKey {
 
 /// Returns the first section of a PEM file: its label and its decoded content.
 fn pem(text: &str) -> Result<(String, Vec<u8>), String> {
+    let text = text.trim_start_matches('\u{feff}');
     let label = text.lines().find_map(|line| line.trim().strip_prefix("-----BEGIN ")?.strip_suffix("-----"));
     let label = label.ok_or("it is not a PEM file")?.to_owned();
     let begin = format!("-----BEGIN {label}-----");

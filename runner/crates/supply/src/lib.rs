@@ -21,6 +21,7 @@ pub use store::{Change, Store};
 mod bundle;
 mod candidate;
 mod check;
+mod detached;
 mod difference;
 mod digest;
 mod error;
@@ -33,6 +34,7 @@ mod payload;
 mod reference;
 mod resolve;
 mod signature;
+mod sigstore;
 mod store;
 #[cfg(test)]
 mod tests;

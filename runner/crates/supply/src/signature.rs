@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::oci::Manifest;
 use super::payload::Payload;
-use super::{Digest, PublicKey};
+use super::{Digest, PublicKey, SupplyError, sigstore};
 
 /// The largest kept signature, in bytes: it contains a manifest of at most 4 MiB.
 pub(super) const MAX_SIZE: u64 = 8 << 20;
@@ -37,7 +37,18 @@ pub(super) enum SignedContent {
         /// The repository that the payload has to name, `host/repository`.
         repository: String,
     },
+    /// An in-toto statement that names a manifest, but no repository: `cosign sign` since cosign 3.
+    Statement {
+        /// The signed statement.
+        statement: String,
+        /// The manifest, as the registry has it.
+        manifest: String,
+    },
 }
+
+/// Why the signatures that a search has tried do not count.
+#[derive(Default)]
+pub(super) struct Rejections(Vec<String>);
 
 /// A signature that was found good, and what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,21 +83,49 @@ impl Signature {
     pub(super) fn verify(&self, component: &[u8]) -> Result<Verified, String> {
         let key = self.key()?;
         let fingerprint = key.fingerprint();
-        match &self.over {
+        let manifest = match &self.over {
             SignedContent::Component => {
                 key.verify(component, &self.signature)?;
-                Ok(Verified { key: fingerprint, manifest: None })
+                return Ok(Verified { key: fingerprint, manifest: None });
             }
             SignedContent::Manifest { payload, manifest, repository } => {
                 key.verify(payload.as_bytes(), &self.signature)?;
-                let digest = Digest::of(manifest.as_bytes());
-                Payload::check(payload.as_bytes(), repository, &digest)?;
-                let layer = Manifest::parse(manifest.as_bytes()).and_then(|m| Ok(m.plugin()?.digest))?;
-                if layer != Digest::of(component) {
-                    return Err(format!("its manifest names another component, {}", layer.short()));
-                }
-                Ok(Verified { key: fingerprint, manifest: Some(digest) })
+                Payload::check(payload.as_bytes(), repository, &Digest::of(manifest.as_bytes()))?;
+                manifest
             }
+            SignedContent::Statement { statement, manifest } => {
+                sigstore::verify_statement(statement, &self.signature, &Digest::of(manifest.as_bytes()), &key)?;
+                manifest
+            }
+        };
+
+        let layer = Manifest::parse(manifest.as_bytes()).and_then(|m| Ok(m.plugin()?.digest))?;
+        if layer != Digest::of(component) {
+            return Err(format!("its manifest names another component, {}", layer.short()));
+        }
+        Ok(Verified { key: fingerprint, manifest: Some(Digest::of(manifest.as_bytes())) })
+    }
+}
+
+impl Rejections {
+    pub(super) fn add(&mut self, reason: String) {
+        if !self.0.contains(&reason) {
+            self.0.push(reason);
+        }
+    }
+
+    /// Returns the value, or keeps the reason why there is none.
+    pub(super) fn record<T>(&mut self, result: Result<T, String>) -> Option<T> {
+        result.map_err(|reason| self.add(reason)).ok()
+    }
+
+    /// Returns the error for a search that found no good signature of `what`.
+    pub(super) fn into_error(self, what: String, key: &PublicKey) -> SupplyError {
+        let key = key.fingerprint().short();
+        if self.0.is_empty() {
+            SupplyError::NotSigned { what, key }
+        } else {
+            SupplyError::BadSignature { what, key, why: self.0.join("; ") }
         }
     }
 }

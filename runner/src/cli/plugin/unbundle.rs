@@ -84,10 +84,12 @@ fn sort<'a>(candidates: &'a [Candidate], lock: &Lock) -> (Vec<(crate::supply::En
 /// Writes the bundle's policy to the file that `--policy` names. Refuses to replace a file that has other content.
 fn write_policy(args: &Args, loaded: &Loaded) -> Result<(), Failure> {
     let (Some(path), Some(policy)) = (&args.policy, &loaded.policy) else { return Ok(()) };
-    match std::fs::read(path) {
-        Ok(there) if there == *policy => Ok(()),
-        Ok(_) => Err(Failure::bad_input(format!("{} already exists with different content", path.display()))
-            .hint("give another file with --policy, or move this one aside")),
-        Err(_) => Ok(supply::write_file(path, policy)?),
+    if !path.exists() {
+        return Ok(supply::write_file(path, policy)?);
     }
+    if supply::read_file(path, supply::MAX_POLICY, "the policy")? != *policy {
+        return Err(Failure::bad_input(format!("{} already exists with different content", path.display()))
+            .hint("give another file with --policy, or move this one aside"));
+    }
+    Ok(())
 }

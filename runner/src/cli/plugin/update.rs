@@ -52,7 +52,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         access: args.registry.access(),
         cache: context.defaults.plugin_cache(),
     };
-    let candidate = Candidate::fetch(&source, &spec, &progress(context)).await?;
+    let candidate = Candidate::fetch_update(&source, spec, &store, &old, &progress(context)).await?;
     let new = &candidate.entry;
     if only_signature_differs(&old, new) && store.verified(&old).is_ok() {
         show(context, &format!("{} has not changed since it was accepted", old.name), &old);

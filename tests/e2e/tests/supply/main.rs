@@ -1,4 +1,7 @@
 //! Tests of where plugins come from: the store, registries, signatures and bundles.
 
+mod access;
 mod registries;
+mod sigstore;
 mod store;
+mod user_files;

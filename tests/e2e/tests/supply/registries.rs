@@ -21,7 +21,7 @@ macro_rules! cosign {
 }
 
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-const CONFIG: &str = "application/vnd.wasm.config.v0+json";
+pub(crate) const CONFIG: &str = "application/vnd.wasm.config.v0+json";
 const LAYER: &str = "application/wasm";
 const COMPONENT: &[u8] = b"\0asm\x0d\0\x01\0";
 
@@ -30,30 +30,30 @@ const AUTH: &str = "dGVzdGVyOm9ubHktZm9yLXRlc3Rz";
 
 /// A request: its path, and its `Authorization` header.
 #[derive(Clone, Debug)]
-struct Request {
-    path: String,
-    authorization: Option<String>,
+pub(crate) struct Request {
+    pub(crate) path: String,
+    pub(crate) authorization: Option<String>,
 }
 
 /// An answer.
 #[derive(Clone, Debug, Default)]
-struct Answer {
-    status: u16,
-    headers: Vec<(&'static str, String)>,
-    body: Vec<u8>,
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    pub(crate) headers: Vec<(&'static str, String)>,
+    pub(crate) body: Vec<u8>,
     /// Whether the answer is sent without its length.
-    chunked: bool,
+    pub(crate) chunked: bool,
 }
 
 /// A server that gives the test's answers. It ends with the test.
-struct Fake {
-    host: String,
+pub(crate) struct Fake {
+    pub(crate) host: String,
     seen: Arc<Mutex<Vec<Request>>>,
     _connections: JoinSet<()>,
 }
 
 impl Fake {
-    async fn start(answer: impl Fn(&Request) -> Answer + Send + Sync + 'static) -> Self {
+    pub(crate) async fn start(answer: impl Fn(&Request) -> Answer + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let host = listener.local_addr().unwrap().to_string();
         let (seen, answer) = (Arc::<Mutex<Vec<Request>>>::default(), Arc::new(answer));
@@ -71,7 +71,7 @@ impl Fake {
         Self { host, seen, _connections: tasks }
     }
 
-    fn seen(&self) -> Vec<Request> {
+    pub(crate) fn seen(&self) -> Vec<Request> {
         self.seen.lock().unwrap().clone()
     }
 }
@@ -109,7 +109,7 @@ async fn serve(
     stream.shutdown().await
 }
 
-fn ok(body: impl Into<Vec<u8>>) -> Answer {
+pub(crate) fn ok(body: impl Into<Vec<u8>>) -> Answer {
     Answer { status: 200, body: body.into(), ..Answer::default() }
 }
 
@@ -117,12 +117,12 @@ fn not_found() -> Answer {
     Answer { status: 404, ..Answer::default() }
 }
 
-fn status(status: u16, header: &'static str, value: impl Into<String>) -> Answer {
+pub(crate) fn status(status: u16, header: &'static str, value: impl Into<String>) -> Answer {
     Answer { status, headers: vec![(header, value.into())], ..Answer::default() }
 }
 
 /// Starts a server with these answers, by their paths below `/v2/a/`.
-async fn serving(files: BTreeMap<String, Answer>) -> Fake {
+pub(crate) async fn serving(files: BTreeMap<String, Answer>) -> Fake {
     Fake::start(move |request| {
         let name = request.path.strip_prefix("/v2/a/").unwrap_or_default();
         files.get(name).cloned().unwrap_or_else(not_found)
@@ -130,12 +130,12 @@ async fn serving(files: BTreeMap<String, Answer>) -> Fake {
     .await
 }
 
-fn descriptor(kind: &str, blob: &[u8]) -> Value {
+pub(crate) fn descriptor(kind: &str, blob: &[u8]) -> Value {
     json!({ "mediaType": kind, "digest": Digest::of(blob).to_string(), "size": blob.len() })
 }
 
 /// Returns the configuration and the manifest of a good artifact.
-fn artifact() -> (Vec<u8>, Value) {
+pub(crate) fn artifact() -> (Vec<u8>, Value) {
     let config = json!({
         "created": "2024-09-25T12:00:00Z", "architecture": "wasm", "os": "wasip2",
         "layerDigests": [Digest::of(COMPONENT).to_string()], "component": { "imports": [], "exports": [] },
@@ -147,7 +147,7 @@ fn artifact() -> (Vec<u8>, Value) {
     (config, manifest)
 }
 
-fn files(config: &[u8], manifest: &Value) -> BTreeMap<String, Answer> {
+pub(crate) fn files(config: &[u8], manifest: &Value) -> BTreeMap<String, Answer> {
     BTreeMap::from([
         ("manifests/1".to_owned(), ok(manifest.to_string())),
         (format!("blobs/{}", Digest::of(config)), ok(config)),
@@ -156,7 +156,7 @@ fn files(config: &[u8], manifest: &Value) -> BTreeMap<String, Answer> {
 }
 
 /// Runs `runner plugin pull --plain-http`, with credentials for these hosts.
-async fn pull(scratch: &Scratch, hosts: &[&str], reference: &str, more: &[&str]) -> Finished {
+pub(crate) async fn pull(scratch: &Scratch, hosts: &[&str], reference: &str, more: &[&str]) -> Finished {
     let auths: Value =
         hosts.iter().map(|host| ((*host).to_owned(), json!({ "auth": AUTH }))).collect::<serde_json::Map<_, _>>().into();
     let config = scratch.write("docker/config.json", json!({ "auths": auths }).to_string());
@@ -200,7 +200,7 @@ async fn each_artifact_that_is_no_plugin_has_its_own_refusal() {
         (manifest(lying), "the manifest of oci://"),
         (manifest(ok(huge.clone())), "the limit is 4.0 MiB"),
         (manifest(Answer { chunked: true, ..ok(huge) }), "the limit is 4.0 MiB"),
-        (manifest(Answer { status: 500, ..ok("\u{1b}[31mbroken") }), "answers 500"),
+        (manifest(Answer { status: 400, ..ok("\u{1b}[31mbroken") }), "answers 400"),
         (with(&|m| m["mediaType"] = json!("application/vnd.oci.image.index.v1+json")), "an index of several manifests"),
         (with(&|m| m["manifests"] = json!([])), "an index without an image"),
         (with(&|m| m["layers"] = json!([m["layers"][0], m["layers"][0]])), "it has 2 layers, but a plugin has exactly one"),

@@ -17,7 +17,7 @@ const OTHER_KEY: &str = include_str!("keys/other.pem");
 const OTHER_PUBLIC: &str = include_str!("keys/other.pub");
 
 /// A node with a plugin store.
-struct Place {
+pub(crate) struct Place {
     scratch: Scratch,
     docker: Option<PathBuf>,
     /// Whether the system trusts no CA.
@@ -25,7 +25,7 @@ struct Place {
 }
 
 impl Place {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let place = Self { scratch: Scratch::new(), docker: None, bare: false };
         for (name, text) in [("key.pem", KEY), ("key.pub", PUBLIC), ("other.pem", OTHER_KEY), ("other.pub", OTHER_PUBLIC)] {
             place.scratch.write(name, text);
@@ -33,7 +33,7 @@ impl Place {
         place
     }
 
-    fn path(&self, name: &str) -> String {
+    pub(crate) fn path(&self, name: &str) -> String {
         self.scratch.join(name).display().to_string()
     }
 
@@ -50,11 +50,11 @@ impl Place {
     }
 
     /// Copies a guest to a file with this name, and returns its path.
-    fn copy(&self, of: &str, name: &str) -> String {
+    pub(crate) fn copy(&self, of: &str, name: &str) -> String {
         self.scratch.write(name, fs::read(guest(of)).unwrap()).display().to_string()
     }
 
-    async fn runner(&self, args: &[&str]) -> Finished {
+    pub(crate) async fn runner(&self, args: &[&str]) -> Finished {
         let mut command = Command::new(runner_bin());
         command.args(args).current_dir(self.scratch.path());
         command.env("RUNNER_PLUGIN_DIR", self.store()).env("RUNNER_CACHE_DIR", self.scratch.join("cache"));
@@ -73,12 +73,12 @@ impl Place {
         Spawned::start(command).finish(SOON).await
     }
 
-    async fn done(&self, args: &[&str]) -> Finished {
+    pub(crate) async fn done(&self, args: &[&str]) -> Finished {
         self.runner(args).await.expect_code(0)
     }
 
     /// Runs a command that must be refused, and returns its error. Panics if there is no hint.
-    async fn refused(&self, args: &[&str]) -> String {
+    pub(crate) async fn refused(&self, args: &[&str]) -> String {
         self.failed(args, 2).await
     }
 
@@ -440,7 +440,7 @@ async fn two_runners_do_not_change_a_store_at_once() {
     place.done(&["plugin", "remove", "a"]).await;
 }
 
-fn copy_tree(from: &Path, to: &Path) {
+pub(crate) fn copy_tree(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().flatten() {
         let target = to.join(entry.file_name());

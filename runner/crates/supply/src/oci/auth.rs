@@ -9,8 +9,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use docker_credential::{CredentialRetrievalError, DockerCredential};
 use http::HeaderValue;
+use serde_json::Value;
 
 use crate::{SupplyError, files};
+use runner_core::invisible;
 
 /// How long a credential helper may take: some wait for the user to touch a security key.
 const HELPER: Duration = Duration::from_secs(60);
@@ -77,19 +79,23 @@ pub(super) fn sensitive(text: &str) -> Option<HeaderValue> {
     Some(value)
 }
 
-/// Returns the credentials for this registry from the first configuration that has any: docker's or podman's. May run a
+/// Returns the credentials for this repository from the first configuration that has any: docker's or podman's. May run a
 /// credential helper.
 ///
 /// # Errors
 ///
 /// A configuration cannot be read, or the helper fails. The message omits the helper's output, which may contain a
 /// secret.
-pub(super) async fn find(host: &str) -> Result<Option<Credentials>, SupplyError> {
-    // Docker keeps the credentials for Docker Hub under the address of an API version that is long gone; podman does not.
-    let keys = if host == "docker.io" { vec!["https://index.docker.io/v1/", host] } else { vec![host] };
+pub(super) async fn find(host: &str, repository: &str) -> Result<Option<Credentials>, SupplyError> {
     for path in config_files(|variable| std::env::var_os(variable)).into_iter().filter(|path| path.exists()) {
-        for key in &keys {
-            if let Some(found) = in_file(&path, host, key).await? {
+        let bytes = files::read(&path, MAX_CONFIG, "docker's configuration")?;
+        let text = String::from_utf8_lossy(&bytes);
+        let config = invisible::parse(text.trim_start_matches('\u{feff}'), str::parse::<Value>).map_err(|why| {
+            let reason = format!("{} is not a valid docker configuration: {why}", path.display());
+            SupplyError::Credentials { host: host.to_owned(), reason }
+        })?;
+        for key in list_keys(&config, host, repository) {
+            if let Some(found) = in_file(&path, &config, host, key).await? {
                 return Ok(Some(found));
             }
         }
@@ -97,14 +103,25 @@ pub(super) async fn find(host: &str) -> Result<Option<Credentials>, SupplyError>
     Ok(None)
 }
 
-async fn in_file(path: &Path, host: &str, key: &str) -> Result<Option<Credentials>, SupplyError> {
+/// Returns the keys under which a login may be stored: the longest path first, the host last. A
+/// helper for the host replaces all its stored logins.
+fn list_keys(config: &Value, host: &str, repository: &str) -> Vec<String> {
+    let has_helper = config["credHelpers"][host].as_str().is_some_and(|helper| !helper.is_empty());
+    let paths = std::iter::successors(Some(repository), |path| Some(path.rsplit_once('/')?.0));
+    let paths = paths.map(|path| format!("{host}/{path}")).filter(|key| !has_helper && config["auths"][key].is_object());
+    // Docker keeps the credentials for Docker Hub under the address of an API version that is long gone; podman does not.
+    let old_key = (host == "docker.io").then(|| "https://index.docker.io/v1/".to_owned());
+    paths.chain(old_key).chain([host.to_owned()]).collect()
+}
+
+async fn in_file(path: &Path, config: &Value, host: &str, key: String) -> Result<Option<Credentials>, SupplyError> {
     let failed = |reason: &str| SupplyError::Credentials { host: host.to_owned(), reason: reason.to_owned() };
-    let text = files::read(path, MAX_CONFIG, "docker's configuration")?;
-    let key = key.to_owned();
-    let asked = tokio::task::spawn_blocking(move || docker_credential::get_credential_from_reader(text.as_slice(), &key));
+    let helper = config["credHelpers"][&key].as_str().or(config["credsStore"].as_str()).unwrap_or_default();
+    let text = config.to_string();
+    let asked = tokio::task::spawn_blocking(move || docker_credential::get_credential_from_reader(text.as_bytes(), &key));
     let answer = tokio::time::timeout(HELPER, asked).await;
     match answer
-        .map_err(|_| failed("the credential helper does not answer"))?
+        .map_err(|_| failed(&format!("the credential helper `docker-credential-{helper}` does not answer")))?
         .map_err(|_| failed("reading them panicked (a bug in runner)"))?
     {
         Ok(DockerCredential::UsernamePassword(user, password)) => Ok(Some(Credentials::Password(user, password))),

@@ -1,20 +1,19 @@
 //! Requests to one repository of one registry: TLS, credentials, redirects, time limits.
 
-use std::path::{Path, PathBuf};
-use std::sync::Once;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, LOCATION, WWW_AUTHENTICATE};
 use http::{HeaderValue, Method, StatusCode};
-use reqwest::{Certificate, Client, Response, Url, redirect};
+use reqwest::{Client, Response, Url, redirect};
 use serde::Deserialize;
 
 use super::auth::{self, Challenge, Credentials, is_loopback};
 use super::transfer::{self, place, unreachable};
+use super::{retry, trust};
+use crate::SupplyError;
 use crate::reference::Reference;
-use crate::{SupplyError, files};
-use runner_core::text::one_line;
 
 /// How long connecting to a registry may take.
 const CONNECT: Duration = Duration::from_secs(10);
@@ -30,12 +29,8 @@ const SLOWEST: u64 = 100 << 10;
 /// loop.
 const REDIRECTS: usize = 5;
 
-/// The largest answer of a token service, and the largest text of an error, in bytes.
+/// The largest answer of a token service, in bytes.
 const MAX_TOKEN: u64 = 256 << 10;
-const MAX_ERROR: u64 = 64 << 10;
-
-/// The largest certificate file, in bytes.
-const MAX_CA: u64 = 4 << 20;
 
 /// How registries are reached.
 #[derive(Clone, Debug, Default)]
@@ -128,10 +123,8 @@ impl Registry {
                 let why = "docker's configuration has no credentials that give access to it";
                 Err(self.denied(what, why))
             }
-            StatusCode::TOO_MANY_REQUESTS => Err(self.protocol_error("has received too many requests; try again later")),
             status => {
-                let text = transfer::body(answer, "the error", MAX_ERROR, None).await.unwrap_or_default();
-                let text = one_line(String::from_utf8_lossy(&text).trim(), 300);
+                let text = transfer::read_error(answer).await;
                 Err(self.protocol_error(&format!("answers {status} for {what}: {text}")))
             }
         }
@@ -158,7 +151,7 @@ impl Registry {
         if !matches!(ask.method, Method::GET | Method::HEAD) {
             request = request.body(ask.body.clone());
         }
-        request.send().await.map_err(|e| unreachable(&place(&ask.url), e))
+        retry::send(request, &place(&ask.url)).await
     }
 
     /// Follows redirects. Credentials go only to the registry itself, and a connection with TLS is never followed by
@@ -189,7 +182,7 @@ impl Registry {
         let challenge =
             challenge.ok_or_else(|| self.protocol_error("asks for a kind of credentials that runner does not support"))?;
         let in_the_clear = self.base.scheme() == "http" && !self.base.host_str().is_some_and(is_loopback);
-        let credentials = if in_the_clear { None } else { auth::find(&self.host).await? };
+        let credentials = if in_the_clear { None } else { auth::find(&self.host, &self.repository).await? };
         match challenge {
             Challenge::Basic if in_the_clear => Err(SupplyError::CredentialsInTheClear(self.host.clone())),
             Challenge::Basic => match credentials {
@@ -244,7 +237,7 @@ impl Registry {
                 }
             }
         };
-        let answer = request.timeout(BASE).send().await.map_err(|e| unreachable("token service", e))?;
+        let answer = retry::send(request.timeout(BASE), "token service").await?;
         if !answer.status().is_success() {
             let why = if known {
                 "its token service rejects the credentials"
@@ -270,25 +263,12 @@ impl Registry {
 }
 
 fn client(access: &Access, host: &str) -> Result<Client, SupplyError> {
-    static PROVIDER: Once = Once::new();
-    // The TLS library is built without a default provider; another part of the program may have installed one already.
-    PROVIDER.call_once(|| drop(runner_tls::crypto_provider().install_default()));
-    let builder = || {
-        let agent = concat!("runner/", env!("CARGO_PKG_VERSION"));
-        Client::builder().user_agent(agent).redirect(redirect::Policy::none()).connect_timeout(CONNECT).read_timeout(SILENCE)
-    };
-    let given = access.ca.as_deref().map(certificates).transpose()?.unwrap_or_default();
-    let built = match builder().tls_certs_merge(given).build() {
-        // The system trusts no CA; a registry without TLS needs none.
-        Err(_) if access.plain_http && access.ca.is_none() => builder().tls_certs_only([]).build(),
-        built => built,
-    };
-    built.map_err(|e| unreachable(host, e))
-}
-
-fn certificates(path: &Path) -> Result<Vec<Certificate>, SupplyError> {
-    let text = files::read(path, MAX_CA, "the certificate file")?;
-    let bad = |reason: &str| SupplyError::File { doing: "cannot use", path: path.to_owned(), reason: reason.to_owned() };
-    let found = Certificate::from_pem_bundle(&text).map_err(|_| bad("it is not a PEM file of certificates"))?;
-    if found.is_empty() { Err(bad("it has no certificate in PEM")) } else { Ok(found) }
+    Client::builder()
+        .user_agent(concat!("runner/", env!("CARGO_PKG_VERSION")))
+        .redirect(redirect::Policy::none())
+        .connect_timeout(CONNECT)
+        .read_timeout(SILENCE)
+        .tls_backend_preconfigured(trust::configure(access.ca.as_deref())?)
+        .build()
+        .map_err(|e| unreachable(host, e))
 }

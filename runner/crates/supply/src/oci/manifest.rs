@@ -53,7 +53,7 @@ pub(crate) struct Descriptor {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct WasmConfig {
-    created: String,
+    created: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     author: Option<String>,
     architecture: String,
@@ -65,7 +65,9 @@ pub(super) struct WasmConfig {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct WasmComponent {
+    #[serde(default)]
     exports: Vec<String>,
+    #[serde(default)]
     imports: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     target: Option<String>,
@@ -202,7 +204,7 @@ impl WasmConfig {
     /// The configuration of a component. `created` is a time in RFC 3339.
     pub(super) fn of(names: &ComponentNames, component: &Digest, created: String) -> Self {
         Self {
-            created,
+            created: Some(created),
             author: None,
             architecture: "wasm".to_owned(),
             os: "wasip2".to_owned(),

@@ -14,8 +14,11 @@ mod client;
 mod manifest;
 mod pull;
 mod push;
+mod referrers;
+mod retry;
 mod signatures;
 mod transfer;
+mod trust;
 mod upload;
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use crate::reference::Reference;
 use crate::{Digest, ProgressFn, SupplyError};
 
 /// The largest manifest, in bytes: the specification's own limit.
-const MAX_MANIFEST: u64 = 4 << 20;
+pub(super) const MAX_MANIFEST: u64 = 4 << 20;
 
 /// Every kind of manifest, so that a registry returns what it has instead of converting it.
 const ACCEPT: &str = "application/vnd.oci.image.manifest.v1+json, application/vnd.oci.image.index.v1+json, \

@@ -1,15 +1,15 @@
-//! Signatures of artifacts, as cosign keeps them: in an artifact of their own with the tag `sha256-<hex>.sig`, one
-//! layer each.
+//! Signatures of artifacts, as cosign 2 keeps them: in an artifact of their own with the tag `sha256-<hex>.sig`, one
+//! layer each. For those of cosign 3, see [`referrers`].
 
 use serde_json::json;
 
 use super::client::{Access, Registry};
 use super::manifest::{Descriptor, IMAGE_CONFIG, Manifest};
-use super::pull;
 use super::upload::{put_manifest, upload};
+use super::{pull, referrers};
 use crate::payload::Payload;
 use crate::reference::Reference;
-use crate::signature::{Signature, SignedContent};
+use crate::signature::{Rejections, Signature, SignedContent};
 use crate::{Digest, PublicKey, SigningKey, SupplyError};
 
 /// The media type of a signature's layer, and the annotation with the signature.
@@ -23,7 +23,7 @@ const MAX_PAYLOAD: u64 = 64 << 10;
 const MAX_SIGNATURES: usize = 32;
 
 /// Finds a signature of this manifest by this key. `signed_as` is the repository that the signature must name, if it is
-/// not the reference's own: the origin of a mirror.
+/// not the reference's own: the origin of a mirror. A Sigstore bundle names no repository.
 ///
 /// # Errors
 ///
@@ -36,36 +36,49 @@ pub(crate) async fn find_signature(
     signed_as: Option<&str>,
 ) -> Result<Signature, SupplyError> {
     let repository = signed_as.map_or_else(|| reference.name(), str::to_owned);
-    let digest = Digest::of(manifest);
-    let (what, key_text) = (reference.to_string(), key.fingerprint().short());
-    let not_signed = || SupplyError::NotSigned { what: what.clone(), key: key_text.clone() };
+    let manifest = std::str::from_utf8(manifest)
+        .map_err(|_| SupplyError::NotAPlugin { what: reference.to_string(), why: "its manifest is not text".to_owned() })?;
+    let what = format!("the signatures of {reference}");
     let mut registry = Registry::open(reference, access, "pull")?;
-    let of_signatures = format!("the signatures of {what}");
-    let raw = pull::manifest(&mut registry, &tag(&digest), &of_signatures).await?.ok_or_else(not_signed)?;
-    let bad = |why: String| SupplyError::BadSignature { what: what.clone(), key: key_text.clone(), why };
-    let layers = Manifest::parse(&raw.bytes).map_err(bad)?.layers;
-    let mut reasons = Vec::new();
-    for layer in layers.iter().filter(|layer| layer.media_type == LAYER).take(MAX_SIGNATURES) {
+    let mut rejections = Rejections::default();
+
+    let tagged = pull::manifest(&mut registry, &tag(&Digest::of(manifest.as_bytes())), &what).await?;
+    let layers = tagged.and_then(|raw| rejections.record(Manifest::parse(&raw.bytes))).map(|found| found.layers);
+    for layer in layers.iter().flatten().filter(|layer| layer.media_type == LAYER).take(MAX_SIGNATURES) {
         let Some(signature) = layer.annotations.get(ANNOTATION) else { continue };
-        if layer.size > MAX_PAYLOAD {
-            return Err(SupplyError::TooLarge { what: "a signed payload".into(), size: layer.size, limit: MAX_PAYLOAD });
-        }
-        let payload = pull::blob(&mut registry, layer, "a signed payload", None).await?;
-        let verified = key.verify(&payload, signature).map_err(str::to_owned);
-        match verified.and_then(|()| Payload::check(&payload, &repository, &digest)) {
-            Ok(()) => {
-                let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).map_err(|_| bad("it is not text".to_owned()));
-                let over = SignedContent::Manifest { payload: text(&payload)?, manifest: text(manifest)?, repository };
-                return Ok(Signature { key: key.to_pem(), signature: signature.trim().to_owned(), over });
-            }
-            Err(reason) => {
-                if !reasons.contains(&reason) {
-                    reasons.push(reason);
-                }
-            }
+        let verified = match fetch_payload(&mut registry, layer).await {
+            Ok(payload) => verify(payload, signature, manifest, &repository, key),
+            Err(error @ (SupplyError::Unreachable { .. } | SupplyError::Denied { .. })) => return Err(error),
+            Err(error) => Err(error.to_string()),
+        };
+        if let Some(signature) = rejections.record(verified) {
+            return Ok(signature);
         }
     }
-    if reasons.is_empty() { Err(not_signed()) } else { Err(bad(reasons.join("; "))) }
+
+    let found = referrers::find_signature(&mut registry, manifest, key, &what, &mut rejections).await?;
+    found.ok_or_else(|| rejections.into_error(reference.to_string(), key))
+}
+
+async fn fetch_payload(registry: &mut Registry, layer: &Descriptor) -> Result<Vec<u8>, SupplyError> {
+    if layer.size > MAX_PAYLOAD {
+        return Err(SupplyError::TooLarge { what: "a signed payload".into(), size: layer.size, limit: MAX_PAYLOAD });
+    }
+    pull::blob(registry, layer, "a signed payload", None).await
+}
+
+fn verify(
+    payload: Vec<u8>,
+    signature: &str,
+    manifest: &str,
+    repository: &str,
+    key: &PublicKey,
+) -> Result<Signature, String> {
+    key.verify(&payload, signature)?;
+    Payload::check(&payload, repository, &Digest::of(manifest.as_bytes()))?;
+    let payload = String::from_utf8(payload).map_err(|_| "it is not text")?;
+    let over = SignedContent::Manifest { payload, manifest: manifest.to_owned(), repository: repository.to_owned() };
+    Ok(Signature { key: key.to_pem(), signature: signature.trim().to_owned(), over })
 }
 
 /// Signs a manifest, and keeps the signatures that it already has.

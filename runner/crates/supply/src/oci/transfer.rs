@@ -5,12 +5,22 @@ use std::time::{Duration, Instant};
 
 use reqwest::{Response, Url};
 
+use super::trust;
 use crate::{Digest, ProgressFn, SupplyError};
 use runner_core::human::bytes_of;
 use runner_core::text::one_line;
 
 /// How often a long transfer reports its progress.
 const EVERY: Duration = Duration::from_secs(2);
+
+/// The largest text of an error, in bytes.
+const MAX_ERROR: u64 = 64 << 10;
+
+/// Returns the text of an error answer as one harmless line.
+pub(super) async fn read_error(answer: Response) -> String {
+    let text = body(answer, "the error", MAX_ERROR, None).await.unwrap_or_default();
+    one_line(String::from_utf8_lossy(&text).trim(), 300)
+}
 
 /// Reads the whole body. Fails as soon as it has more than `limit` bytes.
 pub(super) async fn body(
@@ -70,7 +80,7 @@ pub(super) fn unreachable(host: &str, error: reqwest::Error) -> SupplyError {
         // The causes say more than the error itself.
         let (mut text, mut cause) = (String::new(), error.source());
         while let Some(error) = cause {
-            text = error.to_string();
+            text = trust::explain(error).map_or_else(|| error.to_string(), str::to_owned);
             cause = error.source();
         }
         if text.is_empty() { error.to_string() } else { text }

@@ -1,0 +1,105 @@
+//! Tests with users' files that are far too large, have invisible characters, or do not run.
+
+use std::fs::{self, File, Permissions};
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::process::Command;
+
+use runner_harness::{SOON, Spawned, runner_bin};
+
+use crate::store::Place;
+
+/// Runs a shell line that must fail, in which `runner` has little memory. Returns what it printed.
+async fn fail(place: &Place, line: &str) -> String {
+    let mut command = Command::new("sh");
+    command.arg("-c").arg(format!("ulimit -d 1000000; {}", line.replacen("runner", "\"$0\"", 1))).arg(runner_bin());
+    command.current_dir(place.path("")).env("HOME", place.path(""));
+    for variable in ["RUNNER_PLUGIN_DIR", "RUNNER_CACHE_DIR", "RUNNER_STATE_DIR"] {
+        command.env(variable, place.path(variable));
+    }
+    let ended = Spawned::start(command).finish(SOON).await;
+    assert!(matches!(ended.code(), Some(2 | 13)), "{line}\n{}", ended.stderr);
+    ended.stdout + &ended.stderr
+}
+
+const KUBECONFIG: &str = "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\n\
+    clusters: [{name: c, cluster: {certificate-authority: huge}}]\n";
+const POLICY: &str = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: p}\n";
+
+/// Ends before it connects to anything, as it has no endpoints.
+const CHECK: &str = "runner check --name m --advertise-address 127.0.0.1 --insecure --launcher external";
+
+#[tokio::test]
+async fn a_huge_file_is_refused_by_its_size() {
+    let place = Place::new();
+    File::create(place.path("huge")).unwrap().set_len(4 << 30).unwrap();
+    fs::write(place.path("kubeconfig"), KUBECONFIG).unwrap();
+    place.copy("c-caught-up", "gate.wasm");
+    for line in [
+        "runner plugin add ./huge",
+        "runner plugin unbundle huge",
+        "runner plugin add gate.wasm --key huge",
+        "runner plugin replay huge",
+        &format!("{CHECK} --kubernetes off --plugins gate.wasm --plugin-settings gate=@huge"),
+        &format!("{CHECK} --kubeconfig huge"),
+        &format!("{CHECK} --kubeconfig kubeconfig"),
+        &format!("KUBECONFIG=kubeconfig:huge {CHECK}"),
+    ] {
+        let said = fail(&place, line).await;
+        assert!(said.contains("is 4.0 GiB; the limit is"), "{line}\n{said}");
+    }
+    let said = fail(&place, &format!("KUBECONFIG=/dev/zero {CHECK}")).await;
+    assert!(said.contains("it is a device"), "{said}");
+}
+
+#[tokio::test]
+async fn an_invisible_character_is_named_with_its_place() {
+    let place = Place::new();
+    place.copy("c-caught-up", "gate.wasm");
+    let policy = "runner policy check f";
+    let settings = format!("{CHECK} --kubernetes off --plugins gate.wasm --plugin-settings gate=@f");
+    // `§` stands for the character.
+    for (line, text, location) in [
+        (policy, format!("# a§comment\n{}", POLICY.replacen(' ', "§ ", 1)), "f:2:12"),
+        (policy, POLICY.replace("kind", "kind§"), "f:2:5"),
+        (policy, format!("{POLICY}spec:\n § plugins: []\n"), "f:5:2"),
+        ("runner plugin test gate.wasm f", "name§: a\n".to_owned(), "f:1:5"),
+        ("runner watch --clusters f", "apiVersion§: runner.dev/v1alpha1\nkind: ClusterList\n".to_owned(), "f:1:11"),
+        (&format!("{CHECK} --kubernetes off --config f"), "kind: JoinConfiguration\napiVersion§: a\n".to_owned(), "f:2:11"),
+        ("runner --profile f plugin list", "name =§'a'\n".to_owned(), "f:1:7"),
+        (&settings, "\u{feff}{\"a§\":§1}".to_owned(), "line 1, column 7"),
+        (&format!("{CHECK} --kubeconfig f"), KUBECONFIG.replacen(':', "§:", 1), "line 1, column 16"),
+    ] {
+        for (character, name) in [("\u{a0}", "a no-break space (U+00A0)"), ("\u{200b}", "a zero-width space (U+200B)")] {
+            fs::write(place.path("f"), text.replace('§', character)).unwrap();
+            let said = fail(&place, line).await;
+            assert!(said.contains(name) && said.contains(location), "{line}\n{text}\n{said}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_harmless_invisible_character_is_not_blamed() {
+    let place = Place::new();
+    fs::write(place.path("f"), format!("# a\u{a0}comment\n{POLICY}spec: {{}}\n")).unwrap();
+    place.done(&["policy", "check", "f"]).await;
+    fs::write(place.path("f"), format!("# a\u{a0}comment\n{POLICY}spek: {{}}\n")).unwrap();
+    assert!(place.refused(&["policy", "check", "f"]).await.contains("unknown key `spek`"));
+}
+
+#[tokio::test]
+async fn a_tool_that_does_not_run_keeps_its_lines_and_gets_a_remedy() {
+    let place = Place::new();
+    place.done(&["plugin", "new", "gate", "--lang", "js", "--role", "promotion"]).await;
+    let tools = place.path("gate/node_modules/.bin");
+    fs::create_dir_all(&tools).unwrap();
+    fs::write(format!("{tools}/package.json"), r#"{"name": "esbuild"}"#).unwrap();
+    fs::write(format!("{tools}/node"), "#!/bin/sh\necho 'another platform'; echo 'at main.js'; exit 1\n").unwrap();
+    fs::set_permissions(format!("{tools}/node"), Permissions::from_mode(0o755)).unwrap();
+    for tool in ["esbuild", "componentize-qjs"] {
+        symlink("node", format!("{tools}/{tool}")).unwrap();
+    }
+
+    let said = fail(&place, "PATH=gate/node_modules/.bin runner plugin build gate --offline").await;
+    assert!(said.contains("another platform\n    at main.js\n"), "{said}");
+    assert!(said.contains("run `rm -r ") && said.contains("gate/node_modules"), "{said}");
+}
