@@ -38,11 +38,10 @@ async fn discovery_waits_for_a_busy_api() {
     let said = discover(&scratch, &api.kubeconfig, &[]).await;
     assert!(said.contains(ANSWERED), "{said}");
 
-    let before = api.requests().len();
     api.inject(PODS, InjectedFault::Busy(3600));
     let said = discover(&scratch, &api.kubeconfig, &[]).await;
     assert!(said.contains("overloaded") && !said.contains("check the address"), "{said}");
-    assert_eq!(api.requests().len(), before + 1);
+    assert_eq!(api.requests().iter().filter(|path| path.starts_with(PODS)).count(), 3);
 }
 
 #[tokio::test]
