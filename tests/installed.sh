@@ -75,7 +75,7 @@ check_removal() {
     test ! -e "$man_page"
     test "$(hash_state)" = "$before"
     test -s /var/lib/etcd/member/snap/db
-    "$top"/package/runner-*-"$(uname -m)" status | grep 'cp-1.*voter'
+    env "$top"/package/runner-*-"$(uname -m)" status | grep 'cp-1.*voter'
 }
 
 case $way in
@@ -97,6 +97,9 @@ packages)
     rpm --install --nodeps ../package/*."$(uname -m)".rpm
     check_files
     run_plugin runner
+    # The calls that Linux 4.18, the base of RHEL 8's kernel, does not have.
+    calls=pidfd_open,pidfd_send_signal,openat2,clone3,close_range,faccessat2,epoll_pwait2
+    timeout 300 strace -f --seccomp-bpf -o /dev/null -e trace=$calls -e inject=$calls:error=ENOSYS runner demo --megabytes 1
     check_removal rpm --erase runner
 
     run_plugin qemu-aarch64 "$top"/package/runner-*-aarch64

@@ -20,7 +20,7 @@ jobs:
         with:
           # cargo cannot install from a shallow clone.
           fetch-depth: 0
-      - run: sudo apt-get update && sudo apt-get install --yes rpm qemu-user
+      - run: sudo apt-get update && sudo apt-get install --yes rpm qemu-user strace
       - run: cargo xtask lint built-in
       - run: cargo xtask dist
       - run: sudo env "PATH=$PATH" "HOME=$HOME" cargo xtask installed

@@ -67,8 +67,8 @@ fn cargo_outside(context: &Context, folder: &Path) -> Command {
 fn copy_packages(context: &Context, folder: &Path) -> Result<()> {
     let packages = dist::output_folder(context);
     ensure!(packages.join("SHA256SUMS").exists(), "there are no packages; hint: cargo xtask dist");
-    for tool in ["dpkg", "rpm", "qemu-aarch64"] {
-        ensure!(process::on_path(tool).is_some(), "there is no {tool}; hint: apt-get install rpm qemu-user");
+    for tool in ["dpkg", "rpm", "qemu-aarch64", "strace"] {
+        ensure!(process::on_path(tool).is_some(), "there is no {tool}; hint: apt-get install rpm qemu-user strace");
     }
     fs::copy(context.tools.join("dist/bin/umoci"), folder.join("bin/umoci"))?;
     process::stream(Command::new("cp").arg("-R").arg(packages).arg(folder))

@@ -11,7 +11,9 @@ use std::time::{Duration, SystemTime};
 
 use rustix::io::Errno;
 use rustix::param::clock_ticks_per_second;
-use rustix::process::{Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, WaitIdStatus, pidfd_open, pidfd_send_signal, waitid};
+use rustix::process::{
+    Pid, PidfdFlags, Signal, WaitId, WaitIdOptions, WaitIdStatus, kill_process, pidfd_open, pidfd_send_signal, waitid,
+};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::unix::AsyncFd;
 
@@ -32,10 +34,15 @@ const GENTLE: Duration = Duration::from_secs(10);
 /// How long the kernel may take to end it after SIGKILL. Only a process that hangs in a disk driver needs longer.
 const HARD: Duration = Duration::from_secs(10);
 
+/// How often a process without a pidfd is looked at.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
 /// A process, held by a pidfd: signals never reach another process that was given the same id later.
 pub(super) struct Process {
     pid: Pid,
-    handle: AsyncFd<OwnedFd>,
+    /// `None` before Linux 5.3. The start time then tells the process from a later one.
+    handle: Option<AsyncFd<OwnedFd>>,
+    started: Option<Duration>,
 }
 
 /// Returns the value of [`MARK`] for this member's process.
@@ -115,8 +122,10 @@ impl Process {
     /// Opens the process. Returns `None` if it has ended or is not the member's. Must be called in a tokio runtime.
     pub(super) fn hold(pid: Pid, data_dir: &Path, program: &Path) -> Result<Option<Self>, Problem> {
         let cannot = |e: std::io::Error| refuse(format!("cannot watch the member's process {pid}: {e}"), &[]);
+        let started = start(Path::new(&format!("/proc/{pid}")));
         let handle = match pidfd_open(pid, PidfdFlags::empty()) {
-            Ok(handle) => handle,
+            Ok(handle) => Some(handle),
+            Err(Errno::NOSYS) => None,
             Err(Errno::SRCH) => return Ok(None),
             Err(error) => return Err(cannot(error.into())),
         };
@@ -128,13 +137,25 @@ impl Process {
             deprecated,
             reason = "its successor is unsafe for types that could close the descriptor; an OwnedFd does not"
         )]
-        let handle = AsyncFd::new(handle).map_err(cannot)?;
-        Ok(Some(Self { pid, handle }))
+        let handle = handle.map(AsyncFd::new).transpose().map_err(cannot)?;
+        Ok(Some(Self { pid, handle, started }))
+    }
+
+    /// Whether a thread of the process is left. The first one is a zombie before the others have ended.
+    fn is_alive(&self) -> bool {
+        let folder = PathBuf::from(format!("/proc/{}", self.pid));
+        let Ok(status) = fs::read_to_string(folder.join("status")) else { return false };
+        start(&folder) == self.started && !(status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"))
     }
 
     /// Sends a signal. Does nothing if the process has ended.
     pub(super) fn signal(&self, signal: Signal) -> Result<(), Problem> {
-        match pidfd_send_signal(self.handle.get_ref(), signal) {
+        let sent = match &self.handle {
+            Some(handle) => pidfd_send_signal(handle.get_ref(), signal),
+            None if self.is_alive() => kill_process(self.pid, signal),
+            None => Ok(()),
+        };
+        match sent {
             Ok(()) | Err(Errno::SRCH) => Ok(()),
             Err(Errno::PERM) => {
                 let hint = "run as root, or as the user that etcd runs as";
@@ -180,15 +201,21 @@ impl Process {
 
     /// Waits until the process has ended and released its files and ports.
     pub(super) async fn ended(&self) {
+        let Some(handle) = &self.handle else {
+            while self.is_alive() {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+            return;
+        };
         // The pidfd becomes readable when the process ends, and stays readable. An error is only possible when the
         // runtime ends.
-        let _ = self.handle.readable().await;
+        let _ = handle.readable().await;
     }
 
     /// Returns how the process ended. `None` if it is still running, is not a child of this process, or was already
     /// waited for.
     pub(super) fn status(&self) -> Option<WaitIdStatus> {
-        let which = WaitId::PidFd(self.handle.get_ref().as_fd());
+        let which = self.handle.as_ref().map_or(WaitId::Pid(self.pid), |handle| WaitId::PidFd(handle.get_ref().as_fd()));
         waitid(which, WaitIdOptions::EXITED | WaitIdOptions::NOHANG).ok().flatten()
     }
 
