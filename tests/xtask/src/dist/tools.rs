@@ -14,8 +14,8 @@ use crate::{context::Context, process, say, setup::python};
 
 /// zig compiles C and links for both architectures; certifi has the image's trust anchors.
 const PYTHON_PACKAGES: [&str; 3] = ["ziglang==0.17.1", "cargo-zigbuild==0.24.1", "certifi==2026.10.19.post1"];
-const GO_PROGRAMS: [&str; 2] =
-    ["github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.47.0", "github.com/opencontainers/umoci/cmd/umoci@v0.6.0"];
+/// The module that pins nfpm and umoci.
+const GO_MODULE: &str = "tests/tools/packaging";
 const SBOM_CRATE: &str = "cargo-sbom@0.10.0";
 
 /// Runs programs with the tools first on the PATH.
@@ -30,7 +30,8 @@ impl<'a> Tools<'a> {
         let _held = context.lock.hold()?;
         let folder = context.tools.join("dist");
         let stamp = folder.join("installed.txt");
-        let wanted = [&PYTHON_PACKAGES[..], &GO_PROGRAMS, &[SBOM_CRATE]].concat().join("\n");
+        let module = fs::read_to_string(context.source(GO_MODULE).join("go.mod"))?;
+        let wanted = format!("{} {SBOM_CRATE}\n{module}", PYTHON_PACKAGES.join(" "));
         if !fs::read_to_string(&stamp).is_ok_and(|installed| installed == wanted) {
             say::timed("packaging tools", || download(context, &folder))?;
             fs::write(stamp, wanted)?;
@@ -56,11 +57,8 @@ fn download(context: &Context, folder: &Path) -> Result<()> {
     }
     let mut pip = python::environment(context, Path::new("python3"), folder)?;
     process::stream(pip.args(["install", "--no-user", "--quiet", "--only-binary", ":all:"]).args(PYTHON_PACKAGES))?;
-    for program in GO_PROGRAMS {
-        let mut go = Command::new("go");
-        process::stream(
-            go.args(["install", "-trimpath", program]).env("GOBIN", folder.join("bin")).env("CGO_ENABLED", "0"),
-        )?;
-    }
+    let mut go = Command::new("go");
+    go.args(["install", "-trimpath", "-buildvcs=false", "tool"]).current_dir(context.source(GO_MODULE));
+    process::stream(go.env("GOBIN", folder.join("bin")).env("CGO_ENABLED", "0").env("GOWORK", "off"))?;
     process::stream(context.cargo(&["install", "--quiet", "--locked", "--debug", SBOM_CRATE, "--root"]).arg(folder))
 }
