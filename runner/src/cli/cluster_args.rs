@@ -39,7 +39,7 @@ pub(super) struct ClusterArgs {
     #[command(flatten)]
     pub(super) kubernetes: KubernetesArgs,
     #[arg(skip)]
-    own: Option<Box<OwnCluster>>,
+    pub(super) own: Option<Box<OwnCluster>>,
 }
 
 /// Arguments about certificates.

@@ -234,9 +234,14 @@ fn remember(
     let DataDir::Member { member_id: id, .. } = data_dir else {
         return Err(Failure::bad_input("its data directory has no member"));
     };
-    if state.member_runs()?.first().is_some_and(|run| run.state.member() == Some(id)) {
-        return Ok(());
-    }
+    let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(id)) {
+        None => (plan, run_config),
+        // Only the connection is updated: etcd's users are created after the first `init`.
+        Some(run) => match RunConfig::of_state(&run.state)? {
+            (_, stored) if run.state.start_intended || stored.trust == run_config.trust => return Ok(()),
+            (first, stored) => (JoinPlan { run: plan.run, ..first }, RunConfig { trust: run_config.trust, ..stored }),
+        },
+    };
     let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
     let mut journal = state.fresh_journal()?;
     let records = [

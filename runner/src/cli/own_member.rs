@@ -17,9 +17,11 @@ use crate::seed::Contents;
 pub(super) struct OwnCluster {
     pub(super) id: u64,
     pub(super) trust: Trust,
+    /// Whether the member joined under a policy.
+    pub(super) has_policy: bool,
     /// The voters' client URLs in the member's database, which has those that joined later, too.
     current: Vec<String>,
-    /// The URLs in the journal. Their members may have left long ago.
+    /// The URLs in the journal, whose members may have left long ago, and guessed ones.
     earlier: Vec<String>,
 }
 
@@ -35,12 +37,22 @@ impl OwnCluster {
     fn read(state: &JournalState) -> Option<Self> {
         let (plan, config) = RunConfig::of_state(state).ok()?;
         let members = config.launcher.installation().as_ref().map(read_stored_members).unwrap_or_default();
-        let current: Vec<String> = members.into_iter().filter(Member::voter).flat_map(|voter| voter.client_urls).collect();
+        let current: Vec<String> =
+            members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();
         let mut earlier: Vec<String> = state.endpoints().chain(&plan.endpoints).chain(&plan.client_urls).cloned().collect();
+        // The database of older 3.5 releases has only the peer URLs of members that joined later.
+        let peer_urls = members.iter().filter(|member| member.client_urls.is_empty()).flat_map(|member| &member.peer_urls);
+        earlier.extend(peer_urls.filter_map(|url| guess_client_url(url, plan.client_urls.first()?)));
         earlier.retain(|url| !current.contains(url));
         earlier.sort();
         earlier.dedup();
-        Some(Self { id: state.identity()?.cluster_id, trust: config.trust, current, earlier })
+        Some(Self {
+            id: state.identity()?.cluster_id,
+            has_policy: config.has_policy(),
+            trust: config.trust,
+            current,
+            earlier,
+        })
     }
 
     pub(super) fn has_endpoint(&self, url: &String) -> bool {
@@ -72,6 +84,12 @@ impl OwnCluster {
         };
         Err(problem.hint("for other addresses or another cluster, give --endpoints").ends(Outcome::Unreachable))
     }
+}
+
+/// Returns the URL with the host of another member, and the scheme and port of this node's.
+fn guess_client_url(peer_url: &str, own_url: &str) -> Option<String> {
+    let (host, _) = peer_url.split_once("://")?.1.rsplit_once(':')?;
+    Some(format!("{}://{host}:{}", own_url.split_once("://")?.0, own_url.rsplit_once(':')?.1))
 }
 
 /// Returns the members in the database of this node's member, or none if it cannot be read.

@@ -99,9 +99,11 @@ fn forecasts(mut situation: Situation, changes: &[Change]) -> Vec<Forecast> {
     told
 }
 
-/// Whether any member has this name or id.
+/// Whether any member has this name or id. An id also counts in the forms that runner does not take,
+/// such as the decimal one of etcdctl's JSON, so that its member is not reported as gone.
 pub(super) fn is_listed(view: &View, who: &str) -> bool {
-    view.members.iter().any(|seen| seen.member.name == who || who.parse().ok() == Some(seen.member.id))
+    let ids = [u64::from_str_radix(who.trim_start_matches("0x"), 16), who.parse()];
+    view.members.iter().any(|seen| seen.member.name == who || ids.contains(&Ok(seen.member.id.0)))
 }
 
 /// Finds the member with this name or id.

@@ -210,7 +210,7 @@ fn read_flags(argument: &clap::Arg, matches: &clap::ArgMatches) -> Vec<Flag> {
 
     let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
     // A bare name that is no file here may be a program's, which is looked up elsewhere.
-    let resolve = |path: &Path| match is_path && (path.exists() || path.components().count() > 1) {
+    let resolve = |path: &Path| match is_path && (name.ends_with("-dir") || path.exists() || path.components().count() > 1) {
         true => absolute(path.to_owned()),
         false => path.to_owned(),
     };

@@ -40,7 +40,7 @@ const PAGES: [(&str, &str, &str); 42] = [
     ("completion", "bash", ""),
     ("man", "/usr/local/share/man/man1", ""),
     ("plugin", "inspect builtin:cel-rules", ""),
-    ("plugin new", "caught-up --lang go --role promotion", "lang role capability dir"),
+    ("plugin new", "caught-up --lang go --role promotion", "lang role"),
     ("plugin build", "caught-up", "offline"),
     ("plugin wit", "", ""),
     ("plugin inspect", "builtin:cel-rules", "policy"),

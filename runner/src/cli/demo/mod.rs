@@ -44,7 +44,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let launcher = ProcessLauncher::new(ProcessConfig { etcd, ..ProcessConfig::default() });
     let etcd = launcher.config().etcd.clone();
     let Some(version) = launcher.version() else {
-        return Err(Failure::bad_input(format!("{} is not a working etcd binary", etcd.display()))
+        return Err(Failure::bad_input(format!("the demo needs etcd, but `{}` was not found or does not work", etcd.display()))
             .hint("on Debian or Ubuntu, this gets one without starting a service: `apt-get download etcd-server && dpkg -x etcd-server_*.deb etcd-server && export RUNNER_ETCD=\"$PWD/etcd-server/usr/bin/etcd\"`")
             .hint("elsewhere, unpack a release from https://github.com/etcd-io/etcd/releases and give its etcd with --etcd"));
     };

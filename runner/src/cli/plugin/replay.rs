@@ -100,7 +100,12 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
     }
     let state = state.resolve(&context.defaults)?;
     let all = state.recordings();
-    let of_member = all.iter().rfind(|r| r.member == run);
+    // In a repeated join, plugins only check their settings.
+    let has_verdicts = |path: &Path| {
+        recording::read(path).map_or(true, |read| read.calls.iter().any(|call| call.question.name() != "settings"))
+    };
+    let of_member =
+        all.iter().rfind(|r| r.member == run && has_verdicts(&r.path)).or_else(|| all.iter().rfind(|r| r.member == run));
     let mut by_id = all.iter().filter(|r| r.run.starts_with(run));
     match (of_member, by_id.next(), by_id.next()) {
         (Some(last), ..) => Ok(last.path.clone()),

@@ -77,3 +77,39 @@ async fn a_kubeconfig_that_does_not_answer_is_not_replaced_by_this_nodes_cluster
     Spawned::start(remove).finish(SOON).await.expect_code(13);
     assert_eq!(count_members(&stage.node).await, 2);
 }
+
+#[tokio::test]
+async fn later_members_are_found_without_client_urls_in_the_database() {
+    let scratch = Scratch::new();
+    let oldest = runner_harness::etcd_versions().into_iter().find(|etcd| etcd.minor() == "3.5").unwrap();
+    let first = Node::plan(&scratch, "first", &oldest, Tls::Off);
+    Spawned::start(first.init()).finish(SOON).await.expect_code(0);
+    for number in [2, 3] {
+        let planned = Node::plan(&scratch, &format!("n{number}"), &oldest, Tls::Off);
+        let node = Node { address: [127, 0, 0, number].into(), client_port: first.client_port, ..planned };
+        Spawned::start(node.join(&[first.client_url()])).finish(SOON).await.expect_code(0);
+    }
+    running::end(&first.data_dir, Signal::TERM).await.unwrap();
+    eventually("a status", SOON, async || {
+        let status = run_on(&first, "status", &[]).await;
+        if status.code() == Some(0) { Ok(()) } else { Err(status.stderr) }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_repeated_init_stores_the_user() {
+    let scratch = Scratch::new();
+    let node = Node::plan(&scratch, "first", &newest(), Tls::Off);
+    Spawned::start(node.init()).finish(SOON).await.expect_code(0);
+    let mut client = node.client().await;
+    client.user_add("root", "secret", None).await.unwrap();
+    client.user_grant_role("root", "root").await.unwrap();
+    client.auth_enable().await.unwrap();
+    run_on(&node, "status", &[]).await.expect_code(13);
+
+    let mut init = node.init();
+    init.args(["--user=root", "--password-file"]).arg(scratch.write("password", "secret"));
+    Spawned::start(init).finish(SOON).await.expect_code(0);
+    assert_eq!(count_members(&node).await, 1);
+}

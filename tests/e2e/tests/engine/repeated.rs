@@ -39,7 +39,8 @@ async fn a_repeated_join_asks_and_tells_nobody_even_if_the_cluster_is_unwell() {
     assert_idle(stage.joined_with(&["--standby", &freeze]).await);
     // The vote is still a change.
     stage.joined_with(&[&freeze]).await.expect_code(11);
-    assert!(is_changed(&run_on(&stage.node, "promote", &["new"]).await.expect_code(0)));
+    let promoted = run_on(&stage.node, "promote", &["new"]).await.expect_code(0);
+    assert!(is_changed(&promoted) && promoted.stderr.contains("only with --plugins"), "{}", promoted.stderr);
     assert_idle(run_on(&stage.node, "promote", &["new", &freeze]).await);
 
     let flags = ["--etcd-arg=--snapshot-count=5000", "--etcd-arg=--quota-backend-bytes=8589934592", &freeze];
@@ -48,6 +49,11 @@ async fn a_repeated_join_asks_and_tells_nobody_even_if_the_cluster_is_unwell() {
     assert!(warning["message"].as_str().unwrap().ends_with(": --quota-backend-bytes"), "{warning}");
     let changes: Vec<_> = stage.node.records().iter().map(|record| record["changed"].clone()).collect();
     assert_eq!(changes, [false, true, false, false, false]);
+
+    let mut replay = stage.node.stateless("plugin");
+    replay.args(["replay", "new", "--output=json", "--state-dir"]).arg(&stage.node.state_dir);
+    let replayed: Value = serde_json::from_str(&Spawned::start(replay).finish(SOON).await.expect_code(0).stdout).unwrap();
+    assert_eq!(replayed["run"], stage.node.records()[3]["run"], "the last run that asked its plugins");
 
     stage.cluster.make_leader(0).await;
     stage.cluster.kill(1);
@@ -75,6 +81,8 @@ async fn if_present_makes_replace_and_remove_repeatable() {
     assert_idle(run_on(&node, "remove", &["m2", "--yes", "--if-present", &freeze]).await);
     assert_idle(replace(&["m2", &freeze]).await);
     run_on(&node, "remove", &["m2", "--yes"]).await.expect_code(2);
+    let decimal = stage.cluster.client_of(0).await.status().await.unwrap().leader().to_string();
+    run_on(&node, "remove", &[&decimal, "--yes", "--if-present"]).await.expect_code(2);
     run_on(&node, "remove", &["", "--yes", "--if-present"]).await.expect_code(2);
     assert_eq!(stage.list().await.len(), 2);
 }
