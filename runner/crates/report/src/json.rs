@@ -88,7 +88,7 @@ mod tests {
         {"at":"2026-03-14T09:26:53.552Z","kind":"finding","source":"runner","severity":"error","code":"alarm-nospace","message":"the database of cp-2 has reached its quota (alarm NOSPACE)","remedy":"compact and defragment, then `etcdctl alarm disarm`","member":"cp-2"}
         {"at":"2026-03-14T09:26:53.552Z","kind":"plugin-verdict","plugin":"version-window","verdict":"pass","reason":"","usage":{"cpuUs":210,"wallUs":380,"memory":1179648,"hostCalls":9,"bytesIn":640,"bytesOut":96}}
         {"at":"2026-03-14T09:26:53.552Z","kind":"step-failed","step":"check","error":"1 of 16 checks found an error"}
-        {"at":"2026-03-14T09:26:53.552Z","kind":"run-finished","outcome":"check-refused","exitStatus":10,"message":"the join was refused before anything was changed","hints":["fix what the checks found, then join again"],"durationMs":52}
+        {"at":"2026-03-14T09:26:53.552Z","kind":"run-finished","outcome":"check-refused","exitStatus":10,"message":"the join was refused before anything was changed","hints":["fix what the checks found, then join again"],"durationMs":52,"changed":false}
         "#);
     }
 

@@ -160,12 +160,12 @@ async fn a_kubelet_that_is_stopped_when_the_join_is_undone() {
 async fn an_image_that_is_missing() {
     let plane = begun(NEWEST, 2).await;
     plane.write_join_config(1);
-    let missing = "--image=registry.k8s.io/etcd:3.6.99-0";
+    let missing = "--image=registry.k8s.io/etcd:3.7.99-0";
     let node = &plane.nodes[1];
     let ended =
         node.runner(&["kubeadm-join", "--config=/etc/join.yaml", missing, "--start-timeout=20s", "--output=json"]).await;
     let ended = ended.expect_code(14);
-    assert!(ended.stdout.contains("crictl pull registry.k8s.io/etcd:3.6.99-0"), "{}\n{}", ended.stdout, ended.stderr);
+    assert!(ended.stdout.contains("crictl pull registry.k8s.io/etcd:3.7.99-0"), "{}\n{}", ended.stdout, ended.stderr);
     plane.assert_voters(&[0]).await;
     plane.runner_join(1, &[]).await;
     plane.assert_voters(&[0, 1]).await;

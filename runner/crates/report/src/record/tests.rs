@@ -27,6 +27,7 @@ fn a_stuck_run() {
       "durationMs": 70836,
       "outcome": "stuck",
       "exitStatus": 16,
+      "changed": false,
       "message": "the learner 8e9e05c52164694d is still in the member list",
       "hints": [
         "when the cluster has a leader again: `runner rollback`"
