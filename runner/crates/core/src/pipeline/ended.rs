@@ -149,7 +149,6 @@ impl Ended {
                             format!("{name} is a voter, and {} stays a member", old.member.label())
                         }
                         Some(old) => format!("{name} is a voter in the place of {}", old.member.label()),
-                        None if self.run.is_redundant => format!("{name} is a voter already; nothing was changed"),
                         None => format!("{name} is a voter"),
                     },
                 ),
