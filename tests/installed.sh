@@ -75,7 +75,7 @@ check_removal() {
     test ! -e "$man_page"
     test "$(hash_state)" = "$before"
     test -s /var/lib/etcd/member/snap/db
-    env "$top"/package/runner-*-"$(uname -m)" status | grep 'cp-1.*voter'
+    env "$top"/package/runner-*-"$(uname -m)" status | grep '2 voters, 2 healthy'
 }
 
 case $way in
