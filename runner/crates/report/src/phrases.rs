@@ -108,11 +108,7 @@ impl ShownErrors {
             EventKind::Finding { source, severity: Severity::Error, message, .. } if source != "runner" => {
                 self.0.push(format!("{source}: {message}"));
             }
-            EventKind::PluginVerdict { plugin, verdict: VerdictKind::Reject, reason, .. }
-                if self.is_shown(&format!("{plugin}: {reason}")) =>
-            {
-                reason.clear()
-            }
+            EventKind::PluginVerdict { verdict: VerdictKind::Reject, reason, .. } if self.is_shown(reason) => reason.clear(),
             EventKind::StepFailed { error, .. } if self.is_shown(error) => "a plugin refuses".clone_into(error),
             _ => {}
         }

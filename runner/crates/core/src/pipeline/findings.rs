@@ -94,7 +94,7 @@ pub(super) fn take(
             let errors = with_waivers(run, view, &plugin, findings, &waivers, false, counts);
             let refused = refusal(Outcome::PluginRefused, &plugin, &errors);
             let verdict = if refused.is_some() { VerdictKind::Reject } else { VerdictKind::Pass };
-            let reason = refusal(Outcome::PluginRefused, "", &errors).map(|f| f.problem.message).unwrap_or_default();
+            let reason = refused.as_ref().map(|f| f.message.clone()).unwrap_or_default();
             run.emit(EventKind::PluginVerdict { plugin, verdict, would: None, reason, usage });
             Ok(refused)
         }
