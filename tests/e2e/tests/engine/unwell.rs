@@ -2,7 +2,8 @@
 
 use etcd_client::{AlarmType, DowngradeOptions};
 use runner_harness::{
-    ClusterOptions, Finished, Node, SOON, Spawned, Stage, Tls, at_once, eventually, log_tail, newest, of_minor,
+    ClusterOptions, EtcdBinary, Finished, Node, SOON, Spawned, Stage, Tls, at_once, etcd_versions, eventually, log_tail,
+    newest, of_minor,
 };
 use rustix::process::Signal;
 
@@ -72,9 +73,9 @@ async fn two_clusters_with_one_id_are_refused_by_every_command() {
     assert!(!file.exists());
 }
 
-#[tokio::test]
-async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
-    let mut stage = Stage::set(3, &newest(), Tls::On).await;
+/// Freezes m3 beside a standby learner, and waits until a watcher has reported it.
+async fn freeze_voter(etcd: &EtcdBinary) -> Stage {
+    let mut stage = Stage::set(3, etcd, Tls::On).await;
     stage.cluster.make_leader(0).await;
     stage.joined_with(&["--standby"]).await.expect_code(0);
     stage.cluster.pause(2);
@@ -82,6 +83,23 @@ async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
     let watcher = spawn(&stage, "watch", &["--all", "--replace-lost", "10m"]);
     says(&watcher, "m3 has stopped answering, and is not replaced while something listens").await;
     stop(watcher).await;
+    stage
+}
+
+/// Older patches keep their connections to a frozen peer, which tells it from one that is starting.
+#[tokio::test]
+async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
+    let etcd = etcd_versions().into_iter().find(|etcd| etcd.minor() == "3.5").expect("Debian's etcd");
+    let stage = freeze_voter(&etcd).await;
+    run(&stage, "promote", &["new", "--replace", "m3", "--yes"]).await.expect_code(0);
+    assert_eq!(voters(&stage.cluster).await, ["m1", "m2", "new"]);
+}
+
+/// Newer ones close them (`withTimeouts`, client/pkg/transport/timeout_dialer.go).
+#[tokio::test]
+async fn a_frozen_voter_without_connections_is_reported_and_replaced_once_stopped() {
+    let mut stage = freeze_voter(&newest()).await;
+    stage.cluster.kill(2);
     run(&stage, "promote", &["new", "--replace", "m3", "--yes"]).await.expect_code(0);
     assert_eq!(voters(&stage.cluster).await, ["m1", "m2", "new"]);
 }
