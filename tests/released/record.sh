@@ -22,14 +22,14 @@ RECORD_INTO=$PWD/tests/released/$commit
 # The fixtures contain the path of the temporary folder.
 export RUNNER_BIN RECORD_INTO TMPDIR=/tmp
 
-files=$(git ls-tree -r --name-only "$commit" runner)
+files=$(git ls-tree -r --name-only "$commit" runner docs)
 config=$RECORD_INTO/config
 mkdir "$RECORD_INTO" "$config"
 for file in $files; do
     case $file in
     runner/profiles/*.toml) git show "$commit:$file" >"$config/${file##*/}" ;;
     */policy/tests/full.yaml) git show "$commit:$file" >"$config/policy.yaml" ;;
-    runner/WATCH.md)
+    runner/WATCH.md | docs/watch.md)
         echo 'apiVersion: runner.dev/v1alpha1' >"$config/clusters.yaml"
         git show "$commit:$file" | sed -n '/^kind: ClusterList/,/^```/p' | sed '$d' >>"$config/clusters.yaml"
         ;;

@@ -1,4 +1,4 @@
-//! `runner completion` and `runner man`: the command line as shells and `man` read it. `runner/CLI.md` is its third form.
+//! `runner completion` and `runner man`: the command line as shells and `man` read it. `docs/cli.md` is its third form.
 
 use std::fs;
 use std::path::PathBuf;
@@ -77,12 +77,12 @@ mod tests {
         let mut text =
             String::from("# Command line\n\nWhat `--help` prints for every command. Generated; a test keeps it current.\n");
         page(&mut built_in(), "runner", &mut text);
-        let there = Path::new(env!("CARGO_MANIFEST_DIR")).join("CLI.md");
+        let there = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/cli.md");
         if std::env::var_os("RUNNER_BLESS").is_some() {
             fs::write(&there, &text).expect("the page can be written");
         }
         let committed = fs::read_to_string(&there).unwrap_or_default();
-        assert!(committed == text, "runner/CLI.md is out of date: run this test with RUNNER_BLESS=1");
+        assert!(committed == text, "docs/cli.md is out of date: run this test with RUNNER_BLESS=1");
     }
 
     #[test]

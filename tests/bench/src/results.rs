@@ -20,7 +20,7 @@ const MARGIN: f64 = 70.0;
 /// Writes `RESULTS.md` and the pictures. Replaces those of an earlier run with the same names.
 pub(crate) fn write(folder: &Path, report: &Report) -> Result<()> {
     let mut page = format!(
-        "# Results\n\nWritten by `{}` on {}. The [explanations](README.md) are elsewhere.\n\n",
+        "# Results\n\nWritten by `{}` on {}. [Performance](../../docs/performance.md) explains it.\n\n",
         report.command,
         Timestamp::now().strftime("%F")
     );
