@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use futures::{StreamExt, TryStreamExt, pin_mut};
 use kube::Error;
-use kube::api::{PostParams, WatchParams};
-use runner_harness::{InjectedFault, KubeApi, Scratch};
+use kube::api::PostParams;
+use runner_harness::{InjectedFault, KubeApi, SOON, Scratch, eventually};
 use serde_json::json;
+use tokio::time::timeout;
 
-use super::server::{Server, map, next};
+use super::server::{Server, map};
 
 #[tokio::test]
 async fn the_stand_in_fails_as_it_is_told() {
@@ -26,17 +26,23 @@ async fn the_stand_in_fails_as_it_is_told() {
     ] {
         api.inject_for("POST", &path, fault.clone(), Some(1));
         let (object, params) = (map("one", json!({})), PostParams::default());
-        let made = tokio::time::timeout(Duration::from_secs(1), maps.create(&params, &object)).await;
-        assert!(!matches!(made, Ok(Ok(_))), "{fault:?}");
+        let calls = api.calls().len();
+        let hangs = matches!(fault, InjectedFault::Hang);
+        let mut request = std::pin::pin!(maps.create(&params, &object));
+        if hangs {
+            eventually("the request to arrive", SOON, async || {
+                assert!(timeout(Duration::from_millis(200), &mut request).await.is_err(), "it was answered");
+                (api.calls().len() > calls).then_some(()).ok_or("not yet")
+            })
+            .await;
+        } else {
+            assert!(request.await.is_err(), "{fault:?}");
+        }
         assert_eq!(api.object("configmaps", &server.namespace, "one").is_some(), done, "{fault:?}");
         api.take("configmaps", &server.namespace, "one");
     }
     maps.create(&PostParams::default(), &map("two", json!({}))).await.expect("each was for once");
-    let stream = maps.watch(&WatchParams::default(), "0").await.expect("a watch").boxed();
-    pin_mut!(stream);
-    assert_eq!(next(&mut stream).await, ("ADDED", "two".to_owned()));
     api.stop().await;
-    assert!(!matches!(stream.try_next().await, Ok(Some(_))), "the watch ends with the server");
     let gone = maps.get("two").await.expect_err("nobody listens");
     assert!(matches!(gone, Error::Service(_) | Error::HyperError(_)), "{gone:?}");
     api.come_back().await;

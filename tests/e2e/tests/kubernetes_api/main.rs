@@ -13,5 +13,4 @@ mod lists;
 mod objects;
 mod rights;
 mod server;
-mod watches;
 mod writes;

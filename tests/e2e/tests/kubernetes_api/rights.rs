@@ -1,7 +1,5 @@
 //! A test of what a user may do.
 
-use std::time::Duration;
-
 use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
 use serde_json::json;
 
@@ -37,7 +35,7 @@ async fn somebody_may_do_what_rbac_says_and_no_more() {
             "rules": [
                 { "apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["create"] },
                 { "apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "resourceNames": ["one"],
-                  "verbs": ["get", "update", "list", "watch"] },
+                  "verbs": ["get", "update", "list"] },
                 { "apiGroups": [""], "resources": ["configmaps"], "verbs": ["patch"] },
             ],
         });
@@ -50,7 +48,7 @@ async fn somebody_may_do_what_rbac_says_and_no_more() {
         let bindings = server.own(&version, "RoleBinding", "rolebindings");
         bindings.create(&PostParams::default(), &object(binding)).await.expect("a binding");
         // The real server reads its roles through a cache.
-        let made = runner_harness::eventually("the rights to count", Duration::from_secs(10), async || {
+        let made = runner_harness::eventually("the rights to count", runner_harness::SOON, async || {
             leases.create(&PostParams::default(), &lease("one", json!({}))).await
         });
         let made = made.await;
@@ -59,11 +57,10 @@ async fn somebody_may_do_what_rbac_says_and_no_more() {
         assert_eq!(refused(leases.list(&ListParams::default()).await).0, 403);
         assert_eq!(refused(leases.get("two").await).0, 403);
         assert_eq!(refused(leases.delete("one", &DeleteParams::default()).await).0, 403);
-        // The right to patch does not include the right to create. An apply of an object that does not exist needs
-        // both.
+        // The right to patch does not include the right to create.
         let maps: Api<DynamicObject> = Api::namespaced_with(client.clone(), &ns, &resource("v1", "ConfigMap", "configmaps"));
-        let apply = refused(maps.patch("new", &PatchParams::apply("x"), &Patch::Apply(map("new", json!({})))).await);
-        assert!(apply.2.contains("cannot create resource \"configmaps\" in API group \"\""), "{}", apply.2);
+        let create = refused(maps.create(&PostParams::default(), &map("new", json!({}))).await);
+        assert!(create.2.contains("cannot create resource \"configmaps\" in API group \"\""), "{}", create.2);
         let reviews: Api<DynamicObject> = Api::all_with(
             client,
             &resource("authorization.k8s.io/v1", "SelfSubjectAccessReview", "selfsubjectaccessreviews"),

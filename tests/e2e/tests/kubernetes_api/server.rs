@@ -1,10 +1,8 @@
 //! The API servers under test, and helpers for their objects.
 
 use std::path::Path;
-use std::time::Duration;
 
-use futures::{Stream, TryStreamExt};
-use kube::api::{Api, ApiResource, DeleteParams, DynamicObject, PostParams, WatchEvent};
+use kube::api::{Api, ApiResource, DeleteParams, DynamicObject, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config, Error};
 use runner_harness::{KubeApi, Scratch};
@@ -16,7 +14,7 @@ pub(crate) struct Server {
     pub(crate) client: Client,
     pub(crate) namespace: String,
     /// The stand-in and its folder, or `None` for a real server and for a stand-in that the test itself keeps.
-    pub(crate) standin: Option<(KubeApi, Scratch)>,
+    _standin: Option<(KubeApi, Scratch)>,
 }
 
 impl Server {
@@ -29,7 +27,7 @@ impl Server {
         // These tests are about the server's first answer.
         config.default_retry = false;
         let client = Client::try_from(config.clone()).expect("a client");
-        let server = Self { config, client, namespace: String::new(), standin };
+        let server = Self { config, client, namespace: String::new(), _standin: standin };
         let namespace = json!({ "metadata": { "generateName": "runner-suite-" } });
         let made = server.cluster("v1", "Namespace", "namespaces").create(&PostParams::default(), &object(namespace)).await;
         Self { namespace: made.expect("a namespace").metadata.name.expect("a name"), ..server }
@@ -122,21 +120,4 @@ pub(crate) fn version_of(object: &DynamicObject) -> u64 {
 
 pub(crate) fn names(items: &[DynamicObject]) -> Vec<&str> {
     items.iter().map(|o| o.metadata.name.as_deref().unwrap_or_default()).collect()
-}
-
-/// Returns the next event of a watch, without bookmarks: its kind, and the object's name.
-pub(crate) async fn next(
-    stream: &mut (impl Stream<Item = Result<WatchEvent<DynamicObject>, Error>> + Unpin),
-) -> (&'static str, String) {
-    loop {
-        let event = tokio::time::timeout(Duration::from_secs(30), stream.try_next()).await.expect("something happens");
-        let name = |object: DynamicObject| object.metadata.name.unwrap_or_default();
-        return match event.expect("a watch").expect("it goes on") {
-            WatchEvent::Added(object) => ("ADDED", name(object)),
-            WatchEvent::Modified(object) => ("MODIFIED", name(object)),
-            WatchEvent::Deleted(object) => ("DELETED", name(object)),
-            WatchEvent::Bookmark(_) => continue,
-            WatchEvent::Error(status) => ("ERROR", format!("{} {}", status.code, status.reason)),
-        };
-    }
 }

@@ -1,7 +1,7 @@
-//! Tests of patches and applies.
+//! Tests of patches.
 
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::server::{map, object, refused, servers, version_of};
 
@@ -61,28 +61,21 @@ async fn patches_merge_each_in_its_way() {
 }
 
 #[tokio::test]
-async fn an_apply_owns_its_fields() {
+async fn a_write_takes_over_the_fields_that_it_changes() {
     for server in servers().await {
         let maps = server.maps();
-        let one = |data: Value| Patch::Apply(map("one", data));
-        let made = maps.patch("one", &PatchParams::apply("first"), &one(json!({ "a": "1", "b": "1" }))).await;
-        assert_eq!(made.expect("an apply makes what is not there").data["data"], json!({ "a": "1", "b": "1" }));
-        let other = refused(maps.patch("one", &PatchParams::apply("second"), &one(json!({ "a": "2", "c": "2" }))).await);
-        let words = "Apply failed with 1 conflict: conflict with \"first\": .data.a";
-        assert_eq!(other, (409, "Conflict".into(), words.into()));
-        let same = maps.patch("one", &PatchParams::apply("second"), &one(json!({ "a": "1", "c": "2" }))).await;
-        same.expect("the same value is no conflict");
-        let forced = maps.patch("one", &PatchParams::apply("second").force(), &one(json!({ "a": "2", "c": "2" }))).await;
-        assert_eq!(forced.expect("by force").data["data"], json!({ "a": "2", "b": "1", "c": "2" }));
-        // A field that the first manager no longer applies is removed, unless another manager owns it now.
-        let less = maps.patch("one", &PatchParams::apply("first"), &one(json!({}))).await;
-        assert_eq!(less.expect("it owns less").data["data"], json!({ "a": "2", "c": "2" }));
-        // A plain write takes over fields too.
-        let patch = Patch::Merge(json!({ "data": { "c": "3" } }));
-        let written = PatchParams { field_manager: Some("third".into()), ..PatchParams::default() };
-        maps.patch("one", &written, &patch).await.expect("it is there");
-        let third = refused(maps.patch("one", &PatchParams::apply("second"), &one(json!({ "a": "2", "c": "2" }))).await);
-        assert_eq!(third.2, "Apply failed with 1 conflict: conflict with \"third\" using v1: .data.c");
+        let first = PostParams { field_manager: Some("first".into()), ..PostParams::default() };
+        maps.create(&first, &map("one", json!({ "a": "1", "b": "1" }))).await.expect("it is new");
+        let second = PatchParams { field_manager: Some("second".into()), ..PatchParams::default() };
+        let patch = Patch::Merge(json!({ "data": { "a": "1", "b": "2" } }));
+        let patched = maps.patch("one", &second, &patch).await.expect("it is there");
+
+        let entries = patched.metadata.managed_fields.expect("owners");
+        for (field, expected) in [("f:a", "first"), ("f:b", "second")] {
+            let owning = entries.iter().filter(|e| e.fields_v1.as_ref().is_some_and(|f| f.0["f:data"].get(field).is_some()));
+            let owners: Vec<_> = owning.filter_map(|entry| entry.manager.as_deref()).collect();
+            assert_eq!(owners, [expected], "{field}");
+        }
         server.remove().await;
     }
 }

@@ -92,7 +92,7 @@ fn entries(kind: &Kind) -> Vec<Value> {
     if kind == &kinds::ACCESS_REVIEW {
         return vec![entry(kind.plural, &["create"])];
     }
-    let all = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
+    let all = ["create", "delete", "deletecollection", "get", "list", "patch", "update"];
     let mut entries = Vec::new();
     if kind.status {
         entries.push(entry(&format!("{}/status", kind.plural), &["get", "patch", "update"]));

@@ -66,7 +66,7 @@ pub(super) fn bad_request(message: &str) -> Answer {
     failure(400, "BadRequest", message)
 }
 
-/// The refusal of a watch or a list from a time whose history is gone.
+/// The refusal of a list from a time whose history is gone.
 pub(super) fn expired(message: &str) -> Answer {
     failure(410, "Expired", message)
 }

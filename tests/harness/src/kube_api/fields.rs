@@ -106,66 +106,13 @@ pub(super) fn from_json(value: &Value) -> Fields {
     fields
 }
 
-/// A field as messages name it: `.spec.holderIdentity`.
-pub(super) fn shown(path: &Path) -> String {
-    let part = |part: &String| match part.split_once(':') {
-        Some(("f", name)) => format!(".{name}"),
-        Some(("k", keys)) => {
-            let keys: Map<String, Value> = serde_json::from_str(keys).unwrap_or_default();
-            let pairs: Vec<_> = keys.iter().map(|(key, value)| format!("{key}={value}")).collect();
-            format!("[{}]", pairs.join(","))
-        }
-        _ => format!("[={}]", part.trim_start_matches("v:")),
-    };
-    path.iter().map(part).collect()
-}
-
-/// Removes a field, and the containers that are empty without it.
-pub(super) fn remove(object: &mut Value, path: &[String]) {
-    let Some((first, rest)) = path.split_first() else { return };
-    let (sort, name) = first.split_once(':').unwrap_or_default();
-    match (sort, object) {
-        ("f", Value::Object(fields)) => {
-            if let Some(inner) = fields.get_mut(name).filter(|_| !rest.is_empty()) {
-                remove(inner, rest);
-                if !is_empty(inner) {
-                    return;
-                }
-            }
-            fields.remove(name);
-        }
-        ("v", Value::Array(items)) => items.retain(|item| {
-            let text = item.to_string();
-            text != name
-        }),
-        ("k", Value::Array(items)) => {
-            let keys: Map<String, Value> = serde_json::from_str(name).unwrap_or_default();
-            let found = items.iter().position(|item| keys.iter().all(|(key, value)| &item[key] == value));
-            if let Some(at) = found {
-                // An item is removed with the first of its keys: it no longer has an owner.
-                let is_key = rest.first().and_then(|part| part.strip_prefix("f:")).is_some_and(|f| keys.contains_key(f));
-                if is_key { drop(items.remove(at)) } else { remove(&mut items[at], rest) }
-            }
-        }
-        _ => {}
-    }
-}
-
-fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Object(fields) => fields.is_empty(),
-        Value::Array(items) => items.is_empty(),
-        _ => false,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn fields_go_to_json_and_back_and_away() {
-        let mut node = json!({
+    fn fields_go_to_json_and_back() {
+        let node = json!({
             "kind": "Node",
             "metadata": { "name": "x", "labels": { "a": "1" }, "finalizers": ["f"] },
             "status": { "conditions": [{ "type": "Ready", "status": "True" }] },
@@ -177,11 +124,5 @@ mod tests {
         });
         assert_eq!(to_json(&fields), expected);
         assert_eq!(from_json(&expected), fields);
-        let names: Vec<_> = fields.iter().map(shown).collect();
-        assert!(names.contains(&".status.conditions[type=\"Ready\"].status".to_owned()), "{names:?}");
-        for path in &fields {
-            remove(&mut node, path);
-        }
-        assert_eq!(node, json!({ "kind": "Node", "metadata": { "name": "x" } }));
     }
 }

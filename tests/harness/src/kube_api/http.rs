@@ -1,8 +1,7 @@
-//! As much of HTTP/1.1 as an API server needs: requests with a body, answers as a whole or in chunks.
+//! As much of HTTP/1.1 as an API server needs: requests with a body, and their answers.
 
 use std::io;
 
-use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
@@ -66,11 +65,6 @@ impl Request {
         let query = self.target.split_once('?')?.1;
         query.split('&').filter_map(|pair| pair.split_once('=')).find(|(n, _)| *n == name).map(|(_, v)| decoded(v))
     }
-
-    /// Whether a parameter is `true` or `1`.
-    pub(super) fn flag(&self, name: &str) -> bool {
-        self.parameter(name).is_some_and(|value| value == "true" || value == "1")
-    }
 }
 
 /// Decodes `%3D` and `+`.
@@ -108,25 +102,6 @@ pub(super) async fn respond_busy(wire: &mut Wire, seconds: u32) -> io::Result<()
 pub(super) async fn respond_half(wire: &mut Wire, code: u16, body: &str) -> io::Result<()> {
     let bytes = whole(code, body);
     wire.write_all(&bytes[..bytes.len() - body.len().div_ceil(2)]).await?;
-    wire.flush().await
-}
-
-/// Starts an answer that comes in chunks.
-pub(super) async fn start_chunks(wire: &mut Wire) -> io::Result<()> {
-    wire.write_all(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n").await?;
-    wire.flush().await
-}
-
-/// Sends one document and a line break as a chunk.
-pub(super) async fn send_chunk(wire: &mut Wire, document: &Value) -> io::Result<()> {
-    let line = format!("{document}\n");
-    wire.write_all(format!("{:x}\r\n{line}\r\n", line.len()).as_bytes()).await?;
-    wire.flush().await
-}
-
-/// Ends an answer that came in chunks.
-pub(super) async fn end_chunks(wire: &mut Wire) -> io::Result<()> {
-    wire.write_all(b"0\r\n\r\n").await?;
     wire.flush().await
 }
 

@@ -1,13 +1,14 @@
 //! A stand-in for the Kubernetes API server. It speaks the real protocol over TLS, without etcd, controllers and
 //! admission.
 //!
-//! It stores objects with their uids, resourceVersions and managed fields. It reads, lists in pages, watches, creates,
-//! replaces, patches (merge, strategic merge, apply) and deletes them. It refuses conflicts and invalid objects, and
+//! It stores objects with their uids, resourceVersions and managed fields. It reads, lists in pages, creates,
+//! replaces, patches (merge, strategic merge) and deletes them. It refuses conflicts and invalid objects, and
 //! lets users do what RBAC rules allow. It answers as Kubernetes 1.35 and 1.36 do: `tests/e2e/tests/kubernetes_api` can
 //! ask a real cluster the same questions, and `cargo xtask node` asks a real 1.36.
 //!
 //! It has only the kinds in `kinds.rs` and checks only what `validate.rs` says. It sets no defaults and knows no JSON
-//! patches, tables or protobuf. It deletes a namespace at once, with everything in it.
+//! patches, server-side apply, watches, tables or protobuf, because runner uses none of them. It
+//! deletes a namespace at once, with everything in it.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -15,7 +16,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use tokio::sync::watch::Sender;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
@@ -26,7 +26,6 @@ use store::{Key, Store};
 pub use faults::InjectedFault;
 
 mod access;
-mod apply;
 mod discovery;
 mod events;
 mod failure;
@@ -37,13 +36,13 @@ mod http;
 mod kinds;
 mod list;
 mod lists;
+mod managers;
 mod patch;
 mod route;
 mod select;
 mod serve;
 mod store;
 mod validate;
-mod watch;
 mod write;
 
 /// The user of the first kubeconfig: an administrator, who may do everything.
@@ -85,7 +84,6 @@ struct State {
     fault: Rules,
     most_per_page: Option<usize>,
     calls: Vec<Call>,
-    changed: Sender<u64>,
 }
 
 impl KubeApi {
@@ -146,9 +144,7 @@ impl KubeApi {
         assert_eq!(known.namespaced, !namespace.is_empty(), "a namespace for those kinds that have one");
         let mut object = events::kept_if(known, object);
         store::born(&mut object);
-        let mut state = lock(&self.state);
-        state.store.put(Key::of(known, &namespace, &name), object);
-        state.tell();
+        lock(&self.state).store.put(Key::of(known, &namespace, &name), object);
     }
 
     /// Returns an object as it is now, or `None` if it does not exist. `plural` includes the group:
@@ -166,9 +162,7 @@ impl KubeApi {
 
     /// Removes an object without checking any rules.
     pub fn take(&self, plural: &str, namespace: &str, name: &str) {
-        let mut state = lock(&self.state);
-        state.store.remove(&Key::of(known(plural), namespace, name));
-        state.tell();
+        lock(&self.state).store.remove(&Key::of(known(plural), namespace, name));
     }
 
     /// Forbids every user, including administrators, to do anything with this resource (`nodes`).
@@ -195,11 +189,6 @@ impl KubeApi {
     /// Limits every page of a list to this many objects, whatever limit the request asks for.
     pub fn most_per_page(&self, most: usize) {
         lock(&self.state).most_per_page = Some(most);
-    }
-
-    /// Forgets all past changes: watches and pages that started before now get status 410.
-    pub fn forget_history(&self) {
-        lock(&self.state).store.forget();
     }
 
     /// The paths of all requests so far, with their queries.
@@ -237,10 +226,6 @@ impl KubeApi {
 impl State {
     fn has_namespace(&self, name: &str) -> bool {
         self.store.get(&Key::of(known("namespaces"), "", name)).is_some()
-    }
-
-    fn tell(&self) {
-        self.changed.send_replace(self.store.revision());
     }
 }
 

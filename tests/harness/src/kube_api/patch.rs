@@ -1,40 +1,21 @@
-//! PATCH requests: merge patches (RFC 7386), strategic merge patches, and applies. JSON patches are refused, because no
-//! test sends one.
+//! PATCH requests: merge patches (RFC 7386) and strategic merge patches. Other kinds are refused.
 
 use serde_json::{Map, Value};
 
-use super::apply::{self, Manager};
 use super::failure::{Outcome, bad_request, failure, not_found, stale};
 use super::http::Request;
 use super::lists::{Merge, merge, same_item};
+use super::managers::Manager;
 use super::route::Place;
 use super::store::Key;
-use super::write::{self, Fate};
-use super::{State, access};
+use super::{State, write};
 
-/// Patches the object at a place. Only an apply creates the object if it does not exist.
-pub(super) fn patch(state: &mut State, request: &Request, place: &Place, who: &access::User) -> Outcome {
+/// Patches the object at a place.
+pub(super) fn patch(state: &mut State, request: &Request, place: &Place) -> Outcome {
     let key = Key::of(place.kind, &place.namespace, &place.name);
     let before = state.store.get(&key).cloned();
     let kind = place.kind;
     match request.header("content-type").split(';').next().unwrap_or_default().trim() {
-        "application/apply-patch+yaml" => {
-            let manager = apply::applier(request, place)?;
-            let text = std::str::from_utf8(&request.body).unwrap_or_default();
-            let wanted: Value =
-                serde_saphyr::from_str(text).map_err(|e| bad_request(&format!("error decoding YAML: {e}")))?;
-            write::fits(&wanted, place)?;
-            if before.is_none() {
-                // The permission to patch does not include the permission to create.
-                access::permit(state, who, "create", place, &place.name)?;
-            }
-            let applied = apply::apply(kind, before.as_ref(), &wanted, &manager, request.flag("force"))?;
-            match before {
-                Some(before) => write::change(state, request, place, &before, applied, None),
-                None if place.status => Err(not_found(kind, &place.name)),
-                None => write::make(state, request, place, applied, None, Fate::Applied),
-            }
-        }
         media @ ("application/merge-patch+json" | "application/strategic-merge-patch+json") => {
             let before = before.ok_or_else(|| not_found(kind, &place.name))?;
             let patch = write::document(&request.body)?;
@@ -50,13 +31,13 @@ pub(super) fn patch(state: &mut State, request: &Request, place: &Place, who: &a
             }
             write::fits(&after, place)?;
             let manager = Manager::of_write(request, place);
-            write::change(state, request, place, &before, after, Some(&manager))
+            write::change(state, request, place, &before, after, &manager)
         }
         _ => Err(failure(
             415,
             "UnsupportedMediaType",
             "the body of the request was in an unknown format - accepted media types include: \
-             application/merge-patch+json, application/strategic-merge-patch+json, application/apply-patch+yaml",
+             application/merge-patch+json, application/strategic-merge-patch+json",
         )),
     }
 }

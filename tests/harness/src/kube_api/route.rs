@@ -71,7 +71,7 @@ pub(super) fn route(request: &Request) -> Outcome<Route> {
 /// Returns the RBAC verb of a request, or `None` if the method does not fit the place.
 pub(super) fn verb(request: &Request, place: &Place) -> Option<&'static str> {
     Some(match (request.method.as_str(), place.name.is_empty()) {
-        ("GET", _) if request.flag("watch") => "watch",
+        ("GET", _) if request.parameter("watch").is_some() => return None,
         ("GET", true) => "list",
         ("GET", false) => "get",
         ("POST", true) => "create",

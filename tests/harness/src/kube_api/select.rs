@@ -6,7 +6,7 @@ use super::failure::{Outcome, bad_request};
 use super::http::Request;
 use super::kinds::Kind;
 
-/// The objects that a list or a watch selects.
+/// The objects that a list selects.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Selection {
     labels: Vec<Term>,
@@ -39,12 +39,6 @@ impl Selection {
             fields.push((name.to_owned(), equal, value.trim_start_matches('=').to_owned()));
         }
         Ok(Self { labels, fields })
-    }
-
-    /// Narrows the selection to the object with this name.
-    pub(super) fn only(mut self, name: &str) -> Self {
-        self.fields.push(("metadata.name".to_owned(), true, name.to_owned()));
-        self
     }
 
     /// The name, if the selection is limited to a single one: RBAC rules can name it.

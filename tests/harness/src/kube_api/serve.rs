@@ -7,17 +7,10 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
-use super::failure::{Answer, Outcome, failure};
+use super::failure::{Outcome, failure};
 use super::http::{Request, Wire, respond, respond_busy, respond_half};
 use super::route::{Route, route, verb};
-use super::watch::Watch;
 use super::{Call, InjectedFault, State, access, kinds, list, lock, patch, write};
-
-/// The reply to a request.
-enum Reply {
-    Whole(Answer),
-    Watch(Watch),
-}
 
 /// Accepts connections until the future is dropped; the connections end with it.
 pub(super) async fn serve(listener: TcpListener, acceptor: TlsAcceptor, state: Arc<Mutex<State>>) {
@@ -61,18 +54,17 @@ async fn converse(mut wire: Wire, state: &Arc<Mutex<State>>) -> std::io::Result<
             Some(InjectedFault::Slow(time)) => tokio::time::sleep(time).await,
             Some(InjectedFault::SlowAfter(_) | InjectedFault::HangUpAfter | InjectedFault::HalfAnswer) | None => {}
         }
-        let reply = answer(&mut lock(state), &request).unwrap_or_else(Reply::Whole);
+        let (code, document) = answer(&mut lock(state), &request).unwrap_or_else(|refusal| refusal);
         if let Some(InjectedFault::SlowAfter(time)) = &fault {
             tokio::time::sleep(*time).await;
         }
-        match (reply, fault) {
-            (_, Some(InjectedFault::HangUpAfter)) => return Ok(()),
-            (Reply::Watch(watch), _) => watch.tell(&mut wire, state).await?,
-            (Reply::Whole((code, document)), Some(InjectedFault::HalfAnswer)) => {
+        match fault {
+            Some(InjectedFault::HangUpAfter) => return Ok(()),
+            Some(InjectedFault::HalfAnswer) => {
                 return respond_half(&mut wire, code, &document.to_string()).await;
             }
             // A plain text is sent as it is, without quotation marks.
-            (Reply::Whole((code, document)), _) => {
+            _ => {
                 let body = document.as_str().map_or_else(|| document.to_string(), str::to_owned);
                 respond(&mut wire, code, &body).await?;
             }
@@ -81,22 +73,22 @@ async fn converse(mut wire: Wire, state: &Arc<Mutex<State>>) -> std::io::Result<
     Ok(())
 }
 
-fn answer(state: &mut State, request: &Request) -> Outcome<Reply> {
+fn answer(state: &mut State, request: &Request) -> Outcome {
     let route = route(request);
     if let Ok(Route::Server(page)) = &route
         && page.is_public()
     {
-        return Ok(Reply::Whole(page.answer()));
+        return Ok(page.answer());
     }
     let user = access::who(state, request)?;
     let place = match route? {
-        Route::Server(page) => return Ok(Reply::Whole(page.answer())),
+        Route::Server(page) => return Ok(page.answer()),
         Route::Objects(place) => place,
     };
     let not_allowed = || failure(405, "MethodNotAllowed", "the server does not allow this method on the requested resource");
     let verb = verb(request, &place).ok_or_else(not_allowed)?;
     let named = match verb {
-        "list" | "watch" | "deletecollection" if place.name.is_empty() => {
+        "list" | "deletecollection" if place.name.is_empty() => {
             super::select::Selection::of(request, place.kind)?.name().unwrap_or_default().to_owned()
         }
         _ => place.name.clone(),
@@ -104,20 +96,16 @@ fn answer(state: &mut State, request: &Request) -> Outcome<Reply> {
     access::permit(state, &user, verb, &place, &named)?;
     if place.kind == &kinds::ACCESS_REVIEW {
         let question = write::document(&request.body)?;
-        return Ok(Reply::Whole(if verb == "create" { access::review(state, &user, &question) } else { not_allowed() }));
+        return Ok(if verb == "create" { access::review(state, &user, &question) } else { not_allowed() });
     }
-    let whole = match verb {
+    match verb {
         "get" => list::get(state, &place),
         "list" => list::list(state, request, &place),
-        "watch" => return Watch::of(state, request, &place).map(Reply::Watch),
         "create" if place.kind.namespaced && place.namespace.is_empty() => Err(not_allowed()),
         "create" => write::create(state, request, &place),
         "update" => write::replace(state, request, &place),
-        "patch" => patch::patch(state, request, &place, &user),
+        "patch" => patch::patch(state, request, &place),
         "delete" => write::delete(state, request, &place),
         _ => write::delete_all(state, request, &place),
-    };
-    // Wakes the watches, so that they look for changes.
-    state.changed.send_replace(state.store.revision());
-    whole.map(Reply::Whole)
+    }
 }

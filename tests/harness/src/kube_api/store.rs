@@ -1,4 +1,5 @@
-//! The server's data: the objects, the revision of each, and the changes for watches.
+//! The server's data: the objects, the revision of each, and the changes, so that
+//! all pages of a list show one moment.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::kinds::Kind;
 
-/// How many changes are remembered. A watch that starts before them gets status 410, as after a compaction.
+/// How many changes are remembered. A list that continues from before them gets status 410, as after a compaction.
 const REMEMBERED: usize = 1_000;
 
 /// The key of an object: group, plural, namespace (empty if it has none) and name. Keys sort in the order of the API's
@@ -32,13 +33,12 @@ impl Key {
     }
 }
 
-/// One change: the object before (`None` if it was created) and after (`None` if it was removed).
+/// One change, with the object as it was before (`None` if it was created).
 #[derive(Clone, Debug)]
 pub(super) struct Change {
     pub(super) revision: u64,
     pub(super) key: Key,
     pub(super) before: Option<Value>,
-    pub(super) after: Option<Value>,
 }
 
 /// The objects and their history.
@@ -80,7 +80,7 @@ impl Store {
         self.revision += 1;
         object["metadata"]["resourceVersion"] = json!(self.revision.to_string());
         let before = self.objects.insert(key.clone(), object.clone());
-        self.remember(Change { revision: self.revision, key, before, after: Some(object.clone()) });
+        self.remember(Change { revision: self.revision, key, before });
         object
     }
 
@@ -89,24 +89,13 @@ impl Store {
         let object = self.objects.remove(key)?;
         self.revision += 1;
         let before = Some(object.clone());
-        self.remember(Change { revision: self.revision, key: key.clone(), before, after: None });
+        self.remember(Change { revision: self.revision, key: key.clone(), before });
         Some(object)
     }
 
     /// The changes after a revision, or `None` if some of them are forgotten.
     pub(super) fn since(&self, revision: u64) -> Option<impl Iterator<Item = &Change>> {
         (revision >= self.forgotten).then(|| self.changes.iter().filter(move |c| c.revision > revision))
-    }
-
-    /// The oldest revision that a watch may start from.
-    pub(super) fn oldest(&self) -> u64 {
-        self.forgotten
-    }
-
-    /// Forgets all changes so far, as a compaction does.
-    pub(super) fn forget(&mut self) {
-        self.changes.clear();
-        self.forgotten = self.revision;
     }
 
     fn remember(&mut self, change: Change) {

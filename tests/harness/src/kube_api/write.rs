@@ -5,45 +5,29 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::apply::{self, Manager};
 use super::failure::{self, Answer, Cause, Outcome, bad_request, conflict, deleted, invalid, not_found, stale};
 use super::http::Request;
 use super::kinds::Kind;
 use super::list::shown;
+use super::managers::{self, Manager};
 use super::route::Place;
 use super::select::Selection;
 use super::store::{Key, born, now, suffix};
 use super::validate;
 use super::{State, events};
 
-/// How a new object is created.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    /// By a POST, or by a PUT that creates it.
-    Sent,
-    /// By an apply: the object already has its managed fields.
-    Applied,
-}
-
 /// Handles a POST: creates an object.
 pub(super) fn create(state: &mut State, request: &Request, place: &Place) -> Outcome {
     let object = document(&request.body)?;
     fits(&object, place)?;
-    make(state, request, place, object, Some(&Manager::of_write(request, place)), Fate::Sent)
+    make(state, request, place, object, &Manager::of_write(request, place))
 }
 
 /// Creates a new object.
-pub(super) fn make(
-    state: &mut State,
-    request: &Request,
-    place: &Place,
-    object: Value,
-    manager: Option<&Manager>,
-    fate: Fate,
-) -> Outcome {
+fn make(state: &mut State, request: &Request, place: &Place, object: Value, manager: &Manager) -> Outcome {
     let kind = place.kind;
     let mut object = typed(kind, object)?;
-    if fate == Fate::Sent && !text(&object["metadata"]["resourceVersion"]).is_empty() {
+    if !text(&object["metadata"]["resourceVersion"]).is_empty() {
         return Err(failure::failure(500, "", "resourceVersion should not be set on objects to be created"));
     }
     let metadata = object["metadata"].as_object_mut().expect("its type has it");
@@ -79,9 +63,7 @@ pub(super) fn make(
         return Err(failure::already_exists(kind, &name));
     }
     born(&mut object);
-    if let Some(manager) = manager {
-        apply::note_write(None, &mut object, manager);
-    }
+    managers::note_write(None, &mut object, manager);
     let object = if dry(request) { object } else { state.store.put(key, object) };
     Ok((201, shown(kind, &object)))
 }
@@ -101,7 +83,7 @@ pub(super) fn replace(state: &mut State, request: &Request, place: &Place) -> Ou
         if let Some(metadata) = object["metadata"].as_object_mut() {
             metadata.remove("resourceVersion");
         }
-        return make(state, request, place, object, Some(&manager), Fate::Sent);
+        return make(state, request, place, object, &manager);
     };
     match text(&object["metadata"]["resourceVersion"]) {
         "" if kind.unconditional => {}
@@ -116,18 +98,17 @@ pub(super) fn replace(state: &mut State, request: &Request, place: &Place) -> Ou
         version if before["metadata"]["resourceVersion"] == version => {}
         _ => return Err(stale(kind, &place.name)),
     }
-    change(state, request, place, &before, object, Some(&manager))
+    change(state, request, place, &before, object, &manager)
 }
 
-/// Stores a new version of an existing object. `object` is in the view of its kind; for an apply, it already has its
-/// managed fields.
+/// Stores a new version of an existing object. `object` is in the view of its kind.
 pub(super) fn change(
     state: &mut State,
     request: &Request,
     place: &Place,
     before: &Value,
     object: Value,
-    manager: Option<&Manager>,
+    manager: &Manager,
 ) -> Outcome {
     let kind = place.kind;
     let name = place.name.as_str();
@@ -151,11 +132,9 @@ pub(super) fn change(
         object["metadata"]["generation"] = json!(before["metadata"]["generation"].as_u64().unwrap_or(0) + 1);
     }
     refuse(kind, name, &object, Some(before))?;
-    if let Some(manager) = manager {
-        apply::note_write(Some(before), &mut object, manager);
-    }
-    if apply::same_but_for_times(&object, before) {
-        // Nothing changes, so that watches get no event and the version stays.
+    managers::note_write(Some(before), &mut object, manager);
+    if managers::same_but_for_times(&object, before) {
+        // Nothing changes, so the version stays.
         return Ok((200, shown(kind, before)));
     }
     let key = Key::of(kind, &place.namespace, name);
