@@ -43,6 +43,7 @@ mod known_version;
 mod log;
 mod mark;
 mod member_processes;
+mod member_settings;
 mod mounts;
 mod operator_args;
 mod preflight;

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::data_dir::Claim;
 use super::flags::{self, FlagInput};
 use super::member_processes::MemberProcesses;
+use super::member_settings::forward_member_settings;
 use super::process_table::{self, Process};
 use super::program::EtcdProgram;
 use super::version::EtcdVersion;
@@ -179,6 +180,8 @@ impl ProcessLauncher {
 
 #[async_trait]
 impl Launcher for ProcessLauncher {
+    forward_member_settings!();
+
     /// The flags are for a single start, so etcd compares only if the operator's flags ask for it.
     fn etcd_compares(&self) -> bool {
         flags::compares(&self.config.member.extra_args, false)
@@ -206,14 +209,6 @@ impl Launcher for ProcessLauncher {
 
     async fn data_dir(&self) -> Result<DataDir, Problem> {
         data_dir::inspected(self.config.member.directories()).await
-    }
-
-    fn data_dir_path(&self) -> PathBuf {
-        self.config.member.data_dir.clone()
-    }
-
-    fn data_dir_name(&self) -> String {
-        self.config.member.directories().name()
     }
 
     async fn start(&self, spec: &MemberSpec) -> Result<Started, Problem> {
@@ -292,21 +287,5 @@ impl Launcher for ProcessLauncher {
 
     async fn free_space(&self) -> Option<u64> {
         data_dir::free_space(&self.config.member.data_dir).await
-    }
-
-    fn metrics_url(&self) -> Option<String> {
-        self.config.member.metrics_url.clone()
-    }
-
-    fn quota(&self) -> Option<u64> {
-        self.config.member.quota()
-    }
-
-    fn max_learners(&self) -> usize {
-        self.config.member.max_learners()
-    }
-
-    fn election_timeout(&self) -> std::time::Duration {
-        self.config.member.election_timeout()
     }
 }

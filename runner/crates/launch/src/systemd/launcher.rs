@@ -10,6 +10,7 @@ use super::files::Paths;
 use super::{package, systemctl, unit};
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
+use crate::member_settings::forward_member_settings;
 use crate::program::EtcdProgram;
 use crate::{SystemdConfig, blocking, data_dir, flags, host_names, log, mounts, preflight, refuse};
 use runner_core::Problem;
@@ -134,6 +135,8 @@ impl SystemdLauncher {
 
 #[async_trait]
 impl Launcher for SystemdLauncher {
+    forward_member_settings!();
+
     /// The flags stay in the unit, so etcd compares unless the operator's flags say otherwise.
     fn etcd_compares(&self) -> bool {
         flags::compares(&self.config.member.extra_args, true)
@@ -171,14 +174,6 @@ impl Launcher for SystemdLauncher {
 
     async fn data_dir(&self) -> Result<DataDir, Problem> {
         data_dir::inspected(self.config.member.directories()).await
-    }
-
-    fn data_dir_path(&self) -> PathBuf {
-        self.config.member.data_dir.clone()
-    }
-
-    fn data_dir_name(&self) -> String {
-        self.config.member.directories().name()
     }
 
     async fn start(&self, spec: &MemberSpec) -> Result<Started, Problem> {
@@ -312,21 +307,5 @@ impl Launcher for SystemdLauncher {
 
     async fn free_space(&self) -> Option<u64> {
         data_dir::free_space(&self.config.member.data_dir).await
-    }
-
-    fn metrics_url(&self) -> Option<String> {
-        self.config.member.metrics_url.clone()
-    }
-
-    fn quota(&self) -> Option<u64> {
-        self.config.member.quota()
-    }
-
-    fn max_learners(&self) -> usize {
-        self.config.member.max_learners()
-    }
-
-    fn election_timeout(&self) -> std::time::Duration {
-        self.config.member.election_timeout()
     }
 }
