@@ -1,52 +1,17 @@
-//! Keeps a run's events for notifiers, which are told at the end, without growing with the time that the run waits.
+//! Keeps a run's events in memory, without growing with the time that the run waits.
 
-use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::terms::{Step, VerdictKind};
 
-/// How many events of one repeating kind (a plugin's verdicts, a step's waiting, the progress) are kept. Beyond that,
-/// every second one is dropped, as often as necessary: the rest is spread evenly over the whole time.
-const KEPT: usize = 128;
+/// How many repeating events are kept from the beginning, and as many from the end.
+const KEPT_PER_END: usize = 512;
 
-/// How many log lines of one plugin are kept from the beginning, and as many from the end: either may hold the cause of
-/// a trap.
-const LOG_ENDS: usize = 128;
-
-/// Keeps the events of a run for notifiers. Its size is bounded: repeating events are thinned out, but the first and
-/// the last of a kind always stay.
+/// Keeps the events of a run. Its size is bounded: of the events that repeat (progress, waiting, and
+/// the verdicts and logs of plugins), only the first 512 and the latest 512 stay. All others stay.
 #[derive(Default)]
 pub struct Buffer {
-    inner: Mutex<Inner>,
-}
-
-#[derive(Default)]
-struct Inner {
-    kept: Vec<Kept>,
-    series: HashMap<Series, Thinned>,
-}
-
-struct Kept {
-    event: Event,
-    series: Option<(Series, usize)>,
-}
-
-/// A kind of event that repeats.
-#[derive(Clone, PartialEq, Eq, Hash)]
-enum Series {
-    Copy,
-    Progress,
-    Waiting(Step),
-    Verdict(String, VerdictKind),
-    Log(String),
-}
-
-/// How a series is thinned out: one event in `stride` stays.
-struct Thinned {
-    seen: usize,
-    kept: usize,
-    stride: usize,
+    events: Mutex<Vec<Event>>,
 }
 
 impl Buffer {
@@ -57,72 +22,37 @@ impl Buffer {
 
     /// The events kept so far, in order.
     pub fn events(&self) -> Vec<Event> {
-        let inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
-        inner.kept.iter().map(|kept| kept.event.clone()).collect()
+        self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
 impl EventSink for Buffer {
     fn emit(&self, event: Event) {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner).keep(event);
+        let mut events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
+        events.push(event);
+        let repeating: Vec<usize> = (0..events.len()).filter(|at| is_repeating(&events[*at].kind)).collect();
+        if repeating.len() > 2 * KEPT_PER_END {
+            events.remove(repeating[KEPT_PER_END]);
+        }
     }
 }
 
-impl Inner {
-    fn keep(&mut self, event: Event) {
-        let Some(series) = Series::of(&event.kind) else {
-            self.kept.push(Kept { event, series: None });
-            return;
-        };
-        let thinned = self.series.entry(series.clone()).or_insert(Thinned { seen: 0, kept: 0, stride: 1 });
-        let number = thinned.seen;
-        thinned.seen += 1;
-        let before = number.checked_sub(1);
-        let surplus = if let Series::Log(_) = series {
-            number.checked_sub(LOG_ENDS).filter(|n| *n >= LOG_ENDS)
-        } else {
-            before.filter(|n| n % thinned.stride != 0)
-        };
-        // The latest event is always kept. The one before it goes now, unless it is one of those that stay.
-        if let Some(surplus) = surplus {
-            let mine = |kept: &Kept| kept.series.as_ref().is_some_and(|(s, n)| *n == surplus && *s == series);
-            if let Some(place) = self.kept.iter().rposition(mine) {
-                self.kept.remove(place);
-                thinned.kept -= 1;
-            }
-        }
-        thinned.kept += 1;
-        let coarser = !matches!(series, Series::Log(_)) && thinned.kept > KEPT;
-        if coarser {
-            thinned.stride *= 2;
-            let stride = thinned.stride;
-            let stays = |kept: &Kept| !kept.series.as_ref().is_some_and(|(s, n)| *s == series && n % stride != 0);
-            let count = self.kept.len();
-            self.kept.retain(stays);
-            thinned.kept -= count - self.kept.len();
-        }
-        self.kept.push(Kept { event, series: Some((series, number)) });
-    }
-}
-
-impl Series {
-    fn of(kind: &EventKind) -> Option<Self> {
-        match kind {
-            EventKind::CopyProgress(_) => Some(Self::Copy),
-            EventKind::SyncProgress(_) => Some(Self::Progress),
-            EventKind::Waiting { step, .. } => Some(Self::Waiting(*step)),
-            EventKind::PluginVerdict { plugin, verdict, .. } => Some(Self::Verdict(plugin.clone(), *verdict)),
-            EventKind::PluginLog { plugin, .. } => Some(Self::Log(plugin.clone())),
-            _ => None,
-        }
-    }
+fn is_repeating(kind: &EventKind) -> bool {
+    matches!(
+        kind,
+        EventKind::CopyProgress(_)
+            | EventKind::SyncProgress(_)
+            | EventKind::Waiting { .. }
+            | EventKind::PluginVerdict { .. }
+            | EventKind::PluginLog { .. }
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::fixture;
     use super::*;
-    use runner_core::terms::LogLevel;
+    use runner_core::terms::Step;
 
     #[test]
     fn a_run_of_ordinary_length_is_kept_whole() {
@@ -132,30 +62,24 @@ mod tests {
     }
 
     #[test]
-    fn a_day_of_waiting_does_not_grow() {
+    fn a_long_wait_keeps_its_ends_and_the_events_that_do_not_repeat() {
         let buffer = Buffer::new();
-        let at = fixture::joined()[0].at;
-        let mut longest = 0;
-        for n in 0..86_400_u64 {
-            buffer.emit(Event { at, kind: EventKind::Waiting { step: Step::Sync, reason: format!("{n}"), left: None } });
-            let log = EventKind::PluginLog { plugin: "p".to_owned(), level: LogLevel::Info, message: format!("{n}") };
-            buffer.emit(Event { at, kind: log });
-            longest = longest.max(buffer.inner.lock().unwrap().kept.len());
-        }
-        assert!(longest <= KEPT + 1 + 2 * LOG_ENDS + 1, "{longest}");
-        let (mut waits, mut logs): (Vec<u64>, Vec<u64>) = (Vec::new(), Vec::new());
-        for event in buffer.events() {
-            match event.kind {
-                EventKind::Waiting { reason, .. } => waits.push(reason.parse().unwrap()),
-                EventKind::PluginLog { message, .. } => logs.push(message.parse().unwrap()),
-                other => panic!("{other:?}"),
+        let total = 5 * KEPT_PER_END;
+        for n in 0..total {
+            buffer.emit(Event::now(EventKind::Waiting { step: Step::Sync, reason: n.to_string(), left: None }));
+            if n == total / 2 {
+                buffer.emit(Event::now(EventKind::StepStarted { step: Step::Promote }));
             }
         }
-        assert_eq!((waits[0], *waits.last().unwrap()), (0, 86_399));
-        assert!(waits.is_sorted() && waits.len() >= KEPT / 2, "{waits:?}");
-        let gap = waits.windows(2).map(|w| w[1] - w[0]).max().unwrap();
-        assert!(gap <= 86_400 / (KEPT as u64 / 2), "spread evenly, {gap}");
-        let ends: Vec<u64> = (0..128).chain(86_400 - 128..86_400).collect();
-        assert_eq!(logs, ends);
+
+        let describe = |event: Event| match event.kind {
+            EventKind::Waiting { reason, .. } => reason,
+            _ => "step".to_owned(),
+        };
+        let kept: Vec<String> = buffer.events().into_iter().map(describe).collect();
+        let ends = (0..KEPT_PER_END).chain(total - KEPT_PER_END..total);
+        let mut expected: Vec<String> = ends.map(|n| n.to_string()).collect();
+        expected.insert(KEPT_PER_END, "step".to_owned());
+        assert_eq!(kept, expected);
     }
 }
