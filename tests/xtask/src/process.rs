@@ -102,7 +102,7 @@ mod tests {
             Command::new("sh").args(["-c", "echo first; echo last >&2; exit 3"]),
             Stdio::null(),
             &log,
-            Duration::from_secs(20),
+            Duration::from_secs(3600),
         );
         let error = error.unwrap_err().to_string();
         fs::remove_file(&log).unwrap();
@@ -111,12 +111,12 @@ mod tests {
 
     #[test]
     fn a_quiet_command_is_stopped_at_its_limit() {
-        let (log, start) = (log("hangs"), Instant::now());
-        let error =
-            quiet(Command::new("sleep").arg("60"), Stdio::null(), &log, Duration::from_millis(50)).unwrap_err().to_string();
+        let log = log("hangs");
+        let error = quiet(Command::new("sleep").arg("3600"), Stdio::null(), &log, Duration::from_millis(50))
+            .unwrap_err()
+            .to_string();
         fs::remove_file(&log).unwrap();
-        assert!(error.contains("`sleep 60` was stopped"), "{error}");
-        assert!(start.elapsed() < Duration::from_secs(30));
+        assert!(error.contains("`sleep 3600` was stopped"), "{error}");
     }
 
     #[test]

@@ -74,8 +74,10 @@ mod tests {
             }
             tokio::time::sleep(Duration::from_millis(200)).await;
         };
+        let began = std::time::Instant::now();
         Metered::new(work, meter.clone()).await;
+        let uncounted = began.elapsed().saturating_sub(meter.spent());
         assert!(meter.spent() >= Duration::from_millis(5), "{:?}", meter.spent());
-        assert!(meter.spent() < Duration::from_millis(150), "{:?}", meter.spent());
+        assert!(uncounted >= Duration::from_millis(100), "{uncounted:?}");
     }
 }

@@ -266,9 +266,11 @@ mod tests {
         let first = api.version().await.unwrap_err();
         assert!(matches!(first, ApiError::Unreachable { .. }), "{first}");
         // If the API were asked again, the error would be another one by now.
-        let _listener = std::net::TcpListener::bind(("127.0.0.1", port)).unwrap();
-        let again = tokio::time::timeout(Duration::from_secs(1), api.version()).await.expect("at once");
+        let listener = std::net::TcpListener::bind(("127.0.0.1", port)).unwrap();
+        let again = api.version().await;
         assert_eq!(again.unwrap_err(), first);
+        listener.set_nonblocking(true).unwrap();
+        assert!(listener.accept().is_err(), "it has connected");
         let missing = Api::new(Some(kubeconfig.with_file_name("none"))).version().await.unwrap_err();
         assert!(matches!(&missing, ApiError::Unusable { source_name, .. } if source_name.ends_with("none")), "{missing}");
     }

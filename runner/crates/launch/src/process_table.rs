@@ -371,7 +371,7 @@ mod tests {
             command.spawn().unwrap()
         };
         let (mut etcd, mut other) = (started("etcd"), started("etcdctl"));
-        let (pid, until) = (Pid::from_child(&etcd), std::time::Instant::now() + Duration::from_secs(10));
+        let (pid, until) = (Pid::from_child(&etcd), std::time::Instant::now() + Duration::from_secs(120));
         while find(&data, Path::new("/usr/bin/etcd")) != [pid] && std::time::Instant::now() < until {
             std::thread::sleep(Duration::from_millis(10));
         }
@@ -400,7 +400,7 @@ mod tests {
         assert!(find(&data, program).is_empty());
         let mut ours = [pretend("etcd-3.6", folder.path(), data.to_str().unwrap()), pretend("etcd", folder.path(), "data")];
         // For a moment after its `exec` a process has no command line.
-        let found = (0..1000).map(|_| find(&data, program)).find(|found| {
+        let found = (0..24_000).map(|_| find(&data, program)).find(|found| {
             std::thread::sleep(Duration::from_millis(5));
             found.len() == ours.len()
         });

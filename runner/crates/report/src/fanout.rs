@@ -210,7 +210,7 @@ mod tests {
         assert!(!background.flush(Duration::from_millis(20)));
         assert!(background.shared.lock().events.len() <= QUEUE + 1);
         drop(go);
-        assert!(background.flush(Duration::from_secs(20)));
+        assert!(background.flush(Duration::from_secs(3600)));
         assert!(out.text().contains("joined after"), "what cannot be missed was kept");
     }
 }

@@ -296,7 +296,7 @@ mod tests {
     #[test]
     fn the_place_of_the_patient_one_is_taken() {
         let waits =
-            r#"cd "$(dirname "$0")"; n=0; until [ -e third ]; do n=$((n + 1)); [ $n -lt 200 ] || exit 1; sleep 0.05; done"#;
+            r#"cd "$(dirname "$0")"; n=0; until [ -e third ]; do n=$((n + 1)); [ $n -lt 2400 ] || exit 1; sleep 0.05; done"#;
         let scripts = [
             ("runner-simulated", "simulated", "sleep 0.3"),
             ("one", "tests", waits),

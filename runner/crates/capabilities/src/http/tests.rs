@@ -31,7 +31,7 @@ enum Answer {
     Whole(String),
     /// This text, and then the same byte forever.
     Endless(String),
-    /// This text, byte by byte, a second apart.
+    /// This text, and then the same byte forever, twenty times a second.
     Slow(String),
     Silence,
 }
@@ -100,9 +100,9 @@ async fn serve(mut stream: impl tokio::io::AsyncRead + AsyncWrite + Unpin, answe
             while stream.write_all(&[b'x'; 4096]).await.is_ok() {}
         }
         Answer::Slow(text) => {
-            for byte in text.bytes() {
-                let _ = stream.write_all(&[byte]).await;
-                tokio::time::sleep(Duration::from_secs(1)).await;
+            let _ = stream.write_all(text.as_bytes()).await;
+            while stream.write_all(b"x").await.is_ok() {
+                tokio::time::sleep(Duration::from_millis(50)).await;
             }
         }
         Answer::Silence => std::future::pending().await,
@@ -369,16 +369,15 @@ async fn what_is_too_large_is_cut_off_where_it_comes_from() {
 
 #[tokio::test]
 async fn slow_and_silent_servers_are_given_up_in_time() {
-    let slow = "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n".to_owned();
-    for answer in [Answer::Slow(slow), Answer::Silence, Answer::Slow(String::new())] {
+    // A slow server sends twenty bytes a second: the body takes over an hour, and the head never ends.
+    let slow_body = Answer::Slow("HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n".to_owned());
+    let slow_head = Answer::Slow("HTTP/1.1 200 OK\r\nX-Slow: ".to_owned());
+    for answer in [slow_body, slow_head, Answer::Silence] {
         let server = Server::plain(answer).await;
         let mut asked = request("GET", &server.url("/"));
         asked.timeout_ms = Some(300);
-        let started = std::time::Instant::now();
         let refused = send(&Http::default(), &local(&["127.0.0.1"], &[server.port]), &asked).await.unwrap_err();
-        assert!(["timeout", "failed"].contains(&refused.kind.as_str()), "{refused}");
-        // Far less than the 40 s that the slow answer takes.
-        assert!(started.elapsed() < Duration::from_secs(20));
+        assert_eq!(refused.kind, "timeout", "{refused}");
     }
 }
 

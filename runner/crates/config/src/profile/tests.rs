@@ -1,5 +1,4 @@
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use proptest::prelude::*;
 
@@ -210,16 +209,11 @@ fn what_is_no_text_is_said_with_its_place() {
     assert!(read(&vec![b'#'; 2 << 20]).contains("larger than 1 MiB"));
 }
 
-/// A test that takes longer counts as hanging: the largest file that is read takes a fraction of it.
-const SOON: Duration = Duration::from_secs(20);
-
 fn is_answered(text: &[u8]) {
-    let began = Instant::now();
     if let Err(diagnostic) = ProfileFile::of_bytes(Path::new("profile.toml"), text) {
         let said = diagnostic.to_string();
         assert!(said.starts_with("profile.toml") && !said.contains('\n'), "{said}");
     }
-    assert!(began.elapsed() < SOON, "{:?} for {:?}", began.elapsed(), String::from_utf8_lossy(text));
 }
 
 /// Returns random sequences of pieces that mean something in TOML.

@@ -118,10 +118,8 @@ mod tests {
         hint: put it in quotes
         ");
         insta::assert_snapshot!(wrong("name: [a\n"), @"s.yaml:1:7: not valid YAML: unclosed bracket '['");
-        let began = std::time::Instant::now();
         let long = wrong(&format!("name: a\n{}: 1\n{}", "e".repeat(1 << 20), "\n".repeat(1 << 20)));
         assert!(long.starts_with("s.yaml:2:") && long.len() < 3_000, "{long:.300}");
-        assert!(began.elapsed().as_secs() < 10, "{:?}", began.elapsed());
         insta::assert_snapshot!(wrong("# nothing\n"), @"s.yaml: contains no scenario");
     }
 

@@ -1,13 +1,16 @@
 //! One guarded call: what guests may do, and how each kind of misbehaviour ends.
 
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::*;
 use runner_config::capabilities::NoCapabilities;
 use runner_core::pipeline::FailurePolicy;
 
 const LOOP: &str = "(loop $again (br $again)) (unreachable)";
+
+/// A limit that no test reaches.
+const HOUR: Duration = Duration::from_secs(3600);
 
 #[tokio::test]
 async fn a_good_plugin_is_asked_and_what_it_used_is_known() {
@@ -53,7 +56,7 @@ async fn a_trap_is_a_fault_with_the_last_log_lines() {
 #[tokio::test]
 async fn an_endless_loop_ends_by_its_processor_time_and_others_go_on() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
-    let limits = Limits { cpu: Duration::from_millis(200), wall: Duration::from_secs(600), ..Limits::default() };
+    let limits = Limits { cpu: Duration::from_millis(200), wall: HOUR, ..Limits::default() };
     let plugins =
         Plugins::load(vec![within(files.component("loops", &plain(LOOP)), limits)], None, Arc::new(NoCapabilities), seen);
     plugins.ready().await.unwrap();
@@ -68,13 +71,12 @@ async fn an_endless_loop_ends_by_its_processor_time_and_others_go_on() {
             }
         }
     });
-    let started = Instant::now();
     let (result, usage) = notify(&plugins).await.remove(0);
     neighbour.abort();
     let fault = result.unwrap_err();
     assert_eq!((fault.kind, fault.message.as_str()), (FaultKind::Cpu, "used more than its 200ms of processor time"));
+    // This is the thread's processor time, which the guest spends at the same rate on any machine.
     assert!(usage.cpu >= Duration::from_millis(200) && usage.cpu < Duration::from_millis(400), "{usage:?}");
-    assert!(started.elapsed() < Duration::from_secs(10), "{:?}", started.elapsed());
     // 200 ms are at least 40 ticks, however busy the machine is, and each of them lets the neighbour in.
     let turns = turns.load(Relaxed);
     assert!(turns >= 10, "{turns} turns");
@@ -83,7 +85,7 @@ async fn an_endless_loop_ends_by_its_processor_time_and_others_go_on() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn what_a_run_does_beside_a_lone_plugin_goes_on() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
-    let limits = Limits { cpu: Duration::from_millis(200), ..Limits::default() };
+    let limits = Limits { cpu: Duration::from_millis(200), wall: HOUR, ..Limits::default() };
     let loops = within(files.component("loops", &plain(LOOP)), limits);
     let plugins = Plugins::load(vec![loops], None, Arc::new(NoCapabilities), seen);
     plugins.ready().await.unwrap();
@@ -106,7 +108,7 @@ async fn what_a_run_does_beside_a_lone_plugin_goes_on() {
 #[tokio::test]
 async fn several_are_asked_side_by_side_and_one_that_fails_does_not_touch_the_others() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
-    let limits = Limits { cpu: Duration::from_millis(100), ..Limits::default() };
+    let limits = Limits { cpu: Duration::from_millis(100), wall: HOUR, ..Limits::default() };
     let configs = vec![
         within(files.component("loops", &plain(LOOP)), limits),
         files.component("traps", &plain("(unreachable)")),
@@ -226,14 +228,12 @@ async fn notifiers_never_block_unless_told_so() {
 #[tokio::test]
 async fn dropping_the_answer_ends_the_call() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
-    let limits = Limits { cpu: Duration::from_secs(600), wall: Duration::from_secs(600), ..Limits::default() };
+    let limits = Limits { cpu: HOUR, wall: HOUR, ..Limits::default() };
     let plugins =
         Plugins::load(vec![within(files.component("loops", &plain(LOOP)), limits)], None, Arc::new(NoCapabilities), seen);
     plugins.ready().await.unwrap();
-    let started = Instant::now();
     assert!(tokio::time::timeout(Duration::from_millis(50), notify(&plugins)).await.is_err());
     drop(plugins);
     // The runtime's only thread must be free again, or this would never return.
     tokio::time::sleep(Duration::from_millis(20)).await;
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
 }

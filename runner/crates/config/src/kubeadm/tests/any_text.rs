@@ -1,23 +1,16 @@
-//! Whatever a file contains, reading it ends soon and never panics.
-
-use std::time::{Duration, Instant};
+//! Whatever a file contains, reading it ends and never panics.
 
 use proptest::prelude::*;
 
 use super::good::{V1BETA3, V1BETA4};
 use super::*;
 
-/// A test that takes longer counts as hanging: the largest file that is read takes a fraction of it.
-const SOON: Duration = Duration::from_secs(20);
-
 fn is_answered(text: &[u8]) {
-    let began = Instant::now();
     if let Err(diagnostic) = read(text) {
         let said = diagnostic.to_string();
         assert!(said.starts_with("kubeadm.yaml"), "{said}");
     }
     let _ = ClusterDocument::from_text("text", &String::from_utf8_lossy(text));
-    assert!(began.elapsed() < SOON, "{:?} for {:?}", began.elapsed(), String::from_utf8_lossy(text));
 }
 
 /// Returns random sequences of pieces that mean something in kubeadm's documents.

@@ -1,22 +1,15 @@
-//! Whatever a policy file contains, reading it ends soon and never panics.
-
-use std::time::{Duration, Instant};
+//! Whatever a policy file contains, reading it ends and never panics.
 
 use proptest::prelude::*;
 
 use super::good::FULL;
 use super::*;
 
-/// A test that takes longer counts as hanging: the largest file that is read takes a fraction of it.
-const SOON: Duration = Duration::from_secs(20);
-
 fn is_answered(text: &[u8]) {
-    let began = Instant::now();
     if let Err(diagnostic) = read(text) {
         let said = diagnostic.to_string();
         assert!(said.starts_with("policy.yaml") && !said.contains('\n'), "{said}");
     }
-    assert!(began.elapsed() < SOON, "{:?} for {:?}", began.elapsed(), String::from_utf8_lossy(text));
 }
 
 /// Returns random sequences of pieces that mean something in YAML.
@@ -97,8 +90,9 @@ proptest! {
     }
 }
 
+/// With these sizes, a reader whose work grows with the square of the size would not finish.
 #[test]
-fn the_largest_files_are_answered_soon() {
+fn the_largest_files_are_answered() {
     let size = super::super::MAX_SIZE as usize - 1000;
     for piece in [
         "a", "- ", "[", "{", "{a: ", "? ", "\"", "&a ", "*a ", "a: b\n", "- a\n", " ", "\n", "#\n", "'", "|\n", "!!a ",

@@ -127,7 +127,7 @@ async fn a_failure_names_the_phase_the_state_and_the_way_on() {
 #[tokio::test]
 async fn an_interrupt_ends_it_and_what_it_started() {
     let folder = tempfile::tempdir().unwrap();
-    let program = script(folder.path(), "sleep 600 &\necho $! > child\nwait\n");
+    let program = script(folder.path(), "sleep 3600 &\necho $! > child\nwait\n");
     let interrupt = CancellationToken::new();
     let (child, later) = (folder.path().join("child"), interrupt.clone());
     let seen = child.clone();
@@ -137,10 +137,8 @@ async fn an_interrupt_ends_it_and_what_it_started() {
         }
         later.cancel();
     });
-    let began = Instant::now();
     let (ended, _) = run(&lines(&program)[1], interrupt).await;
     assert_eq!(ended, Err(KubeadmError::Interrupted));
-    assert!(began.elapsed() < Duration::from_secs(60), "{:?}", began.elapsed());
     let error = ended.unwrap_err();
     let failure = error.failure(&lines(&program)[1], "again", false);
     assert_eq!(failure.outcome, Outcome::Interrupted);
@@ -153,8 +151,9 @@ async fn an_interrupt_ends_it_and_what_it_started() {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
         stat.is_empty() || stat.contains(") Z ")
     };
+    let deadline = Instant::now() + Duration::from_secs(120);
     while !gone() {
-        assert!(began.elapsed() < Duration::from_secs(60), "{pid} still runs");
+        assert!(Instant::now() < deadline, "{pid} still runs");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

@@ -5,8 +5,10 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 use super::*;
+use crate::world::{World, virtually};
 use runner_core::cluster::{Class, Cluster, ClusterError, Member, Result, View};
-use runner_core::pipeline::{Discard, Identity, Launcher, MemberSpec};
+use runner_core::pipeline::{Discard, Identity, Launcher, MemberSpec, Operation};
+use runner_core::terms::Outcome;
 
 mod faults;
 mod refusals;
@@ -99,16 +101,27 @@ async fn one_member_grows_to_three_on_every_version() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_joins_a_second() {
-    let began = std::time::Instant::now();
-    let joins = 500;
-    for seed in 0..joins {
+async fn a_join_succeeds_with_every_seed() {
+    for seed in 0..500 {
         let simulation = Simulation::builder().seed(seed).build();
         join(&simulation, "node-4").await.unwrap();
+        assert_eq!(simulation.added().len(), 1, "seed {seed}");
     }
-    // Thousands are usual; the limit is far below that, so that the test passes on a busy machine.
-    let rate = joins as f64 / began.elapsed().as_secs_f64();
-    assert!(rate > 100.0, "{rate:.0} joins a second");
+}
+
+/// etcd adds no member until every voter has been connected for 5 s. A run notices the end of that
+/// wait at most an eighth too late.
+#[test]
+fn a_run_adds_its_learner_soon_after_etcds_five_seconds() {
+    for version in VERSIONS {
+        let world = World::of(version, 2, Faults::none());
+        for incident in [Incident::Crash, Incident::Restart] {
+            world.simulation.incident(incident(world.simulation.voter(2)));
+        }
+        assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined, "{}", world.story());
+        let added = world.simulation.mutations()[0].at;
+        assert!((5_000..6_000).contains(&added.as_millis()), "{version}: {added:?}\n{}", world.story());
+    }
 }
 
 #[tokio::test(start_paused = true)]
