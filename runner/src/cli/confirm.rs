@@ -3,6 +3,18 @@
 use std::io::{self, BufRead, IsTerminal, Write};
 
 use super::context::Context;
+use crate::pipeline::Failure;
+
+/// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
+/// command does to it: "remove" or "replace".
+pub(super) fn confirm_departure(context: &Context, question: &str, label: &str, verb: &str) -> Result<(), Failure> {
+    match confirmed(context, question) {
+        Some(true) => Ok(()),
+        Some(false) => Err(Failure::bad_input(format!("{label} was not {verb}d; nothing was changed"))),
+        None => Err(Failure::bad_input(format!("{label} was not {verb}d: there is no terminal to ask on"))
+            .hint(format!("give --yes to {verb} it without a question"))),
+    }
+}
 
 /// Asks a question that is answered with yes or no. Returns `None` if there is no terminal to ask on.
 pub(super) fn confirmed(context: &Context, question: &str) -> Option<bool> {

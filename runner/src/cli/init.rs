@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use runner_core::close::record_founding;
+
 use super::cluster_args::{TrustArgs, pki_failure};
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
@@ -19,8 +21,7 @@ use crate::config::kubeadm::NodeKind;
 use crate::launch::{Installation, PodRestart, SystemdLauncher};
 use crate::pipeline::adoption::incomplete;
 use crate::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Record, Severity,
-    Started,
+    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Severity, Started,
 };
 use crate::report::human;
 use crate::terms::LauncherKind;
@@ -231,10 +232,10 @@ fn remember(
     before: MemberList,
     data_dir: DataDir,
 ) -> Result<(), Failure> {
-    let DataDir::Member { member_id: id, .. } = data_dir else {
+    let Some(founder) = identity(&data_dir) else {
         return Err(Failure::bad_input("its data directory has no member"));
     };
-    let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(id)) {
+    let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(founder.member_id)) {
         None => (plan, run_config),
         // Only the connection is updated: etcd's users are created after the first `init`.
         Some(run) => match RunConfig::of_state(&run.state)? {
@@ -243,17 +244,7 @@ fn remember(
         },
     };
     let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
-    let mut journal = state.fresh_journal()?;
-    let records = [
-        Record::Begun { plan: Box::new(plan), setup: run_config },
-        Record::AddIntended { before, data_dir },
-        Record::Adopted { id },
-        Record::Finished { outcome: Outcome::Joined },
-    ];
-    for record in records {
-        journal.write(record).map_err(|error| Failure::bad_input(error.to_string()))?;
-    }
-    Ok(())
+    record_founding(&mut state.fresh_journal()?, plan, run_config, before, founder)
 }
 
 fn identity(dir: &DataDir) -> Option<Identity> {

@@ -1,6 +1,8 @@
 //! `runner promote`
 
-use super::confirm::confirmed;
+use runner_core::workflow::{Initiator, check_lost_voter, check_promotable, plan_promotion};
+
+use super::confirm::confirm_departure;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use super::output::print_result;
@@ -8,7 +10,7 @@ use super::plan::member;
 use super::promotions::PromotionArgs;
 use super::signals;
 use crate::cluster::{Cluster, Member, View};
-use crate::pipeline::{Failure, Outcome, observe_led, removable, surely_takes_part};
+use crate::pipeline::{Failure, Outcome, observe_led};
 
 /// Arguments of `runner promote`.
 #[derive(Debug, clap::Args)]
@@ -40,59 +42,42 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let cluster = promotions.trust.cluster()?;
     let view = observe_led(&*cluster, &promotions.endpoints).await?;
     let seen = member(&view, &args.member)?;
-    let its = &seen.member;
-    if its.voter() && args.replace.is_some() {
-        let text = format!("{} is a voter already, and takes nobody's place", its.label());
-        return Err(Failure::new(Outcome::CheckRefused, text));
-    }
-    if its.voter() {
-        print_result(Outcome::Joined, format!("{} is a voter already", its.label()), false, context);
+    let learner = &seen.member;
+    check_promotable(learner, args.replace.is_some())?;
+    if learner.voter() {
+        print_result(Outcome::Joined, format!("{} is a voter already", learner.label()), false, context);
         return Ok(ExitStatus::Success);
     }
-    if !its.started() {
-        return Err(Failure::new(Outcome::CheckRefused, format!("{} was added, but its etcd has not started", its.label()))
-            .hint("start it first; if its node joins with runner, `runner join` on that node does both"));
-    }
-    let lost = match &args.replace {
-        Some(old) => Some(agreed(&*cluster, &view, old, &its.label(), args.yes, context).await?),
+    let lost_voter = match &args.replace {
+        Some(old) => Some(choose_lost_voter(&*cluster, &view, old, learner, args.yes, context).await?),
         None => None,
     };
-    Ok(promotions.promote(seen, lost, |_| signals::listen_for_promotion(context.printer), context).await?.into())
+
+    let plan = plan_promotion(promotions.new_plan(), seen, lost_voter, Initiator::Operator);
+    let version = seen.status.as_ref().ok().map(|status| status.version.clone());
+    Ok(promotions.promote(plan, version, |_| signals::listen_for_promotion(context.printer), context).await?.into())
 }
 
-/// Returns the voter that makes way, if it is down and the operator agrees.
-async fn agreed(
+/// Returns the voter of this name or id, if it may leave for the learner and the operator agrees.
+async fn choose_lost_voter(
     cluster: &dyn Cluster,
     view: &View,
-    old: &str,
-    new: &str,
+    who: &str,
+    learner: &Member,
     agrees: bool,
     context: &Context,
 ) -> Result<Member, Failure> {
-    let seen = member(view, old).map_err(|missing| {
+    let new = learner.label();
+    let seen = member(view, who).map_err(|missing| {
         missing.hint(format!("if it has left already, run the command without --replace: {new} gets its vote"))
     })?;
-    let label = seen.member.label();
-    if !seen.member.voter() {
-        return Err(Failure::bad_input(format!("--replace: {label} is a learner, and has no vote to give up")));
+    check_lost_voter(cluster, view, seen, learner).await?;
+
+    if !agrees {
+        let label = seen.member.label();
+        let question =
+            format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);
+        confirm_departure(context, &question, &label, "replace")?;
     }
-    if surely_takes_part(cluster, view, seen).await? {
-        let hint = match seen.healthy() {
-            true => format!(
-                "once all voters are healthy, promote {new} without --replace, and then `runner remove {}`",
-                seen.member.id
-            ),
-            false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
-                .to_owned(),
-        };
-        return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
-    }
-    removable(view, seen.member.id)?;
-    let question = format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);
-    match agrees.then_some(true).or_else(|| confirmed(context, &question)) {
-        Some(true) => Ok(seen.member.clone()),
-        Some(false) => Err(Failure::bad_input("nothing was changed")),
-        None => Err(Failure::bad_input(format!("{label} was not replaced: there is no terminal to ask on"))
-            .hint("give --yes to replace it without a question")),
-    }
+    Ok(seen.member.clone())
 }

@@ -12,12 +12,11 @@ use super::member_args::Planned;
 use super::plugin_args::PluginArgs;
 use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberState, StateArgs};
-use crate::cluster::{Member, MemberView};
 use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
 use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Purpose, Replaced, Seed, Services};
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services};
 
 /// Arguments about promotions.
 #[derive(Clone, Debug, clap::Args)]
@@ -38,8 +37,6 @@ pub(super) struct Promotions {
     /// Where the cluster was found. Empty before [`Self::find`].
     pub(super) endpoints: Vec<String>,
     pub(super) limits: RunLimits,
-    /// The number of voters with which nobody gets a vote any more, or `None` for no limit.
-    pub(super) most_voters: Option<usize>,
     /// The peer URLs of this node, if its own member is removed.
     pub(super) own_peer_urls: Vec<String>,
     /// What the policy says about `runner watch`.
@@ -82,18 +79,7 @@ impl PromotionArgs {
         }
         let state = self.state.resolve(defaults)?.promotions(None);
         let (cluster, endpoints) = (self.cluster.clone(), Vec::new());
-        Ok(Promotions {
-            trust,
-            endpoints,
-            limits,
-            most_voters: None,
-            own_peer_urls: Vec::new(),
-            watch,
-            state,
-            kubernetes,
-            cluster,
-            run_config,
-        })
+        Ok(Promotions { trust, endpoints, limits, own_peer_urls: Vec::new(), watch, state, kubernetes, cluster, run_config })
     }
 
     /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig.
@@ -130,46 +116,30 @@ impl Promotions {
         Ok(())
     }
 
-    /// Promotes this learner. `in_place_of` is a voter that is down, and is removed right before. For `begins`, see
-    /// [`execute_until`].
+    /// Returns a plan with a new id, the endpoints and the limits, to make a promotion or a removal of.
+    pub(super) fn new_plan(&self) -> JoinPlan {
+        let planned = Planned { peer_urls: self.own_peer_urls.clone(), ..Planned::nobody(String::new()) };
+        join::plan(planned, self.endpoints.clone(), self.limits)
+    }
+
+    /// Executes a promotion. For `begins`, see [`execute_until`].
     pub(super) async fn promote(
         &self,
-        learner: &MemberView,
-        in_place_of: Option<Member>,
+        plan: JoinPlan,
+        learner_version: Option<String>,
         begins: impl FnOnce(&mut Services) -> Interrupt,
         context: &Context,
     ) -> Result<Outcome, Failure> {
-        let (its, version) = (learner.member.clone(), learner.status.as_ref().ok().map(|status| status.version.clone()));
-        let name = run_name(&its);
-        let mut planned = Planned { peer_urls: its.peer_urls, client_urls: its.client_urls, ..Planned::nobody(name) };
-        // The URL that answers comes first: others may lead to this machine.
-        planned.client_urls.sort_by_key(|url| Some(url) != learner.endpoint.as_ref());
-        let plan = JoinPlan {
-            purpose: Purpose::Promotion,
-            seed: Seed::Never,
-            most_voters: self.most_voters,
-            replaces: in_place_of.map(|member| Replaced { member, first: true }),
-            ..join::plan(planned, self.endpoints.clone(), self.limits)
-        };
-        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version });
+        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version: learner_version });
         let run_config = RunConfig { launcher, ..self.run_config.clone() };
         self.state.create()?;
         self.execute(plan, &run_config, begins, context).await
     }
 
-    /// Removes this member. `purpose` says on which condition.
-    pub(super) async fn remove(
-        &self,
-        chosen: Replaced,
-        purpose: Purpose,
-        interrupt: Interrupt,
-        context: &Context,
-    ) -> Result<Outcome, Failure> {
+    /// Executes a removal.
+    pub(super) async fn remove(&self, plan: JoinPlan, interrupt: Interrupt, context: &Context) -> Result<Outcome, Failure> {
         // A removal may be urgent. Without the folder, the run warns that it has no record.
         let _ = self.state.create();
-        let name = run_name(&chosen.member);
-        let plan = join::plan(Planned::nobody(name), self.endpoints.clone(), self.limits);
-        let plan = JoinPlan { purpose, peer_urls: self.own_peer_urls.clone(), replaces: Some(chosen), ..plan };
         self.execute(plan, &self.run_config, |_| interrupt, context).await
     }
 
@@ -184,9 +154,4 @@ impl Promotions {
         let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
         execute_until(Operation::Join, plan, run_config, journal, &self.state, context, begins).await
     }
-}
-
-/// Returns what a run calls its member: the id if it has no name, or one that cannot be shown as it is.
-fn run_name(member: &Member) -> String {
-    if member.label() == member.name { member.name.clone() } else { member.id.to_string() }
 }

@@ -1,5 +1,7 @@
 //! What becomes of the etcd member of a node that `runner kubeadm-join` joins.
 
+use runner_core::workflow::{Role, Workflow};
+
 use super::context::Context;
 use super::join::Prepared;
 use super::replace::agreed;
@@ -30,7 +32,7 @@ impl PurposeArgs {
             (Some(old), Some(member)) if is(member, old) => return Ok(()),
             (_, Some(member)) => (format!("replaces {}", member.label()), format!("with --replace {}", member.id)),
             (Some(_), None) => ("replaces no member".to_owned(), "without --replace".to_owned()),
-            (None, None) if self.standby && plan.purpose == Purpose::Voter => {
+            (None, None) if self.standby && Workflow::parse(plan)?.is_join_as(Role::Voter) => {
                 ("gives the member a vote".to_owned(), "without --standby".to_owned())
             }
             (None, None) => return Ok(()),

@@ -1,7 +1,9 @@
 //! `runner remove`
 
+use runner_core::workflow::{RemovalCondition, choose_removal_condition, plan_removal};
+
 use super::cluster_args::ClusterArgs;
-use super::confirm::confirmed;
+use super::confirm::confirm_departure;
 use super::context::{CommandResult, Context};
 use super::output::print_result;
 use super::plan::{is_listed, member};
@@ -9,7 +11,7 @@ use super::plugin_args::PluginArgs;
 use super::promotions::{PromotionArgs, Promotions};
 use super::signals;
 use super::state_dir::StateArgs;
-use crate::pipeline::{Failure, Outcome, Purpose, Replaced, observe_led, removable, takes_part};
+use crate::pipeline::{Failure, Outcome, observe_led, removable};
 use crate::report::plan;
 
 /// Arguments of `runner remove`.
@@ -69,24 +71,20 @@ pub(super) async fn remove_member(
     let seen = member(&view, who)?;
     let id = seen.member.id;
     let forecast = removable(&view, id)?;
-    let (label, runs) = (seen.member.label(), takes_part(&*client, &view, seen).await);
+    let label = seen.member.label();
+    let condition = choose_removal_condition(&*client, &view, seen).await;
+
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
     if !yes {
-        let running = if runs { ", which is running," } else { "" };
+        let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
         let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
-        match confirmed(context, &question) {
-            Some(true) => {}
-            Some(false) => return Err(Failure::bad_input(format!("{label} was not removed"))),
-            None => {
-                return Err(Failure::bad_input(format!("{label} was not removed: there is no terminal to ask on"))
-                    .hint("give --yes to remove it without a question"));
-            }
-        }
+        confirm_departure(context, &question, &label, "remove")?;
     }
-    let chosen = Replaced { member: seen.member.clone(), first: !runs };
-    cluster.remove(chosen, Purpose::Removal, signals::listen_for_removal(printer), context).await
+
+    let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
+    cluster.remove(plan, signals::listen_for_removal(printer), context).await
 }

@@ -1,6 +1,6 @@
 //! `runner replace`
 
-use super::confirm::confirmed;
+use super::confirm::confirm_departure;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::join::{JoinArgs, Prepared, warn_insecure};
@@ -80,13 +80,8 @@ pub(super) async fn agreed(
     let when =
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
-    match agrees(&replaced).then_some(true).or_else(|| confirmed(context, &question)) {
-        Some(true) => {}
-        Some(false) => return Err(Failure::bad_input("nothing was changed")),
-        None => {
-            return Err(Failure::bad_input(format!("{label} was not replaced: there is no terminal to ask on"))
-                .hint("give --yes to replace it without a question"));
-        }
+    if !agrees(&replaced) {
+        confirm_departure(context, &question, &label, "replace")?;
     }
     Ok(replaced)
 }

@@ -1,104 +1,46 @@
 //! Ends a run whose node was reset. `kubeadm reset` deletes the manifest, the data and the certificates, but leaves the
 //! member in the cluster's member list if the node is not registered yet.
 
-use std::path::Path;
+use async_trait::async_trait;
+use runner_core::close::{NodeFiles, Notice, was_reset};
 
 use super::cluster_args::Trust;
 use super::context::Context;
 use super::execution::execute_run;
 use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::MemberState;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::Problem;
 use crate::launch::StaticPodLauncher;
-use crate::pipeline::{Discard, Failure, JoinPlan, Journal, JournalState, Operation, Outcome, Record};
+use crate::pipeline::{Discard, Failure, Identity, JournalState, Operation, Outcome};
+use crate::report::Printer;
 
-/// Whether the manifest and the data of the run's static pod are gone, so that the run cannot be resumed and nothing
-/// starts the member again. An unmounted disk hides the data, but not the manifest.
-///
-/// # Errors
-///
-/// Fails if the data directory or the manifests folder cannot be read.
-fn was_reset(state: &JournalState, run_config: &RunConfig) -> Result<bool, Failure> {
-    let ChosenLauncher::StaticPod(config) = &run_config.launcher else { return Ok(false) };
-    if !state.start_intended || state.was_running {
-        return Ok(false);
-    }
-    StaticPodLauncher::new(config.clone()).was_reset().map_err(Failure::launch)
-}
+/// The files that a run with these settings has made.
+pub(super) struct RunFiles<'a>(pub(super) &'a RunConfig);
 
-/// Ends a run that cannot ask the cluster because one of its certificate files, `lost`, is gone.
-///
-/// A rollback closes the run if the node was reset and, as far as the journal knows, the member never had a vote.
-/// Otherwise nothing is changed.
-pub(super) async fn end(
-    operation: Operation,
-    lost: &Path,
-    plan: &JoinPlan,
-    run_config: &RunConfig,
-    mut journal: Journal,
-    context: &Context,
-) -> Result<Outcome, Failure> {
-    let state = journal.state();
-    let gone = format!("the join of {} (run {}) is unfinished, and {} is missing", plan.name, plan.run, lost.display());
-    if operation == Operation::Rollback && !state.replace_intended && state.before.is_none() {
-        return untouched(&gone, run_config, journal, context);
+#[async_trait]
+impl NodeFiles for RunFiles<'_> {
+    fn discard_copy(&self, state: &JournalState) -> Result<bool, Problem> {
+        self.0.discard_copy(state).map_err(|error| Problem::new(error.to_string()))
     }
-    let may_vote = state.promoted || state.promote_intended;
-    if may_vote || !was_reset(state, run_config)? {
-        let mut failure = Failure::bad_input(format!("{gone}: runner cannot read the cluster without it"))
-            .hint("restore the file from a backup or another control-plane node, and run the same command again");
-        if let Some(id) = state.member().filter(|_| may_vote) {
-            failure = failure.hint(format!(
-                "its member {id} may have a vote: check with `etcdctl member list` on another control-plane node; {}",
-                Remedy::remove(id, Only::GoneForGood)
-            ));
+
+    fn is_member_gone(&self) -> Result<bool, Problem> {
+        match &self.0.launcher {
+            ChosenLauncher::StaticPod(config) => StaticPodLauncher::new(config.clone()).was_reset(),
+            _ => Ok(false),
         }
-        return Err(failure.hint(Remedy::Abandon { only: Only::ClusterGone }.to_string()));
     }
-    if operation == Operation::Resume {
-        return Err(Failure::bad_input(format!(
-            "{gone}, and so are the member's manifest and data: there is nothing to resume"
-        ))
-        .hint(format!("close the run with {}; then join the node again", Remedy::Rollback)));
+
+    async fn set_data_aside(&self, whose: &Identity) -> Result<(), Problem> {
+        let launcher = self.0.launcher.build(None, |_| {});
+        launcher.discard_data(whose, Discard { folder: false, keep: true }).await.map(drop)
     }
-    let (member, added) = (state.member(), state.add_intents > 0);
-    if let Some(whose) = state.identity() {
-        // `kubeadm reset` leaves a write-ahead log that is apart from the data.
-        let launcher = run_config.launcher.build(None, |_| {});
-        launcher.discard_data(&whose, Discard { folder: false, keep: true }).await.map_err(Failure::launch)?;
-    }
-    journal
-        .write(Record::Finished { outcome: Outcome::Overtaken })
-        .map_err(|error| Failure::bad_input(error.to_string()))?;
-    let printer = context.printer;
-    printer.say(&format!("{gone}, and so are the member's manifest and data: the node was reset, and the run is closed"));
-    // Only the cluster knows whether the member has left the list, and no other node can join while it is a learner.
-    match member {
-        Some(id) => printer.print_warning(&format!(
-            "this node cannot tell whether its member {id} has left the cluster: check on another control-plane node; {}",
-            Remedy::remove(id, Only::Learner)
-        )),
-        None if added => printer.print_warning(&format!(
-            "this node cannot tell whether its member was added: run `etcdctl member list` on another control-plane node, and if it shows \
-             a learner with the peer URL {}, remove that learner",
-            plan.peer_urls.join(", ")
-        )),
-        None => {}
-    }
-    Ok(Outcome::Overtaken)
 }
 
-/// Undoes a run that was interrupted before it would have changed the cluster. Needs no answer from it.
-fn untouched(gone: &str, run_config: &RunConfig, mut journal: Journal, context: &Context) -> Result<Outcome, Failure> {
-    let removed = run_config.discard_copy(journal.state()).map_err(|error| {
-        Failure::bad_input(format!("{gone}, and its copy of the database cannot be removed: {error}"))
-            .hint("the copy holds every secret of the cluster: run `runner rollback` again when the disk can be written to")
-    })?;
-    let outcome = Outcome::RolledBackOnRequest;
-    journal.write(Record::Finished { outcome }).map_err(|error| Failure::bad_input(error.to_string()))?;
-    let copy = if removed { "its copy of the database is removed, and " } else { "" };
-    context.printer.say(&format!("{gone}; it had not changed the cluster yet: {copy}the run is closed"));
-    Ok(outcome)
+pub(super) fn print_notice(printer: Printer, notice: Notice) {
+    match notice {
+        Notice::Info(text) => printer.say(&text),
+        Notice::Warning(text) => printer.print_warning(&text),
+    }
 }
 
 /// Undoes an unfinished run whose node was reset. Does nothing if there is no such run.
@@ -117,7 +59,7 @@ pub(super) async fn undo(state: &MemberState, trust: Trust, context: &Context) -
         return Ok(());
     }
     let (plan, mut run_config) = RunConfig::of_journal(&journal)?;
-    if !was_reset(journal.state(), &run_config)? {
+    if !was_reset(journal.state(), &RunFiles(&run_config))? {
         return Ok(());
     }
     context

@@ -1,16 +1,19 @@
 //! `runner resume` and `runner rollback`
 
+use runner_core::close::{self, NodeFiles as _};
+
 use super::builtins;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
 use super::profile_rules;
-use super::reset;
+use super::reset::{RunFiles, print_notice};
 use super::run_config::RunConfig;
 use super::state_dir::{MemberState, StateArgs, StateDir};
 use super::urls::endpoint;
+use crate::Problem;
 use crate::launch::UNFINISHED;
-use crate::pipeline::{Failure, Operation, Outcome, Record};
+use crate::pipeline::{Failure, JournalState, Operation};
 
 /// Arguments of `runner resume` and `runner rollback`: which run they are about.
 #[derive(Debug, clap::Args)]
@@ -50,37 +53,13 @@ pub(super) async fn rollback(args: RollbackArgs, context: &Context) -> CommandRe
 fn abandon(args: Args, context: &Context) -> CommandResult {
     let (name, state) = chosen(&args, context)?;
     let mut journal = state.unfinished_journal()?;
-    let member = journal.state().member();
-    let mut untouched = "nothing was changed";
-    if journal.state().copy_intended.is_some() {
-        // The copy holds every secret of the cluster, and nothing else would remove it. If it cannot be removed, the
-        // run is closed all the same, as nothing else would end the run then.
-        let removed = RunConfig::of_journal(&journal).and_then(|(_, run_config)| {
-            run_config.discard_copy(journal.state()).map_err(|error| Failure::bad_input(error.to_string()))
-        });
-        match removed {
-            Ok(false) => {}
-            Ok(true) => {
-                context.printer.say("removed the copy of the database that the run had made");
-                untouched = "nothing else was changed";
-            }
-            Err(failure) => context.printer.print_warning(&format!(
-                "cannot remove the copy of the database that the run had made: {}; it holds every secret of the cluster: \
-                 remove `{UNFINISHED}` in the member's data directory",
-                failure.message
-            )),
-        }
-    }
-    journal
-        .write(Record::Finished { outcome: Outcome::Overtaken })
-        .map_err(|error| Failure::bad_input(error.to_string()))?;
-    context.printer.say(&match member {
-        Some(id) => format!(
-            "the run of {name} is closed; {untouched}: its member {id}, its etcd and its data are as they were. If its cluster \
-             still exists, `runner start` starts it and `runner join` takes it over; while it is a learner, no other node can join"
-        ),
-        None => format!("the run of {name} is closed; {untouched}"),
-    });
+    let discard_copy = |state: &JournalState| {
+        let config = RunConfig::of_state(state).map_err(|failure| failure.problem);
+        config.and_then(|(_, config)| RunFiles(&config).discard_copy(state)).map_err(|problem| {
+            Problem::new(problem.message).hint(format!("remove `{UNFINISHED}` in the member's data directory"))
+        })
+    };
+    close::abandon(&mut journal, &name, discard_copy, &|notice| print_notice(context.printer, notice))?;
     Ok(ExitStatus::Success)
 }
 
@@ -100,7 +79,7 @@ fn chosen(args: &Args, context: &Context) -> Result<(String, MemberState), Failu
 
 async fn run(args: Args, operation: Operation, context: &Context) -> CommandResult {
     let (_, state) = chosen(&args, context)?;
-    let journal = state.unfinished_journal()?;
+    let mut journal = state.unfinished_journal()?;
     let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
     builtins::restore_versions(&mut run_config.plugins, state.folder(), context.printer);
     let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
@@ -110,7 +89,9 @@ async fn run(args: Args, operation: Operation, context: &Context) -> CommandResu
         profile_rules::check_resumed(&context.defaults, &run_config.plugins)?;
     }
     if let Some(lost) = run_config.trust.lost() {
-        return Ok(reset::end(operation, &lost, &plan, &run_config, journal, context).await?.into());
+        let notify = |notice| print_notice(context.printer, notice);
+        let files = RunFiles(&run_config);
+        return Ok(close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await?.into());
     }
     let run_config = if operation == Operation::Rollback {
         run_config.without_absent(&context.defaults.distribution, context.printer)

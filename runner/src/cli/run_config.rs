@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::workflow::Workflow;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
@@ -189,7 +190,10 @@ impl RunConfig {
         announce: impl Fn(String) + Send + Sync + 'static,
     ) -> Result<Services, Failure> {
         let cluster = self.cluster()?;
-        let holder = if plan.purpose.removes() { format!("the removal of {}", plan.name) } else { plan.name.clone() };
+        let holder = match Workflow::parse(plan)? {
+            Workflow::Remove { .. } => format!("the removal of {}", plan.name),
+            Workflow::Join { .. } | Workflow::Promote { .. } => plan.name.clone(),
+        };
         let lock = EtcdLock::new(Arc::clone(&cluster), plan.run.clone(), holder);
         let lock: Arc<dyn JoinLock> = Arc::new(match &self.lock_prefix {
             Some(prefix) => lock.with_prefix(prefix.clone()),

@@ -7,6 +7,7 @@
 //! pipeline is real.
 
 pub mod clock;
+pub mod close;
 pub mod cluster;
 pub mod event;
 pub mod human;
@@ -18,5 +19,15 @@ mod problem;
 pub mod terms;
 pub mod text;
 pub mod user_file;
+pub mod watch;
+
+/// Reads and makes the plans of runs. It is apart from [`pipeline`], all of which the crate
+/// `runner` exports and keeps stable.
+pub mod workflow {
+    pub use crate::pipeline::plan::workflow::{
+        Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal,
+    };
+    pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
+}
 
 pub use problem::Problem;

@@ -12,4 +12,5 @@ pub mod rude;
 pub mod schedule;
 pub mod simulation;
 pub mod tally;
+pub mod watch;
 pub mod world;

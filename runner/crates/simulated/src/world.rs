@@ -11,7 +11,7 @@ use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
     Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan, Journal,
-    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Record, Sample, Services, Timeouts, Verdict, Waiver,
+    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
@@ -240,8 +240,12 @@ impl World {
     /// `runner rollback --abandon`.
     pub fn abandon(&self) {
         let mut journal = Journal::in_memory(&self.journal).unwrap();
-        journal.write(Record::Finished { outcome: Outcome::Overtaken }).unwrap();
-        self.simulation.discard_copy(NODE);
+        let discard_copy = |_: &_| {
+            let was_there = self.simulation.copy_left(NODE);
+            self.simulation.discard_copy(NODE);
+            Ok(was_there)
+        };
+        runner_core::close::abandon(&mut journal, NODE, discard_copy, &drop).unwrap();
     }
 
     /// Judges the cluster for a worker that wants to join.

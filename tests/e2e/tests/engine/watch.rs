@@ -243,7 +243,8 @@ async fn a_learner_that_nobody_starts_is_removed() {
     assert!(gone.message.contains("was removed by somebody else"), "{gone:?}");
 }
 
-/// A node may need minutes until it can start its member.
+/// A node may need minutes until it can start its member. The first message shows the loop's
+/// settings; that it waits so long is tested in virtual time (`watch_loop.rs` of the simulator).
 #[tokio::test]
 async fn nobody_is_removed_at_once() {
     let stage = Stage::set(1, &newest(), Tls::On).await;
@@ -251,6 +252,7 @@ async fn nobody_is_removed_at_once() {
     assert!(refused.expect_code(2).stderr.contains("at least 10m"));
     let watcher = watch(&stage.node, &stage.cluster, &["--all", "--remove-unstarted", "10m"]);
     let (_learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    says(&watcher, "removing learners that nobody starts for 10 m 00 s").await;
     says(&watcher, "a learner that has not published its name yet").await;
     assert!(!stop(watcher).await.contains("removed"));
 }

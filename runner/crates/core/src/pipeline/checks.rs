@@ -4,13 +4,16 @@ use std::ops::RangeInclusive;
 
 use super::Finding;
 use super::adoption::{AT_OTHER_URL, Adoption};
-use super::plan::{JoinPlan, Purpose};
+use super::plan::JoinPlan;
+use super::plan::workflow::Workflow;
 use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{AlarmKind, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum};
 use crate::human;
 use crate::terms::{Severity, StaleLearner};
+
+pub(super) mod replacement;
 
 /// What is known about the joining member.
 #[derive(Clone, Copy, Debug, Default)]
@@ -325,7 +328,7 @@ fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) 
 }
 
 fn learners(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
-    if plan.purpose == Purpose::Promotion {
+    if Workflow::parse(plan).is_ok_and(|workflow| workflow.is_promotion()) {
         return;
     }
     for learner in view.list().learners().filter(|m| Some(m.id) != ours && !m.has_peer_urls(&plan.peer_urls)) {

@@ -49,7 +49,7 @@ pub(super) async fn claim(run: &mut Run) -> Result<Claim, Failure> {
                     claim = shows.map_or(Claim::Open, |shows| Claim::Shared(id, shows));
                 }
                 // An add without an answer may still take effect, and no other run would remove the new member.
-                match run.add_settles.filter(|until| Instant::now() < *until) {
+                match run.add.settles_at.filter(|until| Instant::now() < *until) {
                     Some(until) if matches!(claim, Claim::Overtaken(_)) => backoff.prolong(until),
                     _ => return Ok(claim),
                 }

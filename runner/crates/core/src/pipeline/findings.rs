@@ -112,7 +112,7 @@ pub(super) fn take(
 /// stay open.
 pub(super) async fn tell_monitored(run: &mut Run, timeout: Duration) {
     let until = Instant::now() + timeout;
-    while let Some(answers) = run.monitored.next(until).await {
+    while let Some(answers) = run.reports.monitored.next(until).await {
         match answers {
             Answers::Checks(view, answers) => {
                 answers.into_iter().for_each(|answer| would_refuse(run, &view, answer));

@@ -51,8 +51,8 @@ pub(super) async fn promotion(run: &mut Run, id: MemberId) -> ClusterResult<Opti
 }
 
 fn told(run: &mut Run, forecast: Forecast) -> Forecast {
-    if run.forecast.as_ref() != Some(&forecast) {
-        run.forecast = Some(forecast.clone());
+    if run.reports.forecast.as_ref() != Some(&forecast) {
+        run.reports.forecast = Some(forecast.clone());
         run.emit(EventKind::Forecast(forecast.clone()));
     }
     forecast

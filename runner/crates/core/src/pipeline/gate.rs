@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use super::Sample;
 use super::plan::Gate;
-use super::policy_engine::Sample;
 use crate::cluster::MemberId;
 
 /// The gate's decision.

@@ -73,6 +73,11 @@ impl Failure {
         failure
     }
 
+    /// Makes this failure the end of the run, with nothing added.
+    pub(super) fn conclude(self) -> Conclusion {
+        Conclusion { outcome: self.outcome, problem: self.problem }
+    }
+
     /// Creates the failure for a plugin that did not answer.
     pub(super) fn plugin(plugin: &str, fault: &PluginFault) -> Self {
         let mut failure = Self::new(Outcome::PluginFailed, format!("{plugin}: {}", fault.message));

@@ -1,8 +1,9 @@
 //! Recognises a join that has nothing to do, as configuration management repeats it.
 
 use super::adoption::Adoption;
+use super::plan::workflow::Role;
 use super::run::Run;
-use super::{Failure, Finding, Purpose, Running};
+use super::{Failure, Finding, Running};
 use crate::cluster::{MemberView, View};
 use crate::terms::Severity;
 
@@ -11,7 +12,7 @@ const NEW_VOTER_CODES: [&str; 2] = ["quorum-at-risk", "two-voters"];
 
 /// Whether the node's member already runs in the role that a new run asks for.
 pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure> {
-    if run.only_checked || run.plan.replaces.is_some() || run.journal.state().before.is_some() {
+    if run.checks.is_dry_run || run.workflow.replacement().is_some() || run.journal.state().before.is_some() {
         return Ok(false);
     }
     let is_ours = |seen: &&MemberView| seen.member.has_peer_urls(&run.plan.peer_urls);
@@ -20,7 +21,7 @@ pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure
     }
     let has_role = match run.adoption(&view.list()).await? {
         Adoption::Voter(_) => true,
-        Adoption::Resume(_) => run.plan.purpose == Purpose::Standby,
+        Adoption::Resume(_) => run.workflow.is_join_as(Role::Standby),
         _ => false,
     };
     Ok(has_role && !matches!(run.services.launcher.running().await, Running::No { .. }))

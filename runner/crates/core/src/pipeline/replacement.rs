@@ -1,7 +1,8 @@
-//! Decides when the member that a new one replaces is to leave.
+//! Decides, before the operator is asked, whether a chosen member may leave, and when.
 
-use super::{Failure, Replaced, observe_led, removable, takes_part};
-use crate::cluster::{Cluster, MemberId, View};
+use super::plan::workflow::RemovalCondition;
+use super::{Failure, Replaced, observe_led, removable, surely_takes_part, takes_part};
+use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
 use crate::terms::Outcome;
 
 /// Plans the replacement of this member. A voter that works leaves last; any other member leaves
@@ -37,4 +38,58 @@ pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) 
         removable(&view, id)?;
     }
     Ok(Replaced { member: seen.member.clone(), first })
+}
+
+/// Returns the condition on which an operator's choice is removed: a member that is down now stays
+/// if it comes back.
+pub async fn choose_removal_condition(cluster: &dyn Cluster, view: &View, chosen: &MemberView) -> RemovalCondition {
+    if takes_part(cluster, view, chosen).await { RemovalCondition::Always } else { RemovalCondition::StillDown }
+}
+
+/// Checks that this member can be promoted, in the place of a voter if it `replaces` one. A voter
+/// passes if it replaces nobody: there is nothing to do for it.
+///
+/// # Errors
+///
+/// Fails if it has not started, or is a voter for which another one would leave.
+pub fn check_promotable(member: &Member, replaces: bool) -> Result<(), Failure> {
+    let label = member.label();
+    if member.voter() && replaces {
+        return Err(Failure::new(Outcome::CheckRefused, format!("{label} is a voter already, and takes nobody's place")));
+    }
+    if member.learner && !member.started() {
+        return Err(Failure::new(Outcome::CheckRefused, format!("{label} was added, but its etcd has not started"))
+            .hint("start it first; if its node joins with runner, `runner join` on that node does both"));
+    }
+    Ok(())
+}
+
+/// Checks that `old` may leave right before `learner` gets its vote.
+///
+/// # Errors
+///
+/// Fails unless it is a voter that is down, without which the cluster works.
+pub async fn check_lost_voter(
+    cluster: &dyn Cluster,
+    view: &View,
+    old: &MemberView,
+    learner: &Member,
+) -> Result<(), Failure> {
+    let label = old.member.label();
+    if !old.member.voter() {
+        return Err(Failure::bad_input(format!("--replace: {label} is a learner, and has no vote to give up")));
+    }
+    if surely_takes_part(cluster, view, old).await? {
+        let hint = match old.healthy() {
+            true => format!(
+                "once all voters are healthy, promote {} without --replace, and then `runner remove {}`",
+                learner.label(),
+                old.member.id
+            ),
+            false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
+                .to_owned(),
+        };
+        return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
+    }
+    removable(view, old.member.id).map(drop)
 }

@@ -7,19 +7,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::absent::Returns;
+use self::state::{AddState, CheckState, MemberState, Reports, SeedState};
 use super::adoption::{self, Adoption};
-use super::gate::Window;
 use super::journal::{Journal, JournalError, Record};
-use super::monitor::Monitored;
-use super::own_status::OwnStatus;
+use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::steps::Standstill;
-use super::{Copied, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Purpose, Services};
-use crate::cluster::oracle::Forecast;
+use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Services};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::terms::Outcome;
+
+mod state;
 
 /// The two ways to interrupt a run: the first undoes it, the second leaves everything as it is, so that the run can be
 /// resumed.
@@ -44,6 +42,7 @@ const EVENTS_KEPT: usize = 2000;
 /// A run in progress.
 pub(super) struct Run {
     pub(super) plan: JoinPlan,
+    pub(super) workflow: Workflow,
     pub(super) services: Services,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
@@ -55,111 +54,74 @@ pub(super) struct Run {
     pub(super) cluster: Option<u64>,
     /// The last complete observation, or `None` if the next step needs a new one.
     pub(super) view: Option<Arc<View>>,
-    /// The member list that the checks last saw.
-    pub(super) checked: Option<MemberList>,
-    pub(super) window: Window,
-    /// Whether the run ends after the checks.
-    pub(super) only_checked: bool,
-    /// Whether the checks found the member as the run wants it. No plugin is asked or told then.
-    pub(super) is_redundant: bool,
-    /// When this process last made the backup that the policy asks for.
-    pub(super) backed_up: Option<Instant>,
-    /// Whether the member starts with a copy, or `None` if the checks have not decided that.
-    pub(super) copies: Option<bool>,
-    /// The copy that this process has made and not used yet, and when it began to copy.
-    pub(super) copied: Option<(Copied, Instant)>,
-    /// Why the member must be removed and added again without a copy, or `None` if it need not be.
-    pub(super) seed_failed: Option<String>,
-    /// The question to the new member for its status, which may stay open for a while.
-    pub(super) own_status: OwnStatus,
-    /// When this process has started the member's etcd, or `None` if it has not.
-    pub(super) member_started: Option<Instant>,
-    /// Whether the member had no name in the member list when this process started it.
-    pub(super) first_start: bool,
-    /// Whether an unused copy was removed at the end of the run.
-    pub(super) copy_removed: bool,
-    /// Whether the member was seen to make progress beyond its copy.
-    pub(super) moved: bool,
-    /// The member's standstill at the end of its copy, or `None` if it moves or has a reason not to.
-    pub(super) still: Option<Standstill>,
-    /// Whether the member's data was compared with another member's, or need not be. This is done only once, because a
-    /// voter answers no requests meanwhile.
-    pub(super) compared: bool,
-    /// The look-out for the return of a voter whose place a learner takes, or `None` if there is none.
-    pub(super) returns: Option<Returns>,
     /// Whether this run may have a place in the queue for the join lock.
     pub(super) queued: bool,
-    /// Until when an add without an answer may still take effect, or `None` if there is no such add.
-    pub(super) add_settles: Option<Instant>,
-    /// Whether a member that was taken over is still in the member list. Set by the undo.
-    pub(super) adopted_stays: bool,
-    /// The open questions to plugins in monitor mode.
-    pub(super) monitored: Monitored,
-    pub(super) told: Vec<Event>,
-    /// The last forecast that was reported.
-    pub(super) forecast: Option<Forecast>,
-    /// Whether a promotion may have been requested, by this process or by an earlier one of this run.
-    pub(super) promotion_sent: bool,
-    /// The member list and the state of the data directory in this process's last record of an intended add.
-    pub(super) last_intent: Option<(MemberList, DataDir)>,
-    /// What the undo left as it is because it does not belong to this run: clauses that say whose it is.
-    pub(super) left: Vec<String>,
+    /// When this process last made the backup that the policy asks for.
+    pub(super) backed_up: Option<Instant>,
+    pub(super) checks: CheckState,
+    pub(super) seed: SeedState,
+    pub(super) add: AddState,
+    pub(super) member: MemberState,
+    pub(super) reports: Reports,
     pub(super) started: Instant,
 }
 
 impl Run {
-    pub(super) fn new(plan: JoinPlan, services: Services, journal: Journal, cancel: CancellationToken) -> Self {
+    pub(super) fn new(
+        plan: JoinPlan,
+        workflow: Workflow,
+        services: Services,
+        journal: Journal,
+        cancel: CancellationToken,
+    ) -> Self {
         let state = journal.state();
         // Earlier processes of this run may have sent adds whose answer is not in the journal.
         let unanswered = state.add_intents > usize::from(state.member().is_some());
-        let add_settles = unanswered.then(|| Instant::now() + settle(&*services.launcher));
+        let settles_at = unanswered.then(|| Instant::now() + settle(&*services.launcher));
         let promotion_sent = state.promote_intended;
         let cluster = state.before.as_ref().map(|(before, _)| before.cluster_id);
-        let lost = plan.replaces.as_ref().filter(|_| plan.purpose == Purpose::Promotion);
-        let returns = lost.map(|old| {
-            let others = plan.endpoints.iter().filter(|url| !old.member.client_urls.contains(url));
-            Returns::watch(Arc::clone(&services.cluster), others.cloned().collect(), old.member.clone())
-        });
+
         Self {
             endpoints: plan.endpoints.clone(),
             cluster,
             plan,
+            workflow,
             services,
             journal,
             cancel,
             view: None,
-            checked: None,
-            window: Window::default(),
-            only_checked: false,
-            is_redundant: false,
-            backed_up: None,
-            copies: None,
-            copied: None,
-            first_start: false,
-            returns,
-            seed_failed: None,
-            own_status: OwnStatus::default(),
-            member_started: None,
-            copy_removed: false,
-            moved: false,
-            still: None,
-            compared: false,
             queued: false,
-            add_settles,
-            adopted_stays: false,
-            monitored: Monitored::default(),
-            told: Vec::new(),
-            forecast: None,
-            promotion_sent,
-            last_intent: None,
-            left: Vec::new(),
+            backed_up: None,
+            checks: CheckState::default(),
+            seed: SeedState::default(),
+            add: AddState { settles_at, ..AddState::default() },
+            member: MemberState { promotion_sent, ..MemberState::default() },
+            reports: Reports::default(),
             started: Instant::now(),
+        }
+    }
+
+    /// Forgets what is known of a member that was removed again, so that another one can be added.
+    pub(super) fn forget_member(&mut self) {
+        self.view = None;
+        self.add.last_intent = None;
+        self.seed = SeedState { is_chosen: self.seed.is_chosen, ..SeedState::default() };
+        self.member.window = Default::default();
+        self.member.own_status = Default::default();
+    }
+
+    /// Adds a hint that names `runner resume`, `rollback` or `start`. Those commands read this
+    /// node's journal, which only a join has.
+    pub(super) fn offer_recovery(&self, failure: Failure, hint: &str) -> Failure {
+        match self.workflow {
+            Workflow::Join { .. } => failure.hint(hint),
+            Workflow::Promote { .. } | Workflow::Remove { .. } => failure,
         }
     }
 
     /// Notes that an add had no answer, so that it may still take effect for some time.
     pub(super) fn add_unanswered(&mut self) {
-        self.add_settles = Some(Instant::now() + settle(&*self.services.launcher));
+        self.add.settles_at = Some(Instant::now() + settle(&*self.services.launcher));
     }
 
     /// Sends an event to the event sink, and keeps it for the notifiers.
@@ -167,8 +129,8 @@ impl Run {
         let event = Event::now(kind);
         let kept =
             !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::CopyProgress(_) | EventKind::PluginLog { .. });
-        if kept && self.told.len() < EVENTS_KEPT {
-            self.told.push(event.clone());
+        if kept && self.reports.events.len() < EVENTS_KEPT {
+            self.reports.events.push(event.clone());
         }
         self.services.sink.emit(event);
     }
@@ -342,14 +304,18 @@ impl Run {
 
     /// Returns the member of this list that leaves before ours is added, or `None` if there is none.
     pub(super) fn leaves_first(&self, list: &MemberList) -> Option<Member> {
-        let old = self.plan.replaces.as_ref().filter(|old| old.first)?;
-        list.get(old.member.id).cloned()
+        match self.workflow.replacement()? {
+            Replacement::First(old) => list.get(old.id).cloned(),
+            Replacement::Last(_) => None,
+        }
     }
 
     /// Returns the member that leaves once ours is a verified voter, or `None` if there is none.
     pub(super) fn leaves_last(&self) -> Option<&Member> {
-        let old = self.plan.replaces.as_ref().filter(|old| !old.first && !self.journal.state().replace_given_up);
-        old.map(|old| &old.member)
+        match self.workflow.replacement()? {
+            Replacement::Last(old) if !self.journal.state().replace_given_up => Some(old),
+            _ => None,
+        }
     }
 
     /// Returns the cluster that this node's member joins: without the one that leaves before.
@@ -365,10 +331,9 @@ impl Run {
     /// unless that is the only voter.
     pub(super) fn staying(&self, view: &View) -> View {
         let mut view = view.clone();
-        if let Some(old) =
-            self.plan.replaces.as_ref().filter(|old| view.voters().any(|voter| voter.member.id != old.member.id))
+        if let Some(old) = self.workflow.leaving_member().filter(|old| view.voters().any(|voter| voter.member.id != old.id))
         {
-            view.members.retain(|seen| seen.member.id != old.member.id);
+            view.members.retain(|seen| seen.member.id != old.id);
         }
         view
     }

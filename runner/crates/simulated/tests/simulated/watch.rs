@@ -1,7 +1,7 @@
 //! `runner watch`: a learner gets its vote whatever happens on the way, and only if a vote is wanted.
 
 use std::cell::Cell;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use rand::rngs::SmallRng;
@@ -9,12 +9,15 @@ use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use runner_core::cluster::Reason;
 use runner_core::pipeline::{
-    Absent, Interrupt, JoinLock as _, Look, Operation, Purpose, Replaced, Verdict, Wanted, Watcher, remove_absent,
+    Absent, Interrupt, JoinLock as _, Look, NodeSource, Operation, Purpose, Replaced, Verdict, Wanted, Watcher,
+    remove_absent,
 };
 use runner_core::terms::Outcome;
+use runner_core::watch::WatchSettings;
+use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 /// How long a watcher works in a test.
 const WORKS: Duration = Duration::from_secs(30 * 60);
@@ -32,7 +35,7 @@ pub(crate) fn standing_by(version: &str) -> World {
     world
 }
 
-/// Watches as the command does, until the learner was promoted or [`WORKS`] is over. Returns what was said, and whether the
+/// Watches until the learner was promoted or [`WORKS`] is over. Returns what was said, and whether the
 /// learner was promoted.
 async fn watch(world: &mut World, wanted: Wanted) -> (Vec<String>, bool) {
     watch_and_replace(world, wanted, WORKS).await
@@ -40,39 +43,21 @@ async fn watch(world: &mut World, wanted: Wanted) -> (Vec<String>, bool) {
 
 /// Like [`watch`], but a voter that has been down for this long makes way for the learner.
 pub(crate) async fn watch_and_replace(world: &mut World, wanted: Wanted, lost: Duration) -> (Vec<String>, bool) {
-    watch_with(Watcher::new(wanted, world.simulation.endpoints()), world, lost).await
+    watch_with(world, wanted, lost, None).await
 }
 
-/// Like [`watch_and_replace`], with this watcher.
-pub(crate) async fn watch_with(mut watcher: Watcher, world: &mut World, lost: Duration) -> (Vec<String>, bool) {
-    let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
-    let mut lost = Absent::new(lost);
-    let (said, began) = (Mutex::new(Vec::new()), Instant::now());
-    let tell = |text: String| said.lock().unwrap().push(text);
-    let mut promoted = false;
-    for run in 2.. {
-        if began.elapsed() >= WORKS {
-            break;
-        }
-        match watcher.look(&*cluster, &*lock, &tell).await {
-            Look::Ready { learner, in_place_of, .. } => {
-                world.forget_the_run();
-                world.with_platform(Arc::new(watcher.consent(&learner.member, in_place_of.as_ref())));
-                world.plan_mut().replaces = in_place_of.map(|member| Replaced { member, first: true });
-                world.plan_mut().run = format!("run-{run}");
-                if world.run(Operation::Join).await.outcome == Outcome::Joined {
-                    promoted = true;
-                    break;
-                }
-                watcher.doubt_lost();
-                watcher.failed(learner.member.id);
-            }
-            Look::Nothing => watcher.look_for_lost(&mut lost, &*cluster, &tell).await,
-            Look::Unreachable | Look::OtherCluster(_) => {}
-        }
-        sleep(watcher.pause()).await;
-    }
-    (said.into_inner().unwrap(), promoted)
+/// Like [`watch_and_replace`], with these Nodes.
+pub(crate) async fn watch_with(
+    world: &mut World,
+    wanted: Wanted,
+    lost: Duration,
+    nodes: Option<Arc<dyn NodeSource>>,
+) -> (Vec<String>, bool) {
+    let settings = WatchSettings { wanted, remove_unstarted: None, replace_lost: Some(lost) };
+    let log = watch_until_promotion(world, settings, nodes, WORKS).await;
+    assert_eq!(log.failure, None);
+    let promoted = log.has_promoted();
+    (log.said, promoted)
 }
 
 /// Lets three things go wrong, each for a while.

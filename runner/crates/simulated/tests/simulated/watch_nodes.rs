@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{NodeMetadata, NodeSource, Wanted, Watcher};
+use runner_core::event::EventKind;
+use runner_core::pipeline::{NodeMetadata, NodeSource, Outcome, Wanted};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Incident, MutationKind, When};
 use tokio::time::Instant;
@@ -56,8 +57,7 @@ fn watch(world: &mut World, wanted: Wanted, learner: Says, voters: Says) -> (Vec
     let wanted =
         Wanted { members: vec!["label:vote".parse().unwrap()], except: vec!["label:hold".parse().unwrap()], ..wanted };
     let nodes = Arc::new(Nodes { learner, voters, requests: AtomicUsize::new(0), began: OnceLock::new() });
-    let watcher = Watcher::new(wanted, world.simulation.endpoints()).with_nodes(Some(nodes.clone()));
-    let (said, promoted) = virtually(watch_with(watcher, world, Duration::from_secs(600)));
+    let (said, promoted) = virtually(watch_with(world, wanted, Duration::from_secs(600), Some(nodes.clone())));
     (said, promoted, nodes.requests.load(Ordering::Relaxed))
 }
 
@@ -96,7 +96,7 @@ fn a_standby_learner_costs_two_requests_a_minute_and_their_failure_is_told_early
     assert!((55..=65).contains(&requests), "{requests} in half an hour");
 }
 
-/// The gate takes a minute, and the Node changes meanwhile. Nobody interrupts the run.
+/// The gate takes a minute, and the Node changes meanwhile. A Node that cannot be read interrupts no run.
 #[test]
 fn the_nodes_are_read_again_right_before_the_members_change() {
     const VOTE: Says = Says::Labels(&["vote"]);
@@ -140,4 +140,22 @@ fn a_learner_that_came_up_while_the_api_was_away_takes_nobodys_place_at_once() {
     let returns = Says::Changes(&Says::Nothing, 1260, &Says::Labels(&["vote"]));
     let (said, promoted, _) = watch(&mut world, wanted(3), returns, returns);
     assert!(!promoted && said.iter().any(|text| text.contains("a learner that has just come up")), "{said:#?}");
+}
+
+#[test]
+fn withdrawn_consent_interrupts_the_promotion_and_frees_the_lock() {
+    let mut world = standing_by(VERSIONS[3]);
+    world.plan_mut().gate.stability = Duration::from_secs(3600);
+    let held_later = Says::Changes(&Says::Labels(&["vote"]), 30, &Says::Labels(&["vote", "hold"]));
+
+    let (said, promoted, _) = watch(&mut world, wanted(4), held_later, Says::Nothing);
+
+    assert!(!promoted);
+    assert_eq!(said[0], "interrupting the promotion: newcomer is left alone, as its Node has label:hold", "{said:?}");
+    assert!(!said.iter().any(|line| line.contains("again in")), "{said:?}");
+    let Some(EventKind::RunFinished { outcome, duration, .. }) = world.events().pop().map(|event| event.kind) else {
+        panic!("the run has not ended");
+    };
+    assert!(outcome == Outcome::Interrupted && duration < Duration::from_secs(35), "{outcome:?} after {duration:?}");
+    assert_eq!(world.simulation.lock_holder(), None);
 }

@@ -11,21 +11,25 @@ use crate::cluster::oracle::Change;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason};
 use crate::event::EventKind;
+use crate::pipeline::Failure;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::forecast;
 use crate::pipeline::journal::Record;
+use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
-use crate::pipeline::step::{Reversible, UndoError};
-use crate::pipeline::{Failure, Purpose};
+use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::terms::{Outcome, StaleLearner, Step};
 
 /// Adds the learner; the undo removes it by its id.
 pub(in crate::pipeline) struct AddLearner;
 
+/// Makes a learner that runs already the run's member. Events call this step add-learner, too.
+pub(in crate::pipeline) struct AdoptLearner;
+
 #[async_trait]
-impl Reversible for AddLearner {
+impl Action for AddLearner {
     fn name(&self) -> Step {
         Step::AddLearner
     }
@@ -78,9 +82,9 @@ impl Reversible for AddLearner {
             let (before, data_dir) = (list.clone(), data_dir);
             // The number of these records shows whether an add had no answer, so the next add needs a record of its
             // own.
-            let unanswered = run.add_settles.is_some();
-            if unanswered || run.last_intent.as_ref() != Some(&(before.clone(), data_dir.clone())) {
-                run.last_intent = Some((before.clone(), data_dir.clone()));
+            let unanswered = run.add.settles_at.is_some();
+            if unanswered || run.add.last_intent.as_ref() != Some(&(before.clone(), data_dir.clone())) {
+                run.add.last_intent = Some((before.clone(), data_dir.clone()));
                 run.record(Record::AddIntended { before, data_dir })?;
             }
             match add(run).await {
@@ -112,7 +116,10 @@ impl Reversible for AddLearner {
             }
         }
     }
+}
 
+#[async_trait]
+impl Reversible for AddLearner {
     async fn undo(&self, run: &mut Run) -> Result<Option<String>, UndoError> {
         if run.journal.state().before.is_none() {
             return Ok(None);
@@ -134,7 +141,7 @@ impl Reversible for AddLearner {
             }
             let ours = run.ours(&list).filter(|id| adopted != Some(*id) && list.get(*id).is_some());
             // An earlier add may take effect after a later one was answered, and undone.
-            let ours = ours.or_else(|| run.add_settles.and_then(|_| run.came_unanswered(&list)));
+            let ours = ours.or_else(|| run.add.settles_at.and_then(|_| run.came_unanswered(&list)));
             match ours.and_then(|id| list.get(id)) {
                 Some(member) => {
                     let id = member.id;
@@ -146,7 +153,7 @@ impl Reversible for AddLearner {
                                 .to_owned(),
                         });
                     }
-                    if member.voter() && !run.promotion_sent {
+                    if member.voter() && !run.member.promotion_sent {
                         return Err(promoted_by_others(id));
                     }
                     removed = Some(id);
@@ -165,7 +172,7 @@ impl Reversible for AddLearner {
                         waited.map_err(|text| by_hand(run, &text))?;
                     }
                 }
-                None if let Some(until) = run.add_settles.filter(|until| Instant::now() < *until) => {
+                None if let Some(until) = run.add.settles_at.filter(|until| Instant::now() < *until) => {
                     // An add without an answer may still be applied, and then only this run would remove the member.
                     backoff.prolong(until);
                     let waited = backoff
@@ -174,8 +181,8 @@ impl Reversible for AddLearner {
                     waited.map_err(|f| by_hand(run, &f.message))?;
                 }
                 None => {
-                    run.add_settles = None;
-                    run.adopted_stays = adopted.is_some_and(|id| list.get(id).is_some());
+                    run.add.settles_at = None;
+                    run.add.adopted_stays = adopted.is_some_and(|id| list.get(id).is_some());
                     return Ok(removed
                         .or(run.journal.state().added)
                         .map(|id| format!("member {id} is no longer in the member list")));
@@ -185,45 +192,83 @@ impl Reversible for AddLearner {
     }
 }
 
+#[async_trait]
+impl Action for AdoptLearner {
+    fn name(&self) -> Step {
+        Step::AddLearner
+    }
+
+    async fn run(&self, run: &mut Run) -> Result<String, Failure> {
+        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.add);
+        let list = loop {
+            run.check_interrupt()?;
+            match run.member_list().await {
+                Ok(list) => break list,
+                Err(error) => backoff.wait_out(run, "cannot read the member list", &error).await?,
+            }
+        };
+        if let Some(summary) = find_own_member(run, &list)? {
+            return Ok(summary);
+        }
+
+        match run.adoption(&list).await? {
+            Adoption::Resume(id) | Adoption::Voter(id) => {
+                adopt(run, &list, id).await?;
+                Ok(format!("member {id} runs already"))
+            }
+            Adoption::Fresh | Adoption::Adopt(_) => Err(describe_lost_member(run)),
+            Adoption::Blocked(blocker) => Err(Failure::new(Outcome::CheckRefused, blocker.message).hint(blocker.remedy)),
+        }
+    }
+}
+
 /// Returns a summary if no add is needed, because this node's member is already in the list: added by this run, or by
 /// others and now taken over. Returns `None` if the member must be added.
 async fn already(run: &mut Run, list: &MemberList) -> Result<Option<String>, Failure> {
-    if let Some(id) = run.ours(list) {
-        let Some(member) = list.get(id) else { return Err(removed_by_other(id)) };
-        let text =
-            format!("member {id} is already in the member list as a {}", if member.learner { "learner" } else { "voter" });
-        if run.journal.state().member().is_none() {
-            added(run, id)?;
-        }
-        return Ok(Some(text));
+    if let Some(summary) = find_own_member(run, list)? {
+        return Ok(Some(summary));
     }
-    let promotes = run.plan.purpose == Purpose::Promotion;
     let (id, text) = match run.adoption(list).await? {
         // No plugin was asked about a new member.
-        Adoption::Resume(_) if run.is_redundant && run.plan.purpose == Purpose::Voter => {
+        Adoption::Resume(_) if run.checks.is_redundant && run.workflow.is_join_as(Role::Voter) => {
             return Err(Failure::new(
                 Outcome::RolledBack,
                 format!("{} was added anew by another operator or tool", run.plan.name),
             ));
         }
-        Adoption::Fresh | Adoption::Adopt(_) if promotes || run.is_redundant => {
-            let text = format!("{} was removed from the cluster, or added anew, by another operator or tool", run.plan.name);
-            return Err(Failure::new(Outcome::RolledBack, text));
-        }
-        Adoption::Resume(id) | Adoption::Voter(id) if promotes => (id, "runs already"),
+        Adoption::Fresh | Adoption::Adopt(_) if run.checks.is_redundant => return Err(describe_lost_member(run)),
         Adoption::Fresh => return Ok(None),
         Adoption::Adopt(id) => (id, "was added for this node and has not started"),
         Adoption::Resume(id) => (id, "is a learner with its data on this node"),
         Adoption::Voter(id) => (id, "is a voter with its data on this node"),
         Adoption::Blocked(blocker) => return Err(Failure::new(Outcome::CheckRefused, blocker.message).hint(blocker.remedy)),
     };
+    adopt(run, list, id).await?;
+    Ok(Some(format!("took over member {id}: it {text}")))
+}
+
+/// Returns a summary if this run has added or taken over its member already.
+fn find_own_member(run: &mut Run, list: &MemberList) -> Result<Option<String>, Failure> {
+    let Some(id) = run.ours(list) else { return Ok(None) };
+    let Some(member) = list.get(id) else { return Err(removed_by_other(id)) };
+    if run.journal.state().member().is_none() {
+        added(run, id)?;
+    }
+    let role = if member.learner { "learner" } else { "voter" };
+    Ok(Some(format!("member {id} is already in the member list as a {role}")))
+}
+
+/// Records that the run works on a member that it has not added, and so must never remove.
+async fn adopt(run: &mut Run, list: &MemberList, id: MemberId) -> Result<(), Failure> {
     let data_dir = run.data_dir_found().await?;
     run.record(Record::AddIntended { before: list.clone(), data_dir })?;
-    run.record(Record::Adopted { id })?;
-    Ok(Some(match promotes {
-        true => format!("member {id} {text}"),
-        false => format!("took over member {id}: it {text}"),
-    }))
+    run.record(Record::Adopted { id })
+}
+
+/// Returns the failure for a member that ran at the checks, and is no longer listed as started.
+fn describe_lost_member(run: &Run) -> Failure {
+    let text = format!("{} was removed from the cluster, or added anew, by another operator or tool", run.plan.name);
+    Failure::new(Outcome::RolledBack, text)
 }
 
 fn added(run: &mut Run, id: MemberId) -> Result<String, Failure> {
@@ -265,7 +310,7 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
 /// The forecast names a voter that is down, but cannot see that one was connected too recently; that is what an add
 /// waits for right after another join.
 fn doing(run: &Run, refused: Reason) -> String {
-    match (&run.forecast, refused) {
+    match (&run.reports.forecast, refused) {
         (Some(forecast), Reason::UnhealthyCluster) if !forecast.accepted() => forecast.why.clone(),
         (_, Reason::UnhealthyCluster) => "etcd adds a member only while its voters have been connected for 5 s".to_owned(),
         _ => "cannot add the member".to_owned(),

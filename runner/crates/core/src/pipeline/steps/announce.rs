@@ -22,7 +22,7 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
         () = cancel.cancelled() => {}
         () = findings::tell_monitored(run, limit / 2) => {}
     }
-    let mut events = run.told.clone();
+    let mut events = run.reports.events.clone();
     events.push(finished.clone());
     let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
     // If the plugins never became ready, there is none to call. The run's outcome already says so.

@@ -35,10 +35,10 @@ pub(super) async fn ask(run: &mut Run, view: &Arc<View>, id: MemberId, opened: I
     if view.get(id).is_none() {
         return Err(removed_by_other(id));
     }
-    let window: Arc<[Sample]> = run.window.to_vec().into();
+    let window: Arc<[Sample]> = run.member.window.to_vec().into();
     findings::tell_monitored(run, Duration::ZERO).await;
     let grace = match &run.services.monitors {
-        Some(monitors) => run.monitored.ask_promotion(monitors, view, id, &window),
+        Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
         None => Duration::ZERO,
     };
     let answers = run.services.policy.clone().evaluate(view, id, &window).await;
@@ -95,7 +95,9 @@ fn not_approved(run: &Run, reasons: &[String]) -> Failure {
     let text = format!("not approved within {limit}: {}", reasons.join("; "));
     match run.plan.on_approval_timeout {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),
-        OnApprovalTimeout::Leave => Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote"))
-            .hint("`runner resume` asks the plugins again, `runner rollback` undoes the join"),
+        OnApprovalTimeout::Leave => run.offer_recovery(
+            Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote")),
+            "`runner resume` asks the plugins again, `runner rollback` undoes the join",
+        ),
     }
 }

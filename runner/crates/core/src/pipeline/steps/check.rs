@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use super::copy::choice::Choice;
-use super::{backup, replace};
 use crate::cluster::View;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
+use crate::pipeline::checks::replacement;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::run::Run;
-use crate::pipeline::step::Reversible;
-use crate::pipeline::{Failure, Finding, Purpose, checks, findings, monitor, peer_ports, redundant, versions};
+use crate::pipeline::seed::choice::Choice;
+use crate::pipeline::step::Action;
+use crate::pipeline::{Failure, Finding, backup, checks, findings, monitor, peer_ports, redundant, versions};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -29,7 +29,7 @@ pub(in crate::pipeline) enum CheckFor {
 }
 
 #[async_trait]
-impl Reversible for Check {
+impl Action for Check {
     fn name(&self) -> Step {
         Step::Check
     }
@@ -44,7 +44,7 @@ impl Reversible for Check {
                 backoff.wait_out(run, "cannot read the cluster", &error).await?;
             }
         };
-        run.checked = Some(view.list());
+        run.checks.members = Some(view.list());
         // The platform knows of the nodes, and one of them is that of a member that leaves.
         let (whole, view) = (Arc::clone(&view), run.joined_cluster(&view));
         // The input is checked first: without it the run could not go on, whatever the state of the cluster.
@@ -52,12 +52,12 @@ impl Reversible for Check {
         if self.0 == CheckFor::Member {
             let ready = run.services.launcher.preflight().await;
             ready.map_err(|e| e.ends(Outcome::CheckRefused))?;
-            backup::check(run, &view).await?;
+            backup::preflight(run, &view).await?;
             copy = Choice::begin(run, &view).await?;
             version = run.services.launcher.version();
         }
         let is_redundant = redundant::is_redundant(run, &whole).await?;
-        run.is_redundant = is_redundant;
+        run.checks.is_redundant = is_redundant;
         let newcomer = run.plan.newcomer(version);
         let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
         let cancel = run.cancel.clone();
@@ -70,7 +70,7 @@ impl Reversible for Check {
             Ok::<_, Failure>(if is_redundant { Vec::new() } else { policy.check(&view, &newcomer).await })
         };
         if let Some(monitors) = run.services.monitors.as_ref().filter(|_| !is_redundant) {
-            run.monitored.ask_checks(monitors, &view, &newcomer);
+            run.reports.monitored.ask_checks(monitors, &view, &newcomer);
         }
         let platform = run.services.platform.clone();
         let of_platform = async {
@@ -127,7 +127,7 @@ impl Reversible for Check {
 /// Repeats all checks after a wait. Meanwhile, another operator or tool may have changed the cluster, a maintenance
 /// window may have closed, a port may have been taken, or a backup may have become too old.
 pub(super) async fn again(run: &mut Run) -> Result<(), Failure> {
-    backup::again(run).await?;
+    backup::refresh(run).await?;
     run.view = None;
     Check(CheckFor::Member).run(run).await.map(drop)
 }
@@ -138,7 +138,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     let version = run.services.launcher.version();
     // A member that is only promoted is known from the beginning, and one that votes already is nobody new.
     let voter = matches!(adoption, Adoption::Voter(_));
-    let known = || adoption.member().filter(|_| voter || run.plan.purpose == Purpose::Promotion);
+    let known = || adoption.member().filter(|_| voter || run.workflow.is_promotion());
     let ours = run.ours(&list).or_else(known);
     if !run.journal.state().start_intended && list.by_peer_urls(&run.plan.peer_urls).is_none_or(|member| !member.started()) {
         let checked = run.services.launcher.check_former_member(adoption.member()).await;
@@ -146,7 +146,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     }
     // A member that has its data, or a copy, needs no room for it.
     let room = match adoption {
-        Adoption::Fresh if run.copied.is_none() => run.services.launcher.free_space().await,
+        Adoption::Fresh if run.seed.copy.is_none() => run.services.launcher.free_space().await,
         _ => None,
     };
     let joiner = checks::Joiner {
@@ -154,7 +154,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         version: version.as_deref(),
         quota: run.services.launcher.quota(),
         room,
-        only_checked: run.only_checked,
+        only_checked: run.checks.is_dry_run,
     };
     let mut findings = checks::built_in(view, &run.plan, &adoption, joiner);
     if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
@@ -162,7 +162,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         let others: Vec<_> = list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
         findings.extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
     }
-    findings.extend(replace::refused(run, whole, &adoption));
+    findings.extend(replacement::check(run, whole, &adoption));
     findings.extend(peer_ports::check(&*run.services.cluster, view, ours).await);
     Ok(findings)
 }

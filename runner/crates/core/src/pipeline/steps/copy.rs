@@ -8,9 +8,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::time::Instant;
 
-pub(in crate::pipeline) use self::removal::tidy;
-
-use self::choice::{KEPT, possible, unlimited, while_loading};
 use super::check;
 use crate::cluster::{Cluster, MemberList};
 use crate::event::{CopyProgress, Event, EventKind, EventSink};
@@ -20,12 +17,11 @@ use crate::pipeline::backoff::observed;
 use crate::pipeline::findings::warn;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
-use crate::pipeline::step::{Reversible, UndoError};
+use crate::pipeline::seed::choice::{KEPT, possible, unlimited, while_loading};
+use crate::pipeline::seed::removal;
+use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{Copied, CopyError, DataDir, Failure, Identity, Seeder, Source};
 use crate::terms::{Outcome, Seed, Step};
-
-pub(super) mod choice;
-mod removal;
 
 /// Makes the copy; the undo removes it.
 pub(in crate::pipeline) struct Copy;
@@ -44,18 +40,18 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub(super) const LONG: Duration = Duration::from_secs(5);
 
 #[async_trait]
-impl Reversible for Copy {
+impl Action for Copy {
     fn name(&self) -> Step {
         Step::Copy
     }
 
     /// Whether a copy is to be made. That is only possible before the member is added: a member cannot start with a
     /// copy that was made after its add.
-    fn wanted(&self, run: &Run) -> bool {
+    fn is_wanted(&self, run: &Run) -> bool {
         let state = run.journal.state();
         let wanted = match run.plan.seed {
             Seed::Always => true,
-            Seed::Auto => run.copies == Some(true),
+            Seed::Auto => run.seed.is_chosen == Some(true),
             Seed::Never => false,
         };
         wanted && state.before.is_none() && !state.seed_failed
@@ -82,10 +78,17 @@ impl Reversible for Copy {
             Err(failure) => return Err(failure),
         };
         // Without a copy, the leader's database still needs room, which this disk may not have.
-        if began.elapsed() > LONG || run.copies == Some(false) {
+        if began.elapsed() > LONG || run.seed.is_chosen == Some(false) {
             check::again(run).await?;
         }
         Ok(summary)
+    }
+}
+
+#[async_trait]
+impl Reversible for Copy {
+    fn has_begun(&self, run: &Run) -> bool {
+        run.journal.state().copy_intended.is_some()
     }
 
     async fn undo(&self, run: &mut Run) -> Result<Option<String>, UndoError> {
@@ -99,14 +102,14 @@ impl Reversible for Copy {
                 problem.hints.iter().map(|hint| format!("{hint}; then ")).collect::<String>()
             ),
         })?;
-        run.copied = None;
+        run.seed.copy = None;
         Ok(Some(if there { "the copy is removed" } else { "no copy was left" }.to_owned()))
     }
 }
 
 /// Continues without a copy, if the plan does not require one.
 async fn given_up(run: &mut Run, failure: &Failure) -> String {
-    run.copies = Some(false);
+    run.seed.is_chosen = Some(false);
     let text = format!("the member begins without a copy: {}{}", failure.message, unlimited(run));
     warn(run, "copy-given-up", &text);
     removal::remove(run).await;
@@ -125,7 +128,7 @@ async fn age(run: &mut Run, copied: &Copied) -> u64 {
 /// uses it, and so only once: the initial data of a member that may have started is never replaced.
 pub(super) async fn used(run: &mut Run, whose: Identity) -> Result<(), Failure> {
     let Some(seeder) = run.services.seeder.clone() else { return Ok(()) };
-    let copied = run.copied.take();
+    let copied = run.seed.copy.take();
     let added = run.journal.state().added == Some(whose.member_id);
     let from_before = |copied: &Copied| copied.members.iter().all(|member| member.id != whose.member_id);
     let mut behind = 0;
@@ -182,7 +185,7 @@ async fn begins(
     }
     run.record(Record::Seeded { index: copied.index, source: copied.source })?;
     run.unless_interrupted(seeder.finish(&whose)).await?.map_err(|problem| {
-        run.seed_failed = Some(format!("the member cannot begin with its copy: {}", problem.message));
+        run.seed.failure = Some(format!("the member cannot begin with its copy: {}", problem.message));
         problem.ends(Outcome::RolledBack)
     })
 }
@@ -193,13 +196,13 @@ async fn begins(
 /// follows the copy, like the member's own add.
 async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
     let Some(seeder) = run.services.seeder.clone() else {
-        return Err(choice::no_seeder());
+        return Err(crate::pipeline::seed::choice::no_seeder());
     };
     if run.journal.state().copy_intended.is_none() {
         let data_dir = run.services.launcher.data_dir().await.map_err(Failure::launch)?;
         run.record(Record::CopyIntended { data_dir })?;
     }
-    run.copied = None;
+    run.seed.copy = None;
     let mut tried = 0;
     loop {
         let view = observed(run, Step::Copy).await?;
@@ -211,7 +214,7 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
                 let after = observed(run, Step::Copy).await?.list();
                 match disagreement(&copied, &view.list()).and_then(|_| disagreement(&copied, &after)) {
                     None => {
-                        run.copied = Some((copied.clone(), began));
+                        run.seed.copy = Some((copied.clone(), began));
                         return Ok((copied, source.name));
                     }
                     Some(moved) => CopyError { again: true, problem: crate::Problem::new(moved) },

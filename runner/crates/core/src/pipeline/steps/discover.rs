@@ -6,7 +6,7 @@ use crate::cluster::{Class, Reason};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::step::Reversible;
+use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding};
 use crate::terms::{Outcome, Severity, Step};
 
@@ -14,7 +14,7 @@ use crate::terms::{Outcome, Severity, Step};
 pub(in crate::pipeline) struct Discover;
 
 #[async_trait]
-impl Reversible for Discover {
+impl Action for Discover {
     fn name(&self) -> Step {
         Step::Discover
     }

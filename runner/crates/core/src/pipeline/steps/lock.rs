@@ -5,31 +5,40 @@ use async_trait::async_trait;
 
 use super::check;
 use crate::cluster::Class;
+use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
+use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
-use crate::pipeline::step::{Reversible, UndoError};
-use crate::pipeline::{Failure, Purpose};
+use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::terms::{Outcome, Step};
 
 /// Takes the join lock, after a wait in its queue if necessary. The undo releases it.
 pub(in crate::pipeline) struct Lock;
 
 #[async_trait]
-impl Reversible for Lock {
+impl Action for Lock {
     fn name(&self) -> Step {
         Step::Lock
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        if run.is_redundant && run.plan.purpose == Purpose::Voter {
+        if run.checks.is_redundant && run.workflow.is_join_as(Role::Voter) {
             return Ok("not needed".to_owned());
         }
         let waited = acquire(run, self.name()).await?;
         // Another run may have come and gone since the checks.
-        if waited || run.member_list().await.ok() != run.checked {
+        if waited || run.member_list().await.ok() != run.checks.members {
             check::again(run).await?;
         }
         Ok(if waited { "free after a wait" } else { "free" }.to_owned())
+    }
+}
+
+#[async_trait]
+impl Reversible for Lock {
+    /// A release is no part of the undo that the operator sees: every run ends with one.
+    fn has_begun(&self, _run: &Run) -> bool {
+        false
     }
 
     async fn undo(&self, run: &mut Run) -> Result<Option<String>, UndoError> {

@@ -34,7 +34,7 @@ impl Seen {
         let awaited = awaited(run);
         let led = self.candidate.as_ref().is_some_and(|c| c.leader.is_some()) || self.metrics.has_leader == Some(true);
         goes_on(run, reached, led, excused)?;
-        if awaited && run.moved && sent {
+        if awaited && run.seed.has_moved && sent {
             let text = "the leader has sent its whole database anyway: its log did not reach back to the copy";
             warn(run, "copy-overtaken", text);
         }
@@ -48,10 +48,10 @@ pub(super) async fn look(run: &mut Run, id: MemberId, closely: bool) -> ClusterR
     let endpoint = run.leader().await?;
     let cluster = Arc::clone(&run.services.cluster);
     let url = run.plan.client_urls.first().cloned().unwrap_or_default();
-    let mut own = std::mem::take(&mut run.own_status);
+    let mut own = std::mem::take(&mut run.member.own_status);
     let (leader, candidate, data_size) =
         tokio::join!(cluster.status(&endpoint), own.ask(&cluster, &url), run.services.launcher.data_size());
-    run.own_status = own;
+    run.member.own_status = own;
     let leader = run.noted(leader)?;
     if leader.leader != Some(leader.member_id) {
         // There is an election or a new leader: make a new observation before the next sample.

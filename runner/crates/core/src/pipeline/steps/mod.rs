@@ -1,20 +1,18 @@
-//! The steps of a run, each in its own file together with its undo.
+//! The steps, each in its own file together with its undo. The workflows put them in order.
 
-pub(super) use add_learner::AddLearner;
+pub(super) use add_learner::{AddLearner, AdoptLearner};
 pub(super) use announce::announce;
-pub(super) use backup::Backup;
-pub use backup::backup_source;
+pub(super) use backup::{BackupBeforeAdd, BackupBeforePromotion, BackupBeforeRemoval};
 pub(super) use check::{Check, CheckFor, joined};
-pub(super) use copy::{Copy, tidy};
+pub(super) use copy::Copy;
 pub(super) use discover::Discover;
 pub(super) use lock::Lock;
-pub(super) use promote::promote;
-pub(super) use remove::removal;
-pub(super) use replace::{Replace, RightBefore, replace_last};
-pub(super) use standstill::Standstill;
+pub(super) use promote::Promote;
+pub(super) use remove::{CheckRemoval, Remove};
+pub(super) use replace::{ReplaceBeforeAdd, ReplaceBeforePromotion, ReplaceLast};
 pub(super) use start_member::StartMember;
 pub(super) use sync::Sync;
-pub(super) use verify::verify;
+pub(super) use verify::Verify;
 
 mod add_learner;
 mod announce;
@@ -30,7 +28,6 @@ mod promote;
 mod remove;
 mod replace;
 mod seeded;
-mod standstill;
 mod start_member;
 mod sync;
 mod time_left;

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::look::Seen;
 use super::start_member::LOADED_AT_LEAST;
-use crate::pipeline::{JoinPlan, Purpose};
+use crate::pipeline::JoinPlan;
 
 /// The time in which a learner must catch up, before the time for the size of its database is added.
 const BUDGET_BASE: Duration = Duration::from_secs(10 * 60);
@@ -46,9 +46,10 @@ struct Signs {
 }
 
 impl Patience {
-    pub(super) fn new() -> Self {
+    /// `served` says that the learner served clients before this run.
+    pub(super) fn new(served: bool) -> Self {
         let now = Instant::now();
-        Self { started: now, moved: now, signs: Signs::default(), served: false }
+        Self { started: now, moved: now, signs: Signs::default(), served }
     }
 
     /// How long the run has waited for the learner.
@@ -83,7 +84,7 @@ impl Patience {
         let caught_up = seen.sample.lag() <= plan.gate.max_lag;
         // A learner that is to be steady for long does nothing wrong while nobody writes.
         let steady = seen.sample.lag() == 0 && seen.sample.reachable;
-        self.served |= seen.sample.reachable || plan.purpose == Purpose::Promotion;
+        self.served |= seen.sample.reachable;
         if signs != self.signs || seen.metrics.snapshot_in_flight == Some(true) || steady {
             self.signs = signs;
             self.renew();

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
@@ -14,14 +15,32 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
+use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{self, Candidate, Proof, VoterChange};
 use crate::pipeline::run::Run;
-use crate::pipeline::step::Reversible;
+use crate::pipeline::step::Action;
 use crate::terms::{Outcome, Step};
 
 /// How long a link may work only one way. A longer wait would not help: after about a minute, the
 /// learner sends over connections of its own, and looks well until the leader has noticed, too.
 const ONE_WAY_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Gives the learner its vote. There is no undo.
+pub(in crate::pipeline) struct Promote {
+    /// Do not promote once the cluster has this many voters.
+    pub(in crate::pipeline) max_voters: Option<usize>,
+}
+
+#[async_trait]
+impl Action for Promote {
+    fn name(&self) -> Step {
+        Step::Promote
+    }
+
+    async fn run(&self, run: &mut Run) -> Result<String, Failure> {
+        promote(run, self.max_voters).await
+    }
+}
 
 /// Promotes our member. Returns when etcd or the member list has confirmed that it is a voter.
 ///
@@ -29,7 +48,7 @@ const ONE_WAY_TIMEOUT: Duration = Duration::from_secs(15);
 /// neither. In a cluster with a single voter, that is an outage. So the last thing before every try is a proof: an
 /// entry is written, and the learner must be seen to apply it. The lock and the journal come before the proof, and
 /// nothing that can wait comes after it.
-pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failure> {
+async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Failure> {
     // After a failed proof the gate's whole window has to pass again, and once more after the next one.
     let mut backoff = Backoff::new(Step::Promote, run.plan.timeouts.promote + 3 * run.plan.gate.stability);
     let Some(id) = run.journal.state().member() else {
@@ -40,7 +59,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
     let mut last_missing: Option<String> = None;
     loop {
         run.check_interrupt()?;
-        match is_voter(run, id).await {
+        match is_voter(run, id, max_voters).await {
             Ok(true) => return done(run, id),
             Ok(false) => {}
             Err(Refused::Gone) => return Err(removed_by_other(id)),
@@ -89,7 +108,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
             }
             Ok(Proof::Missing { reason } | Proof::OneWay { reason } | Proof::Refused { reason }) => {
                 // The steady period before this has ended, and the leader may be another one.
-                (run.window, run.view) = (Window::default(), None);
+                (run.member.window, run.view) = (Window::default(), None);
                 backoff.wait(run, last_missing.insert(reason)).await?;
                 continue;
             }
@@ -99,7 +118,7 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
             }
         };
         run.check_interrupt()?;
-        run.promotion_sent = true;
+        run.member.promotion_sent = true;
         let answer = run.services.cluster.promote(&endpoint, id).await;
         match run.noted(answer) {
             Ok(()) => return done(run, id),
@@ -119,8 +138,8 @@ pub(in crate::pipeline) async fn promote(run: &mut Run) -> Result<String, Failur
 /// come here for the first time.
 pub(super) async fn approved_again(run: &mut Run) -> Result<(), Failure> {
     check::again(run).await?;
-    run.window = Window::default();
-    Sync.run(run).await.map(drop)
+    run.member.window = Window::default();
+    Sync(Role::Voter).run(run).await.map(drop)
 }
 
 /// Proves that the cluster works with our member as a voter.
@@ -138,11 +157,11 @@ enum Refused {
     Unknown(crate::cluster::ClusterError),
 }
 
-async fn is_voter(run: &mut Run, id: MemberId) -> Result<bool, Refused> {
+async fn is_voter(run: &mut Run, id: MemberId, max_voters: Option<usize>) -> Result<bool, Refused> {
     match run.member_list().await {
         Ok(list) => {
             let (votes, voters) = (list.get(id).map(Member::voter).ok_or(Refused::Gone)?, list.voters().count());
-            let enough = !votes && run.plan.most_voters.is_some_and(|most| voters >= most);
+            let enough = !votes && max_voters.is_some_and(|most| voters >= most);
             if enough { Err(Refused::Enough(voters)) } else { Ok(votes) }
         }
         Err(error) => Err(Refused::Unknown(error)),
@@ -153,11 +172,11 @@ async fn is_voter(run: &mut Run, id: MemberId) -> Result<bool, Refused> {
 async fn not_steady(run: &mut Run, id: MemberId) -> Result<Option<String>, Failure> {
     let seen = look_again(run, id, false).await.map_err(|e| Failure::cluster("cannot follow the learner's progress", &e))?;
     let Some(seen) = seen else {
-        run.window = Window::default();
+        run.member.window = Window::default();
         return Ok(Some("the leader does not answer".to_owned()));
     };
-    run.window.push(seen.sample, &run.plan.gate);
-    Ok(match run.window.judge(&run.plan.gate) {
+    run.member.window.push(seen.sample, &run.plan.gate);
+    Ok(match run.member.window.judge(&run.plan.gate) {
         GateDecision::Open => None,
         GateDecision::Closed { reason } => Some(reason),
     })

@@ -6,13 +6,13 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::copy::choice::{LARGEST, proved};
-use super::standstill::Standstill;
 use crate::cluster::{MemberId, MemberView, Result as ClusterResult, View};
 use crate::event::EventKind;
 use crate::human;
 use crate::pipeline::findings::warn;
 use crate::pipeline::run::Run;
+use crate::pipeline::seed::choice::{LARGEST, proved};
+use crate::pipeline::seed::standstill::Standstill;
 use crate::pipeline::{Comparison, DataDir, Failure};
 use crate::terms::{Outcome, Step};
 
@@ -35,28 +35,28 @@ const UNANSWERED: Duration = Duration::from_secs(2);
 /// without a copy. Never fails once its promotion was requested.
 pub(super) fn goes_on(run: &mut Run, reached: Option<u64>, led: bool, excused: bool) -> Result<(), Failure> {
     let state = run.journal.state();
-    let Some((index, _)) = state.seeded.filter(|_| !run.moved) else { return Ok(()) };
+    let Some((index, _)) = state.seeded.filter(|_| !run.seed.has_moved) else { return Ok(()) };
     // The member's own add comes after everything in the copy, so there is always a further entry. A member whose copy
     // does not fit never learns that it is committed.
-    run.moved = reached.is_some_and(|reached| reached > index);
-    if run.moved || reached.is_none() || excused || state.promote_intended {
-        run.still = None;
+    run.seed.has_moved = reached.is_some_and(|reached| reached > index);
+    if run.seed.has_moved || reached.is_none() || excused || state.promote_intended {
+        run.seed.standstill = None;
         return Ok(());
     }
     let now = Instant::now();
-    let still = run.still.get_or_insert_with(|| Standstill::begin(now));
+    let still = run.seed.standstill.get_or_insert_with(|| Standstill::begin(now));
     still.look(now, led);
     let Some(lasted) = still.too_long(run.services.launcher.election_timeout()) else { return Ok(()) };
     let seconds = lasted.as_secs_f64();
     let text = format!("the member makes no progress beyond its copy: it has been at entry {index} for {seconds:.1} s");
-    run.seed_failed = Some(text.clone());
+    run.seed.failure = Some(text.clone());
     Err(Failure::new(Outcome::RolledBack, text))
 }
 
 /// Whether the member started with a copy and was not seen to make progress beyond it yet, so that it needs a closer
 /// look.
 pub(super) fn awaited(run: &Run) -> bool {
-    run.journal.state().seeded.is_some() && !run.moved
+    run.journal.state().seeded.is_some() && !run.seed.has_moved
 }
 
 /// The result of a comparison, and how long it took.
@@ -85,13 +85,13 @@ impl Comparing {
         // etcd may compare the data too, but then it skips each voter that is slow or was compacted since the copy
         // (`server/etcdserver/corrupt.go`), and does not say so.
         if !copied || state.seed_failed {
-            run.compared = true;
+            run.seed.is_compared = true;
         }
-        if run.compared || self.asked.is_some() || self.again.is_some_and(|at| Instant::now() < at) {
+        if run.seed.is_compared || self.asked.is_some() || self.again.is_some_and(|at| Instant::now() < at) {
             return;
         }
         let Some(seeder) = run.services.seeder.clone() else {
-            run.compared = true;
+            run.seed.is_compared = true;
             return;
         };
         // After an election there is none; the next sample brings a new one.
@@ -153,11 +153,11 @@ impl Comparing {
         if self.asked.as_ref().is_some_and(|(_, task)| task.is_finished()) {
             self.answered_within(Duration::ZERO).await;
         }
-        let Some((answer, duration)) = self.answer.take() else { return Ok(run.compared) };
+        let Some((answer, duration)) = self.answer.take() else { return Ok(run.seed.is_compared) };
         let name = self.asked.take().map(|(name, _)| name).unwrap_or_default();
         match answer {
             Ok(Comparison::Same { revision }) => {
-                run.compared = true;
+                run.seed.is_compared = true;
                 self.same = Some((name.clone(), duration));
                 run.emit(EventKind::DataCompared { with: name, revision, duration });
             }
@@ -172,7 +172,7 @@ impl Comparing {
             Ok(Comparison::Later(why)) => self.later(run, &name, &why),
             Err(error) => self.later(run, &name, &error.to_string()),
         }
-        Ok(run.compared)
+        Ok(run.seed.is_compared)
     }
 }
 
@@ -198,7 +198,7 @@ fn others(view: &View, source: Option<MemberId>, db_size: u64) -> Result<Vec<(St
 
 /// Continues without a comparison, and reports that.
 fn uncompared(run: &mut Run, name: &str, why: &str) {
-    run.compared = true;
+    run.seed.is_compared = true;
     let text = format!(
         "the member's data was not compared with that of {name}: {why}; etcd compares it when the member is next started, unless its \
          InitialCorruptCheck is off"
@@ -221,8 +221,8 @@ fn differs(name: &str, revision: i64) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use super::super::copy::choice::tests::{view, voter};
     use super::*;
+    use crate::pipeline::seed::choice::tests::{view, voter};
 
     #[test]
     fn whoever_was_not_copied_from_is_compared_with_and_a_follower_before_the_leader() {

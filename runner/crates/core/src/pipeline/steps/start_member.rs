@@ -18,8 +18,8 @@ use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
-use crate::pipeline::step::{Reversible, UndoError};
-use crate::pipeline::{DataDir, Discard, Failure, Guarded, Identity, MemberSpec, Purpose, Running};
+use crate::pipeline::step::{Action, Reversible, UndoError};
+use crate::pipeline::{DataDir, Discard, Failure, Guarded, Identity, MemberSpec, Running};
 use crate::terms::{Outcome, Step};
 
 /// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
@@ -33,13 +33,9 @@ const REFUSED: Duration = Duration::from_millis(20);
 pub(in crate::pipeline) struct StartMember;
 
 #[async_trait]
-impl Reversible for StartMember {
+impl Action for StartMember {
     fn name(&self) -> Step {
         Step::StartMember
-    }
-
-    fn wanted(&self, run: &Run) -> bool {
-        run.plan.purpose != Purpose::Promotion
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
@@ -76,7 +72,7 @@ impl Reversible for StartMember {
                     backoff.prolong(Instant::now() + run.plan.timeouts.start + loading(run));
                 }
                 if !others_start {
-                    run.first_start = !member.started();
+                    run.member.is_first_start = !member.started();
                     start(run, &spec).await?;
                 }
                 handed_over = true;
@@ -130,7 +126,10 @@ impl Reversible for StartMember {
             }
         }
     }
+}
 
+#[async_trait]
+impl Reversible for StartMember {
     async fn undo(&self, run: &mut Run) -> Result<Option<String>, UndoError> {
         let state = run.journal.state();
         if !state.start_intended {
@@ -138,7 +137,7 @@ impl Reversible for StartMember {
         }
         let (ours, keep) = (state.added.is_some(), state.promote_intended || state.promoted);
         let (adopted, asked, ran) = (state.adopted.is_some(), state.promote_intended, state.was_running);
-        if asked && run.adopted_stays && !ran {
+        if asked && run.add.adopted_stays && !ran {
             let text =
                 "the member, which existed before but was not running, keeps running: its promotion may still take effect";
             return Ok(Some(leave(run, text.to_owned())));
@@ -185,12 +184,12 @@ fn failed(error: Problem) -> UndoError {
 /// Notes for the final message that something was left as it is because it is not ours. Returns the summary.
 fn leave(run: &mut Run, theirs: String) -> String {
     let text = format!("left as it is: {theirs}");
-    run.left.push(theirs);
+    run.reports.left_on_node.push(theirs);
     text
 }
 
 async fn start(run: &mut Run, spec: &MemberSpec) -> Result<(), Failure> {
-    run.member_started = Some(Instant::now());
+    run.member.started_at = Some(Instant::now());
     run.unless_interrupted(run.services.launcher.start(spec)).await?.map(drop).map_err(Failure::launch)
 }
 

@@ -8,7 +8,6 @@ use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
 use super::approval::{self, Answered};
-use super::copy::choice::LARGEST;
 use super::look::{Seen, look};
 use super::patience::{PUBLISHES_AGAIN, Patience, etcds_wait};
 use super::seeded::{Comparing, awaited, goes_on};
@@ -19,14 +18,16 @@ use crate::event::{EventKind, Progress};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::warn;
 use crate::pipeline::gate::{GateDecision, Window};
+use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
-use crate::pipeline::step::Reversible;
-use crate::pipeline::{Failure, Purpose, Running};
+use crate::pipeline::seed::choice::LARGEST;
+use crate::pipeline::step::Action;
+use crate::pipeline::{Failure, Running};
 use crate::terms::{Outcome, SilentLearner, Step};
 
-/// Waits until the learner may be promoted. There is nothing to undo.
-pub(in crate::pipeline) struct Sync;
+/// Waits until the learner is ready for this role. There is nothing to undo.
+pub(in crate::pipeline) struct Sync(pub(in crate::pipeline) Role);
 
 /// The shortest time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_millis(100);
@@ -54,7 +55,7 @@ const RELOADED: f64 = 100e6;
 const LONG_TO_LOAD: u64 = 100_000_000;
 
 #[async_trait]
-impl Reversible for Sync {
+impl Action for Sync {
     fn name(&self) -> Step {
         Step::Sync
     }
@@ -80,7 +81,7 @@ impl Reversible for Sync {
             };
             watch.troubled.renew();
             if watch.unknown.take().is_some_and(|since| since.elapsed() > UNKNOWN.min(run.plan.gate.stability)) {
-                run.window = Window::default();
+                run.member.window = Window::default();
             }
             watch.tell_lost_lock(run);
             if seen.candidate.as_ref().is_some_and(|c| !c.learner) && voter(run, id).await? {
@@ -94,14 +95,14 @@ impl Reversible for Sync {
                 watch.comparing.begin(run, seen.leader.db_size);
             }
             let compared = watch.comparing.settled(run).await?;
-            run.window.push(seen.sample, &run.plan.gate);
-            match run.window.judge(&run.plan.gate) {
+            run.member.window.push(seen.sample, &run.plan.gate);
+            match run.member.window.judge(&run.plan.gate) {
                 GateDecision::Open if !compared => watch.wait_for_comparison(run).await?,
                 // During a comparison the member reads all of its data, and answers hardly any requests. That is
                 // neither a stall nor a reason to restart it.
                 GateDecision::Closed { .. } if watch.comparing.under_way() => watch.wait_for_comparison(run).await?,
                 // The plugins decide on promotions.
-                GateDecision::Open if run.plan.purpose == Purpose::Standby => return Ok(watch.summary(lag)),
+                GateDecision::Open if self.0 == Role::Standby => return Ok(watch.summary(lag)),
                 GateDecision::Open => {
                     let asked = Instant::now();
                     match ask(run, id, &mut watch).await? {
@@ -118,7 +119,7 @@ impl Reversible for Sync {
                     let comes = seen.metrics.snapshot_in_flight == Some(true) && !awaited(run);
                     let long = watch.patience.waited() > LONG || (comes && watch.left.is_some_and(|left| left > LONG));
                     let far = long && lag > run.plan.gate.max_lag.saturating_mul(20);
-                    let near = run.window.next_sample(&run.plan.gate);
+                    let near = run.member.window.next_sample(&run.plan.gate);
                     let near = if watch.closed.is_some() { near.min(OVERLOOKED) } else { near };
                     run.pause(if far { FAR_INTERVAL } else { near }).await?;
                 }
@@ -190,7 +191,7 @@ struct Watch {
 impl Watch {
     fn new(run: &Run) -> Self {
         Self {
-            patience: Patience::new(),
+            patience: Patience::new(run.workflow.is_promotion()),
             troubled: Backoff::new(Step::Sync, run.plan.timeouts.stall),
             unknown: None,
             unseen: Backoff::new(Step::Sync, run.plan.timeouts.stall),
@@ -289,7 +290,7 @@ impl Watch {
             return;
         };
         let (now, election) = (Instant::now(), run.services.launcher.election_timeout());
-        let first = run.first_start && age < PUBLISHES_AGAIN;
+        let first = run.member.is_first_start && age < PUBLISHES_AGAIN;
         let overlooked = first && seen.metrics.proposals_pending.is_some();
         let grace = if overlooked { OVERLOOKED } else { GRACE.max(election / 4) };
         if now - *self.closed.get_or_insert(now) < grace {
@@ -398,7 +399,7 @@ impl Watch {
 
 /// Returns how long the member that this run has started has been running, or `None` if this run has not started it.
 async fn age(run: &Run) -> Option<Duration> {
-    let handed_over = run.member_started?.elapsed();
+    let handed_over = run.member.started_at?.elapsed();
     // The kubelet starts it later.
     Some(run.services.launcher.age().await.unwrap_or(handed_over))
 }

@@ -2,16 +2,32 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use futures::future::join_all;
 
 use crate::cluster::{MemberId, MemberView, View};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
+use crate::pipeline::step::Action;
 use crate::terms::{Outcome, Step};
 
-/// Waits until all healthy voters agree. There is no undo: for a voter, the step can only be repeated.
-pub(in crate::pipeline) async fn verify(run: &mut Run) -> Result<String, Failure> {
+/// Verifies the new voter. There is no undo: for a voter, the step can only be repeated.
+pub(in crate::pipeline) struct Verify;
+
+#[async_trait]
+impl Action for Verify {
+    fn name(&self) -> Step {
+        Step::Verify
+    }
+
+    async fn run(&self, run: &mut Run) -> Result<String, Failure> {
+        verify(run).await
+    }
+}
+
+/// Waits until all healthy voters agree.
+async fn verify(run: &mut Run) -> Result<String, Failure> {
     let mut backoff = Backoff::new(Step::Verify, run.plan.timeouts.verify);
     loop {
         run.check_interrupt()?;
@@ -26,7 +42,7 @@ pub(in crate::pipeline) async fn verify(run: &mut Run) -> Result<String, Failure
             Err(error) => format!("cannot read the cluster: {error}"),
         };
         backoff.wait(run, &reason).await.map_err(|failure| match failure.outcome {
-            Outcome::TimedOut => unverified(&failure.message),
+            Outcome::TimedOut => unverified(run, &failure.message),
             _ => failure,
         })?;
     }
@@ -82,15 +98,18 @@ async fn disagreement(run: &Run, view: &Arc<View>, id: MemberId) -> Option<Strin
 
 fn gone(run: &Run) -> Failure {
     let id = run.journal.state().member().map(|id| id.to_string()).unwrap_or_default();
-    Failure::new(Outcome::Stuck, format!("member {id} was promoted but is no longer in the member list")).hint(
-        "another operator or tool removed it: find out which before joining again; `runner rollback` moves its data aside and closes the \
-         run",
+    run.offer_recovery(
+        Failure::new(Outcome::Stuck, format!("member {id} was promoted but is no longer in the member list")),
+        "another operator or tool removed it: find out which before joining again; `runner rollback` moves \
+         its data aside and closes the run",
     )
 }
 
 /// Returns the failure for a voter that could not be verified.
-pub(in crate::pipeline) fn unverified(reason: &str) -> Failure {
-    Failure::new(Outcome::Stuck, format!("the member is a voter, but could not be verified: {reason}"))
-        .hint("runner does not remove a voter; if it is not running, start it with `runner start`; after fixing the cause, verify it with \
-               `runner resume`")
+fn unverified(run: &Run, reason: &str) -> Failure {
+    run.offer_recovery(
+        Failure::new(Outcome::Stuck, format!("the member is a voter, but could not be verified: {reason}")),
+        "runner does not remove a voter; if it is not running, start it with `runner start`; after fixing \
+         the cause, verify it with `runner resume`",
+    )
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::{Source, Tell};
 use crate::Problem;
+use crate::pipeline::{Source, Tell};
 
 /// Keeps backups of the cluster's database.
 #[async_trait]

@@ -27,12 +27,12 @@ pub(in crate::pipeline) struct Standstill {
 
 impl Standstill {
     /// Begins with the first look that shows the member at the end of its copy.
-    pub(super) fn begin(now: Instant) -> Self {
+    pub(in crate::pipeline) fn begin(now: Instant) -> Self {
         Self { looked: now, lasted: Duration::ZERO, led: Duration::ZERO }
     }
 
     /// Adds another look that shows the member in the same place. `led` says whether it hears from a leader.
-    pub(super) fn look(&mut self, now: Instant, led: bool) {
+    pub(in crate::pipeline) fn look(&mut self, now: Instant, led: bool) {
         let counted = (now - self.looked).min(COUNTED);
         self.looked = now;
         self.lasted += counted;
@@ -40,7 +40,7 @@ impl Standstill {
     }
 
     /// Returns how long the member has stood still, if that is too long for a copy that fits.
-    pub(super) fn too_long(&self, election_timeout: Duration) -> Option<Duration> {
+    pub(in crate::pipeline) fn too_long(&self, election_timeout: Duration) -> Option<Duration> {
         let over = self.lasted >= LIMIT.max(2 * election_timeout) || self.led >= LIMIT_LED.max(election_timeout);
         over.then_some(self.lasted)
     }

@@ -7,8 +7,8 @@ use async_trait::async_trait;
 use tokio::time::sleep;
 
 use super::selection::{FRESH, LeftAlone, Selection};
-use super::{Finding, Newcomer, Platform};
 use crate::cluster::{Member, View};
+use crate::pipeline::{Finding, Newcomer, Platform};
 
 /// The consent of the learner's Node, and of that of the voter that makes way. As a run's [`Platform`], it reads them once
 /// more right before the members change.

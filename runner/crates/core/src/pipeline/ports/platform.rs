@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 
-use super::{Finding, Newcomer};
 use crate::cluster::View;
+use crate::pipeline::{Finding, Newcomer};
 
 /// The platform that the members run on. Its calls never fail: whatever goes wrong becomes a finding. Every answer
 /// comes within seconds. So only a finding that is an error, or an objection, can refuse a join, and a rollback never

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::Identity;
 use crate::Problem;
 use crate::cluster::{Member, MemberId, Result as ClusterResult};
+use crate::pipeline::Identity;
 
 /// A member whose database is copied.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use crate::terms::{Outcome, Seed, Severity};
 
 /// How many entries a leader keeps behind its own snapshot (`DefaultSnapshotCatchUpEntries`,
 /// server/etcdserver/server.go).
-pub(super) const KEPT: u64 = 5_000;
+pub(in crate::pipeline) const KEPT: u64 = 5_000;
 
 /// How many entries a follower may be behind to be preferred to the leader: more than are written between two questions.
 const FOLLOWS: u64 = 200;
@@ -27,7 +27,7 @@ const PROVED: [Version; 2] = [Version { major: 3, minor: 6, patch: 4 }, Version 
 /// The largest database that a voter is asked to read, in bytes. What it has not read for a while takes much longer than
 /// what it has: of 3.7.3 with 1 KiB values on two cores, the first comparison of 363 MB took 0.3 s, of 702 MB 1.7 s, and of
 /// 1.4 GB 9 s or more, and the second one of 1.4 GB 0.9 s. Clients of such a voter gave up (`cargo xtask bench`).
-pub(in crate::pipeline::steps) const LARGEST: u64 = 512 << 20;
+pub(in crate::pipeline) const LARGEST: u64 = 512 << 20;
 
 /// The assumed rate of a copy in bytes per second, before any data has arrived: slightly less than a network of
 /// 1 Gbit/s transfers.
@@ -46,7 +46,7 @@ const LONGEST: Duration = Duration::from_secs(2);
 const FEW: u64 = 10;
 
 /// What the checks have decided about a copy so far.
-pub(in crate::pipeline::steps) enum Choice {
+pub(in crate::pipeline) enum Choice {
     /// There is nothing to decide, or no longer. There may be something to report.
     Settled(Option<Finding>),
     /// No copy is made, for this reason.
@@ -56,7 +56,7 @@ pub(in crate::pipeline::steps) enum Choice {
 }
 
 /// Counts the cluster's writes.
-pub(in crate::pipeline::steps) struct Counting {
+pub(in crate::pipeline) struct Counting {
     source: Source,
     /// The expected time for copying and loading the database.
     takes: Duration,
@@ -72,9 +72,9 @@ impl Choice {
     /// # Errors
     ///
     /// Fails if the member cannot start with a copy although the plan requires one.
-    pub(in crate::pipeline::steps) async fn begin(run: &mut Run, view: &View) -> Result<Self, Failure> {
+    pub(in crate::pipeline) async fn begin(run: &mut Run, view: &View) -> Result<Self, Failure> {
         let state = run.journal.state();
-        let settled = run.copies.is_some() || run.copied.is_some() || state.before.is_some() || state.seed_failed;
+        let settled = run.seed.is_chosen.is_some() || run.seed.copy.is_some() || state.before.is_some() || state.seed_failed;
         // A member that is already in the list cannot start with a copy, or has already done so.
         if run.plan.seed == Seed::Never || settled || !matches!(run.adoption(&view.list()).await?, Adoption::Fresh) {
             return Ok(Self::Settled(None));
@@ -108,13 +108,13 @@ impl Choice {
 
     /// Waits until enough writes were counted, and decides. Returns the decision with its reason, or `None` if there
     /// was nothing to decide.
-    pub(in crate::pipeline::steps) async fn end(self, run: &mut Run) -> Result<Option<Finding>, Failure> {
+    pub(in crate::pipeline) async fn end(self, run: &mut Run) -> Result<Option<Finding>, Failure> {
         let (copies, message) = match self {
             Self::Settled(finding) => return Ok(finding),
             Self::Without(why) => (false, format!("the member begins without a copy: {why}")),
             Self::Counting(counting) => counting.end(run).await?,
         };
-        run.copies = Some(copies);
+        run.seed.is_chosen = Some(copies);
         let unlimited = if copies { "" } else { unlimited(run) };
         Ok(Some(Finding {
             severity: if unlimited.is_empty() { Severity::Info } else { Severity::Warning },
@@ -132,13 +132,11 @@ impl Counting {
         if let Some(why) = read_by_all(run.services.launcher.etcd_compares(), source.db_size) {
             return Err(Failure::new(Outcome::CheckRefused, why));
         }
-        if let Some(old) = run.plan.replaces.as_ref().filter(|_| run.services.launcher.etcd_compares())
-            && old.member.has_peer_urls(&run.plan.peer_urls)
+        if let Some(old) = run.workflow.leaving_member().filter(|_| run.services.launcher.etcd_compares())
+            && old.has_peer_urls(&run.plan.peer_urls)
         {
-            let why = format!(
-                "a copy would list {} at this node's address, and etcd would wait for it at its start",
-                old.member.label()
-            );
+            let why =
+                format!("a copy would list {} at this node's address, and etcd would wait for it at its start", old.label());
             return Err(Failure::new(Outcome::CheckRefused, why));
         }
         let index = log_end(run, &source).await?;
@@ -168,7 +166,7 @@ fn read_by_all(etcd_compares: bool, db_size: u64) -> Option<String> {
 
 /// Returns what to add to the message that no copy is made, if the operator has limited the copy's rate: nothing limits
 /// the leader. Otherwise empty.
-pub(super) fn unlimited(run: &Run) -> &'static str {
+pub(in crate::pipeline) fn unlimited(run: &Run) -> &'static str {
     match run.services.seeder.as_ref().and_then(|seeder| seeder.rate()) {
         Some(_) => "; the leader sends its whole database instead, and --copy-rate does not limit that",
         None => "",
@@ -195,7 +193,7 @@ async fn ready(run: &Run, view: &View) -> Result<(Source, Duration), Failure> {
 
 /// Estimates how many entries are written while a member loads this many bytes, if `written` entries were written in
 /// the time `counted`.
-pub(super) fn while_loading(bytes: u64, written: u64, counted: Duration) -> u64 {
+pub(in crate::pipeline) fn while_loading(bytes: u64, written: u64, counted: Duration) -> u64 {
     (written as f64 * bytes as f64 / LOAD_RATE as f64 / counted.as_secs_f64().max(f64::MIN_POSITIVE)) as u64
 }
 
@@ -226,7 +224,7 @@ fn weigh(source: &Source, takes: Duration, written: u64, counted: Duration) -> (
 }
 
 /// Returns the failure for a run that has no seeder.
-pub(super) fn no_seeder() -> Failure {
+pub(in crate::pipeline) fn no_seeder() -> Failure {
     Failure::new(
         Outcome::BadInput,
         "a member that runner does not start itself (--launcher external), or with its log elsewhere (--wal-dir), cannot begin \
@@ -235,7 +233,7 @@ pub(super) fn no_seeder() -> Failure {
 }
 
 /// Returns the member to copy from. Fails if the state of the cluster or the versions do not permit a copy.
-pub(super) fn possible(run: &Run, view: &View, tried: usize) -> Result<Source, Failure> {
+pub(in crate::pipeline) fn possible(run: &Run, view: &View, tried: usize) -> Result<Source, Failure> {
     suitable(view, run.services.launcher.version().as_deref())?;
     source(&run.staying(view), tried).ok_or_else(|| {
         Failure::new(Outcome::CheckRefused, "there is no healthy voter without an alarm to copy from")
@@ -244,7 +242,7 @@ pub(super) fn possible(run: &Run, view: &View, tried: usize) -> Result<Source, F
 }
 
 /// Whether members of this version may start with a copy.
-pub(in crate::pipeline::steps) fn proved(version: Option<String>) -> bool {
+pub(in crate::pipeline) fn proved(version: Option<String>) -> bool {
     version.and_then(|version| Version::parse(&version)).is_some_and(is_proved)
 }
 
@@ -289,7 +287,7 @@ fn source(view: &View, tried: usize) -> Option<Source> {
 
 /// Returns the healthy voters, the best one to copy from first, and whether each has an alarm. Followers come before the leader,
 /// because every write waits for that, except those that are catching up.
-pub(in crate::pipeline::steps) fn sources(view: &View) -> Vec<(Source, bool)> {
+pub(in crate::pipeline) fn sources(view: &View) -> Vec<(Source, bool)> {
     // An alarm without a member is about a member that etcd cannot identify.
     let alarmed = |id: MemberId| view.alarms.iter().any(|alarm| alarm.member == id || alarm.member == MemberId(0));
     let healthy = view.voters().filter(|voter| voter.healthy());
@@ -307,7 +305,7 @@ pub(in crate::pipeline::steps) fn sources(view: &View) -> Vec<(Source, bool)> {
 }
 
 #[cfg(test)]
-pub(in crate::pipeline::steps) mod tests {
+pub(in crate::pipeline) mod tests {
     use super::*;
     use crate::cluster::{Alarm, AlarmKind, Member, MemberStatus, MemberView};
 
@@ -317,7 +315,7 @@ pub(in crate::pipeline::steps) mod tests {
     }
 
     /// Returns a healthy voter. The size of its database in bytes is its id.
-    pub(in crate::pipeline::steps) fn voter(id: u64, version: &str) -> MemberView {
+    pub(in crate::pipeline) fn voter(id: u64, version: &str) -> MemberView {
         let status = MemberStatus {
             cluster_id: 1,
             member_id: MemberId(id),
@@ -336,7 +334,7 @@ pub(in crate::pipeline::steps) mod tests {
     }
 
     /// Returns an observation in which member 1 is the leader.
-    pub(in crate::pipeline::steps) fn view(members: Vec<MemberView>) -> View {
+    pub(in crate::pipeline) fn view(members: Vec<MemberView>) -> View {
         let observed_at = crate::clock::now();
         View { cluster_id: 1, members, leader: Some(MemberId(1)), alarms: Vec::new(), observed_at, silent: Vec::new() }
     }

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{Backups, JoinLock, Launcher, Platform, PolicyEngine, Seeder};
 use crate::cluster::Cluster;
 use crate::event::EventSink;
+use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, Seeder};
 
 /// Everything outside the pipeline that a run uses.
 #[derive(Clone)]

@@ -7,10 +7,10 @@ use async_trait::async_trait;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::Waiver;
 use crate::Problem;
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
+use crate::pipeline::Waiver;
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
 
 /// The joining member, as planned.

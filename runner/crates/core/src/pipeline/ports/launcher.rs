@@ -7,9 +7,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use super::Finding;
 use crate::Problem;
 use crate::cluster::{Member, MemberId};
+use crate::pipeline::Finding;
 
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
 pub const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);

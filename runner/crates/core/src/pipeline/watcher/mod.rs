@@ -12,15 +12,23 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+pub use self::consent::Consent;
+pub use self::selection::NodeSource;
+pub use self::selector::{NodeMetadata, Selector};
+
+use self::selection::{FRESH, LeftAlone, STALE, Selection};
 use super::absent::Presence;
 use super::quiet::{self, Quiet};
 use super::removal::makes_way;
-use super::selection::{FRESH, LeftAlone, STALE, Selection};
 use super::versions::find_untested;
-use super::{Absent, Consent, JoinLock, NodeSource, Selector};
+use super::{Absent, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
 use crate::human;
+
+mod consent;
+mod selection;
+mod selector;
 
 /// The pause between two looks while no learner can get a vote.
 const IDLE: Duration = Duration::from_millis(250);

@@ -5,7 +5,7 @@ use crate::pipeline::run::Run;
 
 /// Removes a copy that will not be used. A failure is only reported, because the removal is tried again before the
 /// member starts, and once it is a voter.
-pub(super) async fn remove(run: &mut Run) {
+pub(in crate::pipeline) async fn remove(run: &mut Run) {
     if let Some(seeder) = run.services.seeder.clone()
         && let Err(problem) = seeder.discard(false).await
     {

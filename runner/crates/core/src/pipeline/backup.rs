@@ -1,0 +1,107 @@
+//! The backup that a policy may ask for before the members change. The steps and the checks use it.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::adoption::Adoption;
+use super::backoff::observed;
+use super::plan::workflow::{RemovalCondition, Role, Workflow};
+use super::run::Run;
+use super::seed::choice::sources;
+use super::{Failure, Source};
+use crate::cluster::View;
+use crate::event::{Event, EventKind};
+use crate::human;
+use crate::terms::{Outcome, Step};
+
+/// The time between two reports of progress.
+const TELL_EVERY: Duration = Duration::from_secs(2);
+/// A backup that this run has made so recently is new enough for any policy.
+const SHORT_WAIT: Duration = Duration::from_secs(60);
+
+/// Whether this run has yet to change the members, and the policy asks for a backup before that.
+pub(super) fn is_due(run: &Run) -> bool {
+    let state = run.journal.state();
+    run.services.backups.is_some()
+        && match run.workflow {
+            Workflow::Join { role: Role::Standby, .. } if run.checks.is_redundant => false,
+            Workflow::Join { .. } => state.member().is_none() && !state.replace_intended,
+            Workflow::Promote { .. } => true,
+            // A learner that never ran has no data and no vote, and a watcher that tries again and
+            // again would replace the useful backups.
+            Workflow::Remove { condition, .. } => condition != RemovalCondition::StillAbsent,
+        }
+}
+
+/// Whether there is nothing to change, because the run's member votes already.
+async fn has_nothing_to_change(run: &Run, view: &View) -> Result<bool, Failure> {
+    Ok(match run.workflow {
+        Workflow::Remove { .. } => false,
+        _ => matches!(run.adoption(&view.list()).await?, Adoption::Voter(_)),
+    })
+}
+
+/// Checks whether the backup can be made, if there is to be one and this run has not made it yet.
+pub(super) async fn preflight(run: &Run, view: &View) -> Result<(), Failure> {
+    let Some(backups) = run.services.backups.as_ref().filter(|_| is_due(run) && run.backed_up.is_none()) else {
+        return Ok(());
+    };
+    if has_nothing_to_change(run, view).await? {
+        return Ok(());
+    }
+    let ready = run.unless_interrupted(backups.preflight(view.cluster_id, &source(run, view)?)).await?;
+    ready.map_err(|problem| problem.ends(Outcome::CheckRefused))
+}
+
+/// Makes another backup if a wait has made this run's last one too old. Not for a promotion: its backup comes last, and after a
+/// long one the learner has to be steady anew, but not another backup made.
+pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
+    let is_old = run.backed_up.is_some_and(|at| at.elapsed() > SHORT_WAIT);
+    if is_old && is_due(run) && !run.workflow.is_promotion() {
+        take(run).await?;
+    }
+    Ok(())
+}
+
+fn source(run: &Run, view: &View) -> Result<Source, Failure> {
+    let best = backup_source(&run.staying(view));
+    best.ok_or_else(|| Failure::new(Outcome::CheckRefused, "no voter is healthy, so the database cannot be backed up"))
+}
+
+/// Returns the voter whose database is best saved, or `None` if none is healthy. One with an alarm is the last choice: its data
+/// may be damaged, or it may be full.
+pub fn backup_source(view: &View) -> Option<Source> {
+    // Of equal ones, this is the first.
+    sources(view).into_iter().min_by_key(|(_, alarmed)| *alarmed).map(|(source, _)| source)
+}
+
+/// Makes the backup, unless there is a new one. Returns a summary.
+pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
+    let Some(backups) = run.services.backups.clone() else { return Ok("none".to_owned()) };
+    let view = observed(run, Step::Backup).await?;
+    if has_nothing_to_change(run, &view).await? {
+        return Ok("none is made: the member is a voter already".to_owned());
+    }
+    let (source, sink, told) = (source(run, &view)?, Arc::clone(&run.services.sink), Mutex::new(Instant::now()));
+    let tell = |bytes, all| {
+        let mut told = told.lock().unwrap_or_else(PoisonError::into_inner);
+        if told.elapsed() >= TELL_EVERY {
+            *told = Instant::now();
+            let reason = format!("saved {} from {}", human::bytes_of(bytes, all), source.name);
+            sink.emit(Event::now(EventKind::Waiting { step: Step::Backup, reason, left: None }));
+        }
+    };
+    let made = run.unless_interrupted(backups.make(view.cluster_id, &source, &tell)).await?;
+    let made = made.map_err(|problem| {
+        let message = format!("the policy asks for a backup before the members change: {}", problem.message);
+        crate::Problem { message, ..problem }.ends(Outcome::CheckRefused)
+    })?;
+    run.backed_up = Some(Instant::now());
+    let (size, file) = (human::bytes(made.bytes), made.file.display());
+    Ok(match made.age {
+        Some(age) => format!("{file} ({size}) is only {} old", human::duration(age)),
+        None => format!("{size} from {} in {file}", source.name),
+    })
+}

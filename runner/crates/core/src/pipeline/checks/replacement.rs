@@ -1,0 +1,72 @@
+//! Refuses a replacement that would cost the cluster a member and give it none.
+
+use crate::Problem;
+use crate::cluster::{Member, View};
+use crate::pipeline::Finding;
+use crate::pipeline::adoption::Adoption;
+use crate::pipeline::plan::workflow::{Replacement, Workflow};
+use crate::pipeline::run::Run;
+use crate::terms::Severity;
+
+/// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
+/// has no room for the new one.
+pub(in crate::pipeline) fn check(run: &Run, view: &View, adoption: &Adoption) -> Option<Finding> {
+    let old = run.workflow.leaving_member()?;
+    let state = run.journal.state();
+    if state.replace_intended || state.member().is_some() {
+        return None;
+    }
+
+    let (code, problem) = match (&run.workflow, adoption) {
+        (Workflow::Promote { .. }, Adoption::Voter(_)) => ("learner-is-a-voter", describe_promoted_learner(run)),
+        (_, Adoption::Voter(_)) => {
+            let text = "this node's member is a voter already: the cluster would lose a voter and get no other";
+            ("node-is-a-voter", Problem::new(text).hint("run the command on the node that is to join"))
+        }
+        _ if view.get(old.id).is_none() => ("replaced-member-gone", describe_missing_member(run, old)),
+        (Workflow::Join { replaces: Some(Replacement::First(_)), .. }, _) => {
+            ("learner-slot-taken", find_taken_slot(run, view, old)?)
+        }
+        _ => return None,
+    };
+    let remedy = problem.hints.into_iter().next();
+    Some(Finding { severity: Severity::Error, code: code.to_owned(), message: problem.message, remedy, member: None })
+}
+
+/// Returns which other learner takes the only place that etcd has for one, and would keep this node out after the old
+/// member has left.
+pub(in crate::pipeline) fn find_taken_slot(run: &Run, view: &View, old: &Member) -> Option<Problem> {
+    let is_other_learner = |m: &Member| m.learner && m.id != old.id && !m.has_peer_urls(&run.plan.peer_urls);
+    let learners: Vec<_> = view.members.iter().filter(|seen| is_other_learner(&seen.member)).collect();
+    // etcd does not report its limit, but a new member starts only if its own limit has room.
+    let limit = run.services.launcher.max_learners();
+    let learner = learners.iter().max_by_key(|seen| seen.healthy()).filter(|_| learners.len() >= limit)?;
+
+    let label = learner.member.label();
+    let text = format!(
+        "{label} is a learner, and this node's etcd would allow only {limit} (--max-learners), so it may not be added"
+    );
+    let way_on = if learner.healthy() && old.voter() {
+        format!("`runner promote {} --replace {}` gives that learner the place", learner.member.argument(), old.id)
+    } else {
+        format!("if {label} is not needed any more, `runner remove {}` makes room", learner.member.id)
+    };
+    Some(
+        Problem::new(text).hint(format!(
+            "{way_on}; or, if the members allow more learners, give their limit: --etcd-arg=--max-learners=N"
+        )),
+    )
+}
+
+/// Says that the learner which was to take a lost voter's place was promoted by somebody else.
+pub(in crate::pipeline) fn describe_promoted_learner(run: &Run) -> Problem {
+    Problem::new(format!("{} is a voter already, and takes nobody's place", run.plan.name))
+}
+
+/// Says that the member which was to leave was removed by somebody else.
+pub(in crate::pipeline) fn describe_missing_member(run: &Run, member: &Member) -> Problem {
+    Problem::new(format!("somebody else has removed {} already", member.label())).hint(match run.workflow {
+        Workflow::Promote { .. } => "if the cluster still needs a voter, promote the learner without --replace",
+        _ => "if the cluster still needs a voter, `runner join` adds this node beside the other members",
+    })
+}

@@ -1,0 +1,9 @@
+//! The traits through which a run uses the node, the plugins and the platform.
+
+pub(super) mod backups;
+pub(super) mod launcher;
+pub(super) mod lock;
+pub(super) mod platform;
+pub(super) mod policy_engine;
+pub(super) mod seeder;
+pub(super) mod services;

@@ -1,0 +1,82 @@
+//! What the steps of a run remember between calls, by subject. None of it outlives the process:
+//! what must is in the journal.
+
+use tokio::time::Instant;
+
+use crate::cluster::MemberList;
+use crate::cluster::oracle::Forecast;
+use crate::event::Event;
+use crate::pipeline::monitor::Monitored;
+use crate::pipeline::own_status::OwnStatus;
+use crate::pipeline::seed::standstill::Standstill;
+use crate::pipeline::{Copied, DataDir, Window};
+
+/// What the checks have found.
+#[derive(Default)]
+pub(in crate::pipeline) struct CheckState {
+    /// The member list that they last saw.
+    pub members: Option<MemberList>,
+    /// Whether the run ends after them.
+    pub is_dry_run: bool,
+    /// Whether the member already is as the run wants it. No plugin is asked or told then.
+    pub is_redundant: bool,
+}
+
+/// The copy of a database with which the member begins.
+#[derive(Default)]
+pub(in crate::pipeline) struct SeedState {
+    /// Whether the member begins with a copy, or `None` if the checks have not decided that.
+    pub is_chosen: Option<bool>,
+    /// The copy that this process has made and not used yet, and when it began to copy.
+    pub copy: Option<(Copied, Instant)>,
+    /// Why the member must be removed and added again without a copy.
+    pub failure: Option<String>,
+    /// Whether an unused copy was removed at the end of the run.
+    pub is_removed: bool,
+    /// Whether the member was seen to make progress beyond its copy.
+    pub has_moved: bool,
+    /// The member's standstill at the end of its copy, unless it moves or has a reason not to.
+    pub standstill: Option<Standstill>,
+    /// Whether the member's data was compared with another member's, or need not be. This is done
+    /// only once, because a voter answers no requests meanwhile.
+    pub is_compared: bool,
+}
+
+/// The requests to add the member.
+#[derive(Default)]
+pub(in crate::pipeline) struct AddState {
+    /// Until when an add without an answer may still take effect.
+    pub settles_at: Option<Instant>,
+    /// The member list and the data directory in this process's last record of an intended add.
+    pub last_intent: Option<(MemberList, DataDir)>,
+    /// Whether a member that was taken over is still in the member list. Set by the undo.
+    pub adopted_stays: bool,
+}
+
+/// The run's member, from its start to its promotion.
+#[derive(Default)]
+pub(in crate::pipeline) struct MemberState {
+    /// When this process has started its etcd.
+    pub started_at: Option<Instant>,
+    /// Whether it had no name in the member list when this process started it.
+    pub is_first_start: bool,
+    /// The request for its status, which may stay open for a while.
+    pub own_status: OwnStatus,
+    /// Its latest samples, for the gate.
+    pub window: Window,
+    /// Whether its promotion may have been requested, also by an earlier process of this run.
+    pub promotion_sent: bool,
+}
+
+/// What was reported, or is still to be.
+#[derive(Default)]
+pub(in crate::pipeline) struct Reports {
+    /// The events for the notifiers.
+    pub events: Vec<Event>,
+    /// The open questions to plugins in monitor mode.
+    pub monitored: Monitored,
+    /// The last forecast that was reported.
+    pub forecast: Option<Forecast>,
+    /// What the undo left because it does not belong to this run: clauses that say whose it is.
+    pub left_on_node: Vec<String>,
+}

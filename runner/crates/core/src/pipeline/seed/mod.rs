@@ -1,0 +1,5 @@
+//! What several steps and the checks need to know about the copy that a member begins with.
+
+pub(super) mod choice;
+pub(super) mod removal;
+pub(super) mod standstill;

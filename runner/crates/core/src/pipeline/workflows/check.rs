@@ -1,0 +1,52 @@
+//! A check without a change: `discover → check`. It has no journal, and calls no notifier.
+
+use std::time::Duration;
+
+use super::ending::describe_end;
+use crate::Problem;
+use crate::event::EventKind;
+use crate::pipeline::plan::workflow::Workflow;
+use crate::pipeline::run::{Run, journal_failure};
+use crate::pipeline::step::run_steps;
+use crate::pipeline::steps::{self, CheckFor};
+use crate::pipeline::{Conclusion, Failure, Interrupt, JoinPlan, Journal, Services, findings};
+use crate::terms::{Outcome, RunKind};
+
+/// How long to wait for plugins in monitor mode. The limit of a single call is far lower.
+const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Checks whether a join would be accepted now. Runs only the steps discover and check, changes nothing, and calls no
+/// notifier.
+pub async fn check_only(plan: JoinPlan, services: Services, interrupt: Interrupt) -> Conclusion {
+    check(plan, services, interrupt, CheckFor::Member).await.unwrap_or_else(Failure::conclude)
+}
+
+/// Checks whether the cluster is healthy enough for a worker node to join, with the built-in checks that are about the
+/// cluster, and with the plugins. Uses only the name, the endpoints and the time limits of the plan, and does not use
+/// the launcher.
+pub async fn check_for_worker(plan: JoinPlan, services: Services, interrupt: Interrupt) -> Conclusion {
+    check(plan, services, interrupt, CheckFor::Worker).await.unwrap_or_else(Failure::conclude)
+}
+
+/// Fails only if the run cannot begin.
+async fn check(plan: JoinPlan, services: Services, interrupt: Interrupt, joining: CheckFor) -> Result<Conclusion, Failure> {
+    let workflow = Workflow::parse(&plan)?;
+    let journal = Journal::in_memory(&Default::default()).map_err(|error| journal_failure(&error))?;
+    let mut run = Run::new(plan, workflow, services, journal, interrupt.undo);
+    run.checks.is_dry_run = true;
+    run.emit(EventKind::RunStarted { run: run.plan.run.clone(), operation: RunKind::Check, member: run.plan.name.clone() });
+
+    let accepted = match joining {
+        CheckFor::Member => "a join would be accepted now",
+        CheckFor::Worker => "the cluster is healthy enough for a worker to join",
+    };
+    let conclusion = match run_steps(&mut run, &[&steps::Discover, &steps::Check(joining)]).await {
+        Ok(()) => Conclusion { outcome: Outcome::Accepted, problem: Problem::new(accepted) },
+        Err(failure) => failure.conclude(),
+    };
+
+    // The report is what a check is for, so wait for the plugins in monitor mode, too.
+    findings::tell_monitored(&mut run, MONITOR_TIMEOUT).await;
+    run.emit(describe_end(&run, &conclusion));
+    Ok(conclusion)
+}

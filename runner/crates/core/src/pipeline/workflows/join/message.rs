@@ -1,0 +1,99 @@
+//! The last message of a join.
+
+use crate::pipeline::Failure;
+use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::run::Run;
+use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
+use crate::pipeline::workflows::voter;
+use crate::terms::Outcome;
+
+/// How far a join has come.
+pub(super) enum JoinEnd {
+    /// The member has its role.
+    Done,
+    /// It failed, and nothing of it is left in the cluster or on this node.
+    Undone(Failure),
+    /// It failed, and what it has done is left as it is.
+    Left(Failure),
+}
+
+/// Which of a run's processes this is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Process {
+    First,
+    Later {
+        /// Whether it was asked to go on, and found an undo that had begun.
+        resumes_undo: bool,
+    },
+}
+
+impl JoinEnd {
+    pub(super) async fn describe(self, run: &mut Run, process: Process) -> Ending {
+        match self {
+            Self::Done if run.workflow.is_join_as(Role::Standby) && !run.journal.state().promoted => describe_standby(run),
+            Self::Done => voter::succeed(run),
+            Self::Undone(failure) => describe_undone(run, failure, process).await,
+            Self::Left(failure) => describe_left(run, failure).await,
+        }
+    }
+}
+
+fn describe_standby(run: &Run) -> Ending {
+    let message = format!(
+        "{} is a learner and keeps up; `runner promote {}` gives it a vote",
+        run.plan.name,
+        name_in_command(run).unwrap_or_default()
+    );
+    Ending::succeed(run, Outcome::StandingBy, message, run.workflow.leaving_member())
+}
+
+async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) -> Ending {
+    let loss = describe_loss(run).await;
+    let had_added = run.journal.state().before.is_some();
+
+    let mut undone = if had_added { "undone: the cluster is as it was" } else { "nothing was changed" }.to_owned();
+    undone.extend(loss.iter().map(|loss| format!(", except that {loss}")));
+    if had_added && !run.reports.left_on_node.is_empty() {
+        undone.push_str(&format!("; left as it is on this node: {}", run.reports.left_on_node.join("; ")));
+    }
+    match failure.outcome {
+        Outcome::RolledBackOnRequest if process == (Process::Later { resumes_undo: true }) => {
+            failure.message = format!("the undo had begun, and is finished: {undone}");
+        }
+        Outcome::RolledBackOnRequest => failure.message = undone,
+        _ => failure.message.push_str(&format!("; {undone}")),
+    }
+    failure.hints.extend(offer_removal(run));
+    if loss.is_some() {
+        failure.hints.push("`runner join` adds this node".to_owned());
+    }
+
+    // Undoing the work of an earlier process is a change.
+    let is_changed = loss.is_some() || (had_added && process != Process::First);
+    Ending { conclusion: failure.conclude(), is_changed, stays_open: false }
+}
+
+async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
+    let loss = describe_loss(run).await;
+    let state = run.journal.state();
+
+    failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
+    failure.hints.extend(offer_removal(run));
+    if failure.outcome == Outcome::Interrupted {
+        failure.message.push_str("; the run can be resumed");
+        failure.hints.push(match state.promoted {
+            true => "continue it with `runner resume`".to_owned(),
+            false => "continue it with `runner resume`, or undo it with `runner rollback`".to_owned(),
+        });
+    }
+
+    let is_changed = loss.is_some() || state.before.is_some();
+    let stays_open = matches!(failure.outcome, Outcome::Stuck | Outcome::Interrupted);
+    Ending { conclusion: failure.conclude(), is_changed, stays_open }
+}
+
+/// Says what becomes of a replaced member that is still there although its successor votes.
+fn offer_removal(run: &Run) -> Option<String> {
+    let old = run.leaves_last().filter(|_| run.journal.state().promoted)?;
+    Some(format!("`runner resume` also removes {}, and `runner rollback` keeps it", old.label()))
+}

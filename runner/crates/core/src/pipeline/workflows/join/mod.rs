@@ -1,0 +1,97 @@
+//! The join of this node's member, also in the place of another member.
+//!
+//! The promotion is the point of no return. Only an [`Unpromoted`] join can be undone, and what
+//! follows the promotion consumes it.
+
+use self::message::JoinEnd;
+use super::ending::Ending;
+use super::voter;
+use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::run::Run;
+use crate::pipeline::seed::removal::tidy;
+use crate::pipeline::step::{Action, run_steps, undo_step};
+use crate::pipeline::steps::{self, CheckFor};
+use crate::pipeline::{Failure, Interrupt};
+use crate::terms::Outcome;
+
+mod message;
+mod resume;
+mod undo;
+
+/// Runs a new join.
+pub(in crate::pipeline) async fn start(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
+    let end = Unpromoted { run, role, interrupt }.forward().await;
+    end.describe(run, message::Process::First).await
+}
+
+/// Continues the join in the journal, or its undo if that had begun.
+pub(in crate::pipeline) async fn resume(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
+    let was_undoing = run.journal.state().undo_intended;
+    let end = Unpromoted { run, role, interrupt }.resume(was_undoing).await;
+    end.describe(run, message::Process::Later { resumes_undo: was_undoing }).await
+}
+
+/// Undoes the join in the journal.
+pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
+    let end = Unpromoted { run, role, interrupt }.undo(undo::describe_request()).await;
+    end.describe(run, message::Process::Later { resumes_undo: false }).await
+}
+
+/// A join whose member is not a voter, as far as is known.
+struct Unpromoted<'a> {
+    run: &'a mut Run,
+    role: Role,
+    interrupt: &'a Interrupt,
+}
+
+impl Unpromoted<'_> {
+    async fn forward(mut self) -> JoinEnd {
+        let until_synced: [&dyn Action; 9] = [
+            &steps::Discover,
+            &steps::Check(CheckFor::Member),
+            &steps::BackupBeforeAdd,
+            &steps::Copy,
+            &steps::Lock,
+            &steps::ReplaceBeforeAdd,
+            &steps::AddLearner,
+            &steps::StartMember,
+            &steps::Sync(self.role),
+        ];
+        while let Err(failure) = run_steps(self.run, &until_synced).await {
+            // A member that cannot use its copy gets a second try without one.
+            let Some(why) = self.run.seed.failure.take().filter(|_| failure.outcome != Outcome::Stuck) else {
+                return self.fail(failure).await;
+            };
+            if let Err(stuck) = self.give_up_seed(&why).await {
+                return self.leave(stuck).await;
+            }
+        }
+
+        if self.role == Role::Standby && !self.has_a_vote().await {
+            tidy(self.run).await;
+            let _ = undo_step(self.run, &steps::Lock).await;
+            return JoinEnd::Done;
+        }
+        match run_steps(self.run, &[&steps::Promote { max_voters: None }]).await {
+            Ok(()) => self.finish().await,
+            Err(failure) => self.fail(failure).await,
+        }
+    }
+
+    /// Undoes the join, unless the failed step has left the decision to the operator.
+    async fn fail(self, failure: Failure) -> JoinEnd {
+        if failure.outcome == Outcome::Stuck { self.leave(failure).await } else { self.undo(failure).await }
+    }
+
+    /// Finishes the join of a member that is known to be a voter.
+    async fn finish(self) -> JoinEnd {
+        voter::settle(self.run).await.map_or_else(JoinEnd::Left, |()| JoinEnd::Done)
+    }
+
+    /// Whether somebody else has promoted the member. If that cannot be read, it has no vote as far as is known.
+    async fn has_a_vote(&mut self) -> bool {
+        let member = self.run.journal.state().member();
+        let list = self.run.member_list().await;
+        list.is_ok_and(|list| member.and_then(|id| list.get(id)).is_some_and(|member| member.voter()))
+    }
+}

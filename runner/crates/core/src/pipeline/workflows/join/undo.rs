@@ -1,0 +1,195 @@
+//! Takes back what a join has done: all of it, or what must not outlive this process.
+
+use super::{JoinEnd, Unpromoted};
+use crate::Problem;
+use crate::cluster::MemberId;
+use crate::cluster::remedy::{Only, Remedy};
+use crate::pipeline::claim::{Claim, claim, overtaken, shared};
+use crate::pipeline::step::{Reversible, UndoError, undo_step};
+use crate::pipeline::{Failure, Record, findings, steps};
+use crate::terms::{Outcome, Step};
+
+/// The steps that an undo goes through, in order. The member is removed from the list *before* its process is stopped:
+/// a promotion whose answer was lost may still be applied, and a voter that is down weakens the quorum, while a removed
+/// one does not. A copy is removed before all of these, because that does not need the cluster.
+const UNDO: [&dyn Reversible; 3] = [&steps::AddLearner, &steps::StartMember, &steps::Lock];
+
+impl Unpromoted<'_> {
+    /// Undoes everything, unless the member turns out to be a voter or no longer to belong to this run.
+    pub(super) async fn undo(mut self, failure: Failure) -> JoinEnd {
+        self.run.cancel = self.interrupt.leave.clone();
+        // First of all, because the journal may need the space that the copy takes.
+        let copy_left = self.remove_unused_copy().await.err();
+        // If no promotion was requested, the run will be undone, whenever the cluster answers. Otherwise the member may
+        // be a voter, which has to be checked first.
+        if !self.run.journal.state().promote_intended
+            && let Err(stuck) = self.intend_undo()
+        {
+            return JoinEnd::Left(stuck);
+        }
+        let interrupted = failure.outcome == Outcome::Interrupted;
+        if self.run.journal.state().before.is_some() {
+            match claim(self.run).await {
+                Ok(Claim::Open) => {}
+                Ok(Claim::Overtaken(why)) => return self.leave(overtaken(&why)).await,
+                Ok(Claim::Shared(id, shows)) => {
+                    let mut end = overtaken(&shared(id, &shows));
+                    if failure.outcome != Outcome::RolledBackOnRequest {
+                        // The failure's hints are omitted: they are for a node that belongs to this run alone.
+                        end.message = format!("{}; {}", failure.message, end.message);
+                    }
+                    return self.leave(end).await;
+                }
+                Ok(Claim::Voter(_)) => {
+                    // Recorded so that a later process of this run knows that the member is a voter, and only verifies
+                    // it.
+                    if let Err(stuck) = self.run.record(Record::Promoted) {
+                        return JoinEnd::Left(Failure { outcome: Outcome::Stuck, ..stuck });
+                    }
+                    if failure.outcome == Outcome::RolledBackOnRequest
+                        && let Some(old) = self.run.leaves_last().map(|old| old.id)
+                    {
+                        return match self.keep(old).await {
+                            Ok(()) => self.finish().await,
+                            Err(stuck) => JoinEnd::Left(Failure { outcome: Outcome::Stuck, ..stuck }),
+                        };
+                    }
+                    let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
+                    let stuck = Failure::new(outcome, "the member is a voter: it was promoted before it could be removed")
+                        .hint("run `runner resume` to verify it; runner does not remove a voter");
+                    return JoinEnd::Left(stuck);
+                }
+                Err(unread) => {
+                    let stuck = self.explain_unknown_vote(unread);
+                    let outcome =
+                        if self.run.cancel.is_cancelled() || interrupted { Outcome::Interrupted } else { stuck.outcome };
+                    let message = join_reasons(&failure.message, &stuck.message);
+                    return JoinEnd::Left(Problem { message, hints: stuck.problem.hints }.ends(outcome));
+                }
+            }
+        }
+        if let Err(stuck) = self.intend_undo() {
+            return JoinEnd::Left(stuck);
+        }
+        let failed = |UndoError { error, remedy }, interrupted| {
+            let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
+            Failure::new(outcome, join_reasons(&failure.message, &error)).hint(remedy)
+        };
+        let mut stuck = copy_left.map(|error| failed(error, false));
+        let mut listed = false;
+        for step in UNDO {
+            // A member that could not be removed keeps its process and its data, or it could never be resumed.
+            if listed && step.name() == Step::StartMember {
+                continue;
+            }
+            if let Err(error) = undo_step(self.run, step).await
+                && step.name() != Step::Lock
+            {
+                listed |= step.name() == Step::AddLearner;
+                stuck = Some(failed(error, self.run.cancel.is_cancelled()));
+            }
+        }
+        match stuck {
+            Some(stuck) => JoinEnd::Left(stuck),
+            None => JoinEnd::Undone(failure),
+        }
+    }
+
+    /// Calls off the removal of the member that this one has replaced, unless it is gone already.
+    pub(super) async fn keep(&mut self, old: MemberId) -> Result<(), Failure> {
+        let list = self.run.member_list().await.map_err(|error| Failure::cluster("cannot read the member list", &error))?;
+        if list.get(old).is_some() { self.run.record(Record::ReplaceGivenUp) } else { Ok(()) }
+    }
+
+    /// Writes to the journal that the undo begins, unless that is already there.
+    fn intend_undo(&mut self) -> Result<(), Failure> {
+        if self.run.journal.state().undo_intended {
+            return Ok(());
+        }
+        let written = self.run.record(Record::UndoIntended);
+        written.map_err(|failure| Failure { outcome: Outcome::Stuck, ..failure })
+    }
+
+    /// Completes the failure of a run that must stop because it is not known whether the member has a vote.
+    pub(super) fn explain_unknown_vote(&self, failure: Failure) -> Failure {
+        let state = self.run.journal.state();
+        let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
+        let mut failure = Failure { outcome, ..failure };
+        if state.start_intended && state.was_running {
+            failure = failure.hint(
+                "if this node's etcd is not running, start it the way it was started before: the quorum may need its vote",
+            );
+        } else if state.start_intended {
+            failure = failure.hint(format!(
+                "if this node's etcd is not running, run {} first: the quorum may need its vote",
+                Remedy::Start
+            ));
+        }
+        failure = failure.hint(match state.undo_intended {
+            true => format!("after fixing the cause, run {} again", Remedy::Rollback),
+            false => {
+                format!(
+                    "after fixing the cause, run {} to finish the join or {} to undo it",
+                    Remedy::Resume,
+                    Remedy::Rollback
+                )
+            }
+        });
+        failure
+            .hint(format!("{}, which closes this run and changes nothing else", Remedy::Abandon { only: Only::ClusterGone }))
+    }
+
+    /// Removes a member that cannot use its copy, so that the run can continue without a copy. Keeps the lock.
+    pub(super) async fn give_up_seed(&mut self, why: &str) -> Result<(), Failure> {
+        let stuck = |failure: Failure| Failure { outcome: Outcome::Stuck, ..failure };
+        self.run.record(Record::SeedGivenUp).map_err(stuck)?;
+        findings::warn(
+            self.run,
+            "copy-given-up",
+            &format!("{why}; runner removes the member and adds it again without a copy"),
+        );
+        self.run.cancel = self.interrupt.leave.clone();
+        let steps: [&dyn Reversible; 3] = [&steps::Copy, &steps::AddLearner, &steps::StartMember];
+        for step in steps {
+            if let Err(UndoError { error, remedy }) = undo_step(self.run, step).await {
+                let outcome = if self.run.cancel.is_cancelled() { Outcome::Interrupted } else { Outcome::Stuck };
+                return Err(Failure::new(outcome, format!("{why}; {error}")).hint(remedy));
+            }
+        }
+        self.run.record(Record::SeedUndone).map_err(stuck)?;
+        self.run.cancel = self.interrupt.undo.clone();
+        self.run.forget_member();
+        Ok(())
+    }
+
+    /// Ends the run and leaves everything as it is, so that it can be resumed. Only releases the lock, because no
+    /// process works on this member any more, and removes an unused copy, because only the process that made it would
+    /// use it.
+    pub(super) async fn leave(mut self, failure: Failure) -> JoinEnd {
+        if let Err(UndoError { error, remedy }) = self.remove_unused_copy().await {
+            findings::warn(self.run, "copy-left", &format!("{error}; {remedy}"));
+        }
+        let _ = undo_step(self.run, &steps::Lock).await;
+        JoinEnd::Left(failure)
+    }
+
+    /// Removes an unused copy, because only the process that made it would use it, and the run goes no further. Does
+    /// this only once.
+    async fn remove_unused_copy(&mut self) -> Result<(), UndoError> {
+        if !self.run.seed.is_removed {
+            undo_step(self.run, &steps::Copy).await?;
+            self.run.seed.is_removed = true;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the reason for an undo that the operator has asked for.
+pub(super) fn describe_request() -> Failure {
+    Failure::new(Outcome::RolledBackOnRequest, "undoing the join")
+}
+
+/// Says why a run and its undo ended. After two signals, both have the same reason.
+fn join_reasons(run: &str, undo: &str) -> String {
+    if run == undo { run.to_owned() } else { format!("{run}; {undo}") }
+}

@@ -1,0 +1,77 @@
+//! The promotion of a learner that runs already: `discover → check → lock → add-learner → sync →
+//! (backup) → (replace) → promote → verify`.
+//!
+//! The learner is never added, started or stopped, so there is nothing to undo, and another
+//! promotion can follow at any time.
+
+use super::ending::{Ending, describe_loss, name_in_command};
+use super::voter;
+use crate::pipeline::plan::workflow::{Initiator, Replacement, Role};
+use crate::pipeline::run::Run;
+use crate::pipeline::step::{Action, run_steps, undo_step};
+use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
+use crate::pipeline::{Failure, Interrupt};
+use crate::terms::Outcome;
+
+/// The steps before any member changes.
+const PREPARATION: [&dyn Action; 6] = [
+    &steps::Discover,
+    &steps::Check(CheckFor::Member),
+    &steps::Lock,
+    &steps::AdoptLearner,
+    &steps::Sync(Role::Voter),
+    &steps::BackupBeforePromotion,
+];
+
+/// Promotes the plan's learner.
+pub(in crate::pipeline) async fn run(run: &mut Run, initiator: Initiator, interrupt: &Interrupt) -> Ending {
+    if let Err(failure) = promote(run, initiator, interrupt).await {
+        // The first signal must not keep the lock from being released, or the notifiers from hearing.
+        run.cancel = interrupt.leave.clone();
+        let _ = undo_step(run, &steps::Lock).await;
+        return fail(run, failure, initiator).await;
+    }
+    match voter::settle(run).await {
+        Ok(()) => voter::succeed(run),
+        Err(failure) => fail(run, failure, initiator).await,
+    }
+}
+
+async fn promote(run: &mut Run, initiator: Initiator, interrupt: &Interrupt) -> Result<(), Failure> {
+    let replace = match run.workflow.replacement() {
+        Some(Replacement::First(lost)) => Some(ReplaceBeforePromotion::begin(run, lost.clone(), initiator)),
+        Some(Replacement::Last(_)) | None => None,
+    };
+    run_steps(run, &PREPARATION).await?;
+
+    if let Some(replace) = replace {
+        run_steps(run, &[&replace]).await?;
+        // The cluster needs the successor now, so only the second signal stops the promotion.
+        run.cancel = interrupt.leave.clone();
+    }
+    run_steps(run, &[&steps::Promote { max_voters: initiator.max_voters() }]).await
+}
+
+async fn fail(run: &mut Run, mut failure: Failure, initiator: Initiator) -> Ending {
+    let loss = describe_loss(run).await;
+    let is_promoted = run.journal.state().promoted;
+    let is_changed = is_promoted || loss.is_some();
+
+    if run.member.promotion_sent && !is_promoted {
+        failure.message.push_str(&format!("; the promotion of {} was requested, and may still take effect", run.plan.name));
+    } else if !is_changed {
+        failure.message.push_str("; nothing was changed");
+    }
+    failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
+
+    // Do not suggest a retry after a failed check. A watcher retries by itself, within limits and
+    // exceptions that the command would not know.
+    if failure.outcome != Outcome::CheckRefused && initiator == Initiator::Operator {
+        // Once the old voter has left, the learner gets its vote without it.
+        let old = run.workflow.leaving_member().filter(|_| loss.is_none());
+        let replace = old.map(|old| format!(" --replace {}", old.id)).unwrap_or_default();
+        failure.hints.extend(name_in_command(run).map(|learner| format!("`runner promote {learner}{replace}` tries again")));
+    }
+    let stays_open = failure.outcome == Outcome::Stuck || (failure.outcome == Outcome::Interrupted && is_promoted);
+    Ending { conclusion: failure.conclude(), is_changed, stays_open }
+}
