@@ -9,6 +9,11 @@ use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use crate::pipeline::Failure;
 
+#[cfg(test)]
+mod examples;
+#[cfg(test)]
+mod page;
+
 /// Arguments of `runner completion`.
 #[derive(Debug, clap::Args)]
 pub(super) struct CompletionArgs {
@@ -62,21 +67,9 @@ mod tests {
         command
     }
 
-    fn page(command: &mut clap::Command, path: &str, text: &mut String) {
-        let help = command.render_long_help().to_string();
-        let lines: Vec<_> = help.lines().map(str::trim_end).collect();
-        text.push_str(&format!("\n## {path}\n\n```text\n{}\n```\n", lines.join("\n").trim_end()));
-        for inner in command.get_subcommands_mut().filter(|inner| !inner.is_hide_set()) {
-            let path = format!("{path} {}", inner.get_name());
-            page(inner, &path, text);
-        }
-    }
-
     #[test]
     fn the_committed_reference_is_current() {
-        let mut text =
-            String::from("# Command line\n\nWhat `--help` prints for every command. Generated; a test keeps it current.\n");
-        page(&mut built_in(), "runner", &mut text);
+        let text = page::render(&built_in());
         let there = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/cli.md");
         if std::env::var_os("RUNNER_BLESS").is_some() {
             fs::write(&there, &text).expect("the page can be written");

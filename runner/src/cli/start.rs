@@ -34,8 +34,15 @@ const EXAMPLES: &str = "\
 After a power cut of all nodes, run this on each of them:
   runner start
 
-It needs no quorum: it starts the member from this node's data, unless another member that it can reach says that the member was replaced,
-and changes nothing in the cluster.";
+It needs no quorum: it starts the member from this node's data, unless another member that it can \
+reach says that the member was replaced, and changes nothing in the cluster.
+
+Only if a majority of the voters has lost its data for good, make a new cluster by hand. Writes that \
+the chosen voter has not received are lost.
+  1. Stop etcd on every node, so that it stays stopped: old members could form a second cluster.
+  2. On the one voter with the newest data, copy the data directory to a safe place.
+  3. Start that etcd once with --force-new-cluster. When it serves, stop it and take the flag out.
+  4. Start it as usual. On the other nodes, move the old data aside, and join them again.";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;

@@ -12,6 +12,7 @@ mod harness;
 mod joins;
 mod kill9;
 mod launch;
+mod lost_quorum;
 mod mixed_versions;
 mod own_member;
 mod ownership;

@@ -9,6 +9,8 @@ use std::process::{Command, Output};
 use runner_harness::{compiled_cache, guest, runner_bin, target_dir};
 use tempfile::TempDir;
 
+mod manual;
+
 /// A folder for one test's projects.
 struct Place(TempDir);
 

@@ -181,7 +181,7 @@ pub fn advice(reason: Reason) -> Option<&'static str> {
         }
         Reason::NoLeader | Reason::RequestTimedOut => {
             "the cluster may have lost its quorum: bring voters back first (`runner start` on their nodes); if a majority is permanently \
-             lost, see \"After a reboot, a power cut, a lost majority\" in runner/README.md"
+             lost, see `runner start --help`"
         }
         Reason::NoSpace => "compact and defragment the database, then disarm the alarm: `etcdctl alarm disarm`",
         Reason::Corrupt => {

@@ -9,6 +9,7 @@ use std::path::Path;
 use runner_harness::{Finished, SOON};
 use serde_json::{Value, json};
 
+use super::schemas::{EVENT, RECORD};
 use super::site::{Site, read, releases};
 
 /// The kinds of events whose number and place depend on the machine.
@@ -66,6 +67,7 @@ fn snapshot(run: &Finished) -> Value {
     let mut fields = Fields::new();
     for line in run.stdout.lines() {
         let event: Value = serde_json::from_str(line).expect("only events");
+        EVENT.assert_accepts(&event);
         let kind = event["kind"].as_str().unwrap();
         collect_fields(kind, &event, &mut fields);
         if !VARYING_KINDS.contains(&kind) {
@@ -124,6 +126,7 @@ async fn a_run_record_keeps_its_fields() {
     let site = Site::start("process").await;
     site.run("join", &["--seed=always"]).await;
     let today = site.stage.node.records().remove(0);
+    RECORD.assert_accepts(&today);
 
     for release in releases() {
         let file = release.join("runs/join-process/record.json");

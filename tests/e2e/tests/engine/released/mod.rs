@@ -4,4 +4,5 @@ mod events;
 mod files;
 mod journals;
 mod record;
+mod schemas;
 mod site;

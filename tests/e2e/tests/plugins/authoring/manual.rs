@@ -1,0 +1,57 @@
+//! Tests that the manual's plugins and rules work as they are printed.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use runner_harness::{compiled_cache, runner_bin};
+
+use super::{Place, done};
+
+/// Returns the fenced blocks of this language in one section of a page in `docs/`.
+fn read_blocks(page: &str, heading: &str, language: &str) -> Vec<String> {
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(page)).unwrap();
+    let section = text.split("\n## ").find(|section| section.starts_with(heading)).expect("the section");
+    let blocks = section.split("```").filter_map(|block| block.strip_prefix(&format!("{language}\n")));
+    blocks.map(str::to_owned).collect()
+}
+
+fn check_policy(place: &Place, policy: &str) -> String {
+    fs::write(place.path("policy.yaml"), policy).unwrap();
+    let mut command = Command::new(runner_bin());
+    command.args(["policy", "check"]).arg(place.path("policy.yaml")).env("RUNNER_CACHE_DIR", compiled_cache());
+    done(&command.output().unwrap())
+}
+
+#[test]
+fn the_cel_rules_are_accepted_by_their_plugin() {
+    let policy = read_blocks("policy.md", "Write a CEL rule", "yaml").remove(0);
+    assert!(check_policy(&Place::new(), &policy).contains("cel-rules"));
+}
+
+#[test]
+fn the_check_in_javascript_refuses_a_cluster_without_a_reserve() {
+    let place = Place::new();
+    place.new_project("reserve", "js", &["health-check"]);
+    let source = read_blocks("plugins/writing.md", "Add a check", "js").remove(0);
+    fs::write(place.path("reserve/src/health-check.js"), source).unwrap();
+    let scenarios = "name: three\nexpect: {findings: []}\n---\n\
+                     name: two\ncluster: 3.6.1 x 2\nexpect: {findings: [{severity: error, code: no-reserve}]}\n";
+    fs::write(place.path("reserve/scenarios/health-check.yaml"), scenarios).unwrap();
+
+    assert!(done(&place.runner(&["test", "reserve"])).contains("2 passed, 0 failed"));
+}
+
+#[test]
+fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
+    let read = |language| read_blocks("plugins/capabilities.md", "Call HTTP from TypeScript", language);
+    let [scenario, policy] = read("yaml").try_into().expect("a scenario and a policy");
+    let place = Place::new();
+    let creation = read("sh").remove(0);
+    done(&place.runner(&creation.split_whitespace().skip(2).collect::<Vec<_>>()));
+    fs::write(place.path("calendar/src/health-check.ts"), read("ts").remove(0)).unwrap();
+    fs::write(place.path("calendar/scenarios/health-check.yaml"), scenario).unwrap();
+
+    assert!(done(&place.runner(&["test", "calendar"])).contains("1 passed, 0 failed"));
+    check_policy(&place, &policy);
+}
