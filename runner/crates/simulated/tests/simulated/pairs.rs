@@ -11,7 +11,7 @@ use runner_simulated::pairs::{ends_whole, singles};
 const SHARE: usize = 7;
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figure is what the README quotes")]
+#[allow(clippy::print_stdout, reason = "the figure is shown with --nocapture")]
 fn every_pair_of_hurts_ends_promoted_or_undone() {
     let version = "3.7.3";
     let singles = singles(version);

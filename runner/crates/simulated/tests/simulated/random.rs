@@ -24,7 +24,7 @@ proptest! {
 }
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figure is what the README quotes")]
+#[allow(clippy::print_stdout, reason = "the figure is shown with --nocapture")]
 fn how_many_schedules_a_second() {
     let began = Instant::now();
     let mut promoted = 0;

@@ -32,7 +32,7 @@ const CLUSTERS: [(&str, usize, usize, bool, Option<Replaces>); 20] = [
 ];
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figure is what the README quotes")]
+#[allow(clippy::print_stdout, reason = "the figure is shown with --nocapture")]
 fn nobody_is_harmed_whoever_meddles_and_every_run_comes_to_its_end() {
     let mut schedules = Vec::new();
     for (at, (version, voters, down, seeded, replaces)) in CLUSTERS.into_iter().enumerate() {
