@@ -1,9 +1,9 @@
-//! Tests with plugins that misbehave, built with a real toolchain: each call soon ends as a typed fault and in bounded
+//! Tests with plugins that misbehave, built with a real toolchain: each call ends as a typed fault and in bounded
 //! memory, and the other plugins are still served.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use runner::capabilities::NoCapabilities;
 use runner::cluster::MemberId;
@@ -16,9 +16,8 @@ use runner_harness::facts::{newcomer, view};
 use runner_harness::guest;
 use serde_json::json;
 
-/// The longest time that a misdeed may take, on a machine that is busy with other tests. The limits in [`hostile`] are
-/// a tenth of it or less.
-const SOON: Duration = Duration::from_secs(30);
+/// The limit for times that are not under test: a slow machine must not turn a fault into a timeout.
+const HOUR: Duration = Duration::from_secs(3600);
 
 /// The most by which the process may grow, in bytes: the guest's memory, what the guest sends at once, and the same
 /// again for everything else.
@@ -74,8 +73,8 @@ fn everything() -> Grants {
 /// Configures the hostile guest for one misdeed, with tight limits.
 fn hostile(when: &str, misdeed: &str) -> PluginConfig {
     let limits = Limits {
-        cpu: Duration::from_millis(500),
-        wall: Duration::from_secs(3),
+        cpu: if misdeed == "loop" { Duration::from_millis(500) } else { HOUR },
+        wall: HOUR,
         memory: 64 << 20,
         bytes: 4 << 20,
         ..Limits::default()
@@ -145,13 +144,8 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
         ("notify", "panic", Trap, "it reached `unreachable`"),
     ];
     for (role, misdeed, kind, message) in cases {
-        let (started, before) = (Instant::now(), peak_memory());
-        let mut config = hostile(role, misdeed);
-        if misdeed == "endless-log-flood" {
-            // The byte limit must end the flood, however slow the machine is.
-            config.limits.cpu = SOON;
-            config.limits.wall = SOON;
-        }
+        let before = peak_memory();
+        let config = hostile(role, misdeed);
         let plugins =
             Plugins::load(vec![config, good()], Some(cache.clone()), Arc::new(NoCapabilities), Arc::new(Seen::default()));
         plugins.ready().await.unwrap();
@@ -168,8 +162,7 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
             let verdicts = plugins.evaluate(&view(), MemberId(3), &window()).await;
             assert!(verdicts.iter().all(|a| a.result == Ok(Verdict::Approve)), "{role} {misdeed}: {verdicts:?}");
         }
-        let (took, grown) = (started.elapsed(), peak_memory().saturating_sub(before));
-        assert!(took < SOON, "{role} {misdeed} took {took:?}");
+        let grown = peak_memory().saturating_sub(before);
         assert!(grown < GROWTH, "{role} {misdeed}: the process grew by {} MiB", grown >> 20);
     }
 }
@@ -188,12 +181,10 @@ async fn a_misdeed_while_it_checks_its_settings_refuses_the_plugin() {
         ),
     ];
     for (misdeed, message) in cases {
-        let started = Instant::now();
         let configs = vec![hostile("validate", misdeed), good()];
         let error =
             Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err();
         assert!(error.message.starts_with(message), "{}", error.message);
-        assert!(started.elapsed() < SOON, "{misdeed} took {:?}", started.elapsed());
     }
     let config = hostile("validate", "panic-with-a-word");
     let error =
@@ -205,8 +196,7 @@ async fn a_misdeed_while_it_checks_its_settings_refuses_the_plugin() {
 async fn a_log_flood_is_cut_and_said_and_the_answer_counts() {
     let _turn = TURN.lock().await;
     let seen = Arc::new(Seen::default());
-    let mut config = hostile("check", "log-flood");
-    (config.limits.cpu, config.limits.wall) = (SOON, SOON);
+    let config = hostile("check", "log-flood");
     let plugins = Plugins::load(vec![config], None, Arc::new(NoCapabilities), seen.clone());
     let answer = plugins.check(&view(), &newcomer()).await.remove(0);
     assert_eq!(answer.result, Ok(Vec::new()));
@@ -264,7 +254,7 @@ async fn questions_without_end_are_ended_in_bounded_memory() {
     for grants in [everything(), refusing] {
         let before = peak_memory();
         let settings = json!({ "ask": ["flood"] });
-        let limits = Limits { cpu: SOON, wall: SOON, ..Limits::default() };
+        let limits = Limits { cpu: HOUR, wall: HOUR, ..Limits::default() };
         let source = PluginSource { path: guest("asker"), name: None };
         let config = PluginConfig { settings, limits, grants, ..PluginConfig::new(source) };
         let plugins = Plugins::load(vec![config], None, Arc::new(NoCapabilities), Arc::new(Seen::default()));

@@ -21,20 +21,20 @@ pub fn at_once<T: Send>(cases: impl IntoIterator<Item = T>, run: impl AsyncFn(T)
 
 #[cfg(test)]
 mod tests {
-    use std::time::{Duration, Instant};
+    use std::sync::Barrier;
+    use std::time::Duration;
 
     use super::*;
 
     #[test]
     fn a_case_that_blocks_delays_no_other() {
+        let both = Barrier::new(2);
         at_once([true, false], async |blocks| {
-            let start = Instant::now();
-            if blocks {
-                std::thread::sleep(Duration::from_secs(2));
-            } else {
+            if !blocks {
                 tokio::time::sleep(Duration::from_millis(10)).await;
-                assert!(start.elapsed() < Duration::from_secs(1));
             }
+            // On a shared thread, the first case would wait here for ever.
+            both.wait();
         });
     }
 

@@ -7,12 +7,11 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
+use crate::SOON;
+
 /// The pause between an answer and the next write. Almost a hundred writes a second are enough to notice every pause of
 /// the cluster; writes without a pause would take the disk and both processors from the clusters of parallel tests.
 const PAUSE: Duration = Duration::from_millis(10);
-
-/// A write that takes longer counts as failed.
-const TOO_SLOW: Duration = Duration::from_secs(5);
 
 /// How many transactions [`fill`] runs at the same time.
 const WRITERS: usize = 8;
@@ -82,10 +81,10 @@ async fn write(client: Client, mut stopped: oneshot::Receiver<()>) -> LoadReport
     while matches!(stopped.try_recv(), Err(oneshot::error::TryRecvError::Empty)) {
         let start = Instant::now();
         let key = format!("load/{}", report.written % 1000);
-        match tokio::time::timeout(TOO_SLOW, kv.put(key, "x".repeat(100), None)).await {
+        match tokio::time::timeout(SOON, kv.put(key, "x".repeat(100), None)).await {
             Ok(Ok(_)) => report.written += 1,
             Ok(Err(error)) => report.failures.push(error.to_string()),
-            Err(_) => report.failures.push(format!("no answer within {TOO_SLOW:?}")),
+            Err(_) => report.failures.push(format!("no answer within {SOON:?}")),
         }
         report.times.push(start.elapsed());
         tokio::time::sleep(PAUSE).await;

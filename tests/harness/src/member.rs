@@ -10,9 +10,6 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 use crate::{ClientFiles, EtcdBinary, Host, Tls, eventually, free_port, metrics};
 
-/// How long etcd may take to end after SIGTERM; a leader first hands over its leadership.
-const STOP: Duration = Duration::from_secs(20);
-
 /// How long a member may take until it serves: this includes an election on a machine that is busy with other tests.
 pub(crate) const SERVE: Duration = Duration::from_secs(60);
 
@@ -121,7 +118,7 @@ impl RealMember {
         self.signal(Signal::TERM);
         let child = self.child.as_mut()?;
         let ask = async || child.try_wait().map_err(|e| e.to_string())?.ok_or_else(|| "it still runs".to_owned());
-        let status = eventually("etcd to stop", STOP, ask).await;
+        let status = eventually("etcd to stop", crate::SOON, ask).await;
         self.child = None;
         Some(status)
     }

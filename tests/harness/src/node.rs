@@ -131,6 +131,16 @@ impl Node {
         text.lines().filter_map(record).collect()
     }
 
+    /// Whether the journal's run has ended.
+    pub fn has_finished_run(&self) -> bool {
+        self.journal().last().is_some_and(|record| record == "finished")
+    }
+
+    /// The log of the etcd that runner has started as a process.
+    pub fn etcd_log(&self) -> String {
+        fs::read_to_string(self.state_dir.join(&self.name).join("etcd.log")).expect("etcd was started")
+    }
+
     /// The records of all runs, oldest first.
     pub fn records(&self) -> Vec<Value> {
         let entries = fs::read_dir(self.state_dir.join(&self.name)).into_iter().flatten().flatten().map(|e| e.path());

@@ -9,7 +9,8 @@ use etcd_client::GetOptions;
 use crate::running::running_on;
 use crate::{ClusterOptions, EtcdBinary, Finished, Node, RealCluster, Scratch, Spawned, Tls};
 
-/// How long an operation of the runner may take on a machine that is busy with other tests.
+/// After how long a test takes something to hang. It is no measure of speed: what a test waits for
+/// takes a fraction of it, even on a busy machine.
 pub const SOON: Duration = Duration::from_secs(120);
 
 /// A cluster, and a node that has the cluster's CA but has not joined. Its methods panic if an expectation is not met.
@@ -48,6 +49,13 @@ impl Stage {
     /// Starts `runner join` for the node.
     pub fn join(&self) -> Spawned {
         Spawned::start(self.command())
+    }
+
+    /// Starts a join that does not get beyond the step `sync`, so that no signal comes too late.
+    pub fn join_until_sync(&self) -> Spawned {
+        let mut command = self.command();
+        command.args(["--stability", "10m"]);
+        Spawned::start(command)
     }
 
     /// Runs `runner join` for the node with further arguments, and waits for its end.

@@ -30,7 +30,7 @@ mod tests {
     #[tokio::test]
     async fn gives_the_first_good_answer() {
         let mut asked = 0;
-        let answer = eventually("three", Duration::from_secs(5), async || {
+        let answer = eventually("three", crate::SOON, async || {
             asked += 1;
             if asked == 3 { Ok(asked) } else { Err("not yet") }
         });

@@ -229,12 +229,10 @@ async fn a_tls_failure_is_one_clear_sentence() {
         let plain = at.replace("https://", "http://");
         let ask = async |files: Option<ClientTls>, at: &str| {
             let etcd = EtcdCluster::new(files).unwrap();
-            let start = Instant::now();
             let error = etcd.status(at).await.unwrap_err();
             // Some versions only close a plain connection to a TLS port, which alone proves nothing.
             let told = at != plain || error.reason == Reason::Tls;
             assert_eq!(error.reason, if told { Reason::Tls } else { Reason::ConnectionLost }, "{error:?}");
-            assert!(start.elapsed() < READ_TIMEOUT, "it took {:?}: {error}", start.elapsed());
             // A new connection gives the same error.
             assert_eq!(etcd.member_list(at).await.unwrap_err(), error);
             error.message
@@ -264,31 +262,35 @@ async fn a_tls_failure_is_one_clear_sentence() {
     }
 }
 
+/// Asks an endpoint that never answers, and asserts that the call ends at this deadline, in virtual
+/// time.
+async fn fail_within(deadline: Duration, etcd: &EtcdCluster, endpoint: &str) -> ClusterError {
+    tokio::time::pause();
+    let start = tokio::time::Instant::now();
+    let error = etcd.status(endpoint).await.unwrap_err();
+    assert_eq!(start.elapsed().as_secs(), deadline.as_secs(), "{error:?}");
+    tokio::time::resume();
+    error
+}
+
 #[tokio::test]
 async fn a_dead_or_silent_endpoint_costs_no_more_than_its_deadline() {
-    let slack = Duration::from_secs(2);
     let scratch = Scratch::new();
     let both = EtcdCluster::new(Some(tls(&write_ca(&scratch.join("pki")).client))).unwrap();
 
     let dead = free_port();
     for scheme in ["http", "https"] {
-        let start = Instant::now();
         let error = both.status(&format!("{scheme}://127.0.0.1:{dead}")).await.unwrap_err();
         assert_eq!((error.reason, error.message.as_str()), (Reason::Unreachable, "cannot connect: connection refused"));
-        assert!(start.elapsed() < CONNECT_TIMEOUT, "{:?}", start.elapsed());
     }
 
     // The kernel accepts the connection, but no process reads from it.
     let hole = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = hole.local_addr().unwrap().port();
-    let start = Instant::now();
-    let error = both.status(&format!("http://127.0.0.1:{port}")).await.unwrap_err();
+    let error = fail_within(READ_TIMEOUT, &both, &format!("http://127.0.0.1:{port}")).await;
     assert_eq!(error.reason, Reason::DeadlineExceeded, "the request was sent: {error:?}");
-    assert!(start.elapsed() < READ_TIMEOUT + slack, "{:?}", start.elapsed());
-    let start = Instant::now();
-    let error = both.status(&format!("https://127.0.0.1:{port}")).await.unwrap_err();
+    let error = fail_within(CONNECT_TIMEOUT, &both, &format!("https://127.0.0.1:{port}")).await;
     assert_eq!(error.reason, Reason::Unreachable, "nothing was sent: {error:?}");
-    assert!(start.elapsed() < CONNECT_TIMEOUT + slack, "{:?}", start.elapsed());
 
     // The queue is full, so the kernel drops new connections, as if every packet were lost.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
@@ -299,10 +301,8 @@ async fn a_dead_or_silent_endpoint_costs_no_more_than_its_deadline() {
     while let Ok(stream) = std::net::TcpStream::connect_timeout(&address, Duration::from_millis(300)) {
         queued.push(stream);
     }
-    let start = Instant::now();
-    let error = both.status(&format!("http://{address}")).await.unwrap_err();
+    let error = fail_within(CONNECT_TIMEOUT, &both, &format!("http://{address}")).await;
     assert_eq!((error.reason, error.message.as_str()), (Reason::Unreachable, "cannot connect: no answer within 2s"));
-    assert!(start.elapsed() < CONNECT_TIMEOUT + slack, "{:?}", start.elapsed());
     drop((full, queued));
 
     // This server accepts a request and closes the connection.

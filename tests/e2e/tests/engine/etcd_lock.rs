@@ -5,12 +5,7 @@ use std::time::{Duration, Instant};
 
 use runner::cluster::etcd::{EtcdCluster, EtcdLock, LEASE_TTL};
 use runner::pipeline::JoinLock;
-use runner_harness::{RealCluster, Tls, eventually, every_minor, newest};
-
-/// The longest time until an abandoned lease has ended. A lease ends about a second late at most, because etcd checks
-/// every 500 ms; but a new leader grants it the full time again.
-const EXPIRY: Duration = LEASE_TTL.saturating_add(Duration::from_secs(15));
-const LONG: Duration = Duration::from_secs(60);
+use runner_harness::{RealCluster, SOON, Tls, eventually, every_minor, newest};
 
 fn lock(cluster: &Arc<EtcdCluster>, run: &str) -> EtcdLock {
     EtcdLock::new(cluster.clone(), run.to_owned(), format!("node-of-{run}"))
@@ -33,7 +28,7 @@ async fn runs_queue_in_the_order_of_their_coming() {
 
         let queue = b.try_acquire(&at).await.unwrap().expect("a holds it");
         assert_eq!((queue.run.as_str(), queue.node.as_str(), queue.before), ("a", "node-of-a", 1));
-        assert!(queue.age < LONG, "{queue:?}");
+        assert!(queue.age < SOON, "{queue:?}");
         assert!(!b.held(&at).await.unwrap());
         let queue = c.try_acquire(&at).await.unwrap().expect("a holds it");
         assert_eq!((queue.run.as_str(), queue.before), ("a", 2));
@@ -66,11 +61,15 @@ async fn a_dead_runs_place_ends_with_its_lease() {
     let cluster = RealCluster::start(1, &newest(), Tls::Off).await;
     let at = cluster.members[0].client_url.clone();
     let (dead, next) = (lock(&apart(), "dead"), lock(&apart(), "next"));
-    assert_eq!(dead.try_acquire(&at).await.unwrap(), None);
-    assert!(next.try_acquire(&at).await.unwrap().is_some());
     let start = Instant::now();
+    assert_eq!(dead.try_acquire(&at).await.unwrap(), None);
+    let mut client = cluster.client().await;
+    let lease = client.leases().await.unwrap().leases()[0].id();
+    let granted = client.lease_time_to_live(lease, None).await.unwrap().granted_ttl();
+    assert_eq!(granted.unsigned_abs(), LEASE_TTL.as_secs());
+    assert!(next.try_acquire(&at).await.unwrap().is_some());
     drop(dead);
-    eventually("the lease's end", EXPIRY, async || match next.try_acquire(&at).await {
+    eventually("the lease's end", SOON, async || match next.try_acquire(&at).await {
         Ok(None) => Ok(()),
         other => Err(format!("{other:?}")),
     })
@@ -124,7 +123,7 @@ async fn the_lock_outlives_the_leader() {
     assert!(held.held(&other).await.unwrap());
     held.try_acquire(&at).await.unwrap();
     cluster.kill(leader);
-    eventually("another leader", LONG, async || held.held(&other).await.map_err(|e| e.to_string())).await;
+    eventually("another leader", SOON, async || held.held(&other).await.map_err(|e| e.to_string())).await;
     // This is past the lease's time, even if the new leader has granted it the full time again.
     let until = Instant::now() + 2 * LEASE_TTL + Duration::from_secs(3);
     while Instant::now() < until {

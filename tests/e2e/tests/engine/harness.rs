@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use runner_harness::{RealCluster, Scratch, Tls, etcd_versions, eventually, newest};
+use runner_harness::{RealCluster, SOON, Scratch, Tls, etcd_versions, eventually, newest};
 
 #[tokio::test]
 async fn a_cluster_of_every_version_serves_with_and_without_tls() {
@@ -14,7 +14,7 @@ async fn a_cluster_of_every_version_serves_with_and_without_tls() {
             let load = cluster.load().await;
             let mut client = cluster.client().await;
             assert_eq!(client.status().await.unwrap().version(), binary.version);
-            eventually("a few writes", Duration::from_secs(10), async || {
+            eventually("a few writes", SOON, async || {
                 let keys = client.get("load/9", None).await.map_err(|e| e.to_string())?;
                 if keys.kvs().is_empty() { Err("none yet".to_owned()) } else { Ok(()) }
             })
@@ -53,10 +53,10 @@ async fn a_dropped_scratch_leaves_no_process_and_no_folder() {
     // The watchdog goes by command lines, and that of a new process is empty until the kernel has loaded its program.
     let line = format!("/proc/{}/cmdline", left_behind.id());
     let named = || std::fs::read_to_string(&line).unwrap().contains(path.to_str().unwrap());
-    eventually("its command line", Duration::from_secs(10), async || named().then_some(()).ok_or("not yet")).await;
+    eventually("its command line", SOON, async || named().then_some(()).ok_or("not yet")).await;
     assert!(left_behind.try_wait().unwrap().is_none());
     drop(scratch);
-    eventually("its end", Duration::from_secs(10), async || left_behind.try_wait().unwrap().ok_or("it still runs")).await;
+    eventually("its end", SOON, async || left_behind.try_wait().unwrap().ok_or("it still runs")).await;
     assert!(!path.exists());
 }
 
@@ -80,7 +80,7 @@ async fn a_killed_test_process_leaves_no_process_and_no_folder() {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    let (etcd, folder) = eventually("the victim's cluster", Duration::from_secs(60), async || {
+    let (etcd, folder) = eventually("the victim's cluster", SOON, async || {
         let text = std::fs::read_to_string(&file).map_err(|e| e.to_string())?;
         let (id, folder) = text.split_once(' ').ok_or("half written")?;
         Ok::<_, String>((id.to_owned(), folder.to_owned()))
@@ -88,7 +88,7 @@ async fn a_killed_test_process_leaves_no_process_and_no_folder() {
     .await;
     victim.kill().unwrap();
     victim.wait().unwrap();
-    eventually("the watchdog", Duration::from_secs(20), async || {
+    eventually("the watchdog", SOON, async || {
         let cmdline = std::fs::read(format!("/proc/{etcd}/cmdline")).unwrap_or_default();
         let etcd_runs = String::from_utf8_lossy(&cmdline).contains(&folder);
         if etcd_runs || Path::new(&folder).exists() { Err("not tidy yet") } else { Ok(()) }

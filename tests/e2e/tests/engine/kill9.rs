@@ -7,18 +7,33 @@ async fn stage() -> Stage {
     Stage::set(1, &newest(), Tls::On).await
 }
 
-/// Starts a join, and kills it as soon as it reports this event.
-async fn killed_at(stage: &Stage, kind: &str, step: &str) {
-    let mut join = stage.join();
-    join.event(kind, step, SOON).await;
-    let killed = join.kill();
-    assert_eq!(killed.code(), None, "killed before its end:\n{}", killed.stdout);
+/// How often a test tries to kill a run in time. Some steps take milliseconds, and a signal can come
+/// too late.
+pub(super) const KILL_ATTEMPTS: usize = 30;
+
+/// Starts a join, and kills it as soon as it reports this event. Tries again with a new cluster if the
+/// kill came too late.
+pub(super) async fn killed_at(kind: &str, step: &str) -> Stage {
+    for _ in 0..KILL_ATTEMPTS {
+        let stage = stage().await;
+        let mut join = stage.join();
+        join.event(kind, step, SOON).await;
+        let has_exited = join.kill().code().is_some();
+        let is_late = match (kind, step) {
+            ("step-finished", "verify") => false,
+            (_, "sync" | "promote" | "verify") => stage.node.has_finished_run(),
+            _ => stage.node.journal().iter().any(|record| record == "promote-intended"),
+        };
+        if !has_exited && !is_late {
+            return stage;
+        }
+    }
+    panic!("none of {KILL_ATTEMPTS} kills after {kind} {step} came in time");
 }
 
 /// Asserts that a join that is killed at this point can be resumed and ends with a voter, whatever was done before.
 async fn resumed_after(kind: &str, step: &str) {
-    let stage = stage().await;
-    killed_at(&stage, kind, step).await;
+    let stage = killed_at(kind, step).await;
     let resumed = stage.node.resume().finish(SOON).await;
     if stage.node.journal().last().is_some_and(|r| r == "finished") && resumed.code() == Some(2) {
         // The kill came too late, between the journal's last line and the process's end.
@@ -35,8 +50,7 @@ async fn resumed_after(kind: &str, step: &str) {
 /// Asserts that a join that is killed at this point can be rolled back, which restores the member list. From the
 /// promotion on, `rollback` instead says that there is no way back, and changes nothing.
 async fn rolled_back_after(kind: &str, step: &str) {
-    let stage = stage().await;
-    killed_at(&stage, kind, step).await;
+    let stage = killed_at(kind, step).await;
     let back = stage.node.rollback().finish(SOON).await;
     if stage.is_voter().await {
         // The kill takes a moment, in which the promotion may have been sent.
@@ -104,7 +118,7 @@ points! {
 async fn ctrl_c_at_every_step_before_the_promotion_undoes_everything() {
     let stage = stage().await;
     for step in ["discover", "check", "lock", "add-learner", "start-member", "sync"] {
-        let mut join = stage.join();
+        let mut join = stage.join_until_sync();
         join.event("step-started", step, SOON).await;
         join.signal(Signal::INT);
         let ended = join.finish(SOON).await.expect_code(130);
@@ -138,7 +152,7 @@ async fn ctrl_c_from_the_promotion_on_says_that_the_member_is_a_voter() {
 #[tokio::test]
 async fn a_second_ctrl_c_leaves_everything_to_be_resumed() {
     let mut stage = stage().await;
-    let mut join = stage.join();
+    let mut join = stage.join_until_sync();
     join.event("member-added", "", SOON).await;
     // The cluster no longer answers, so the undo cannot proceed.
     stage.cluster.pause(0);

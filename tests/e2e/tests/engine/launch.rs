@@ -356,7 +356,9 @@ async fn a_stopped_process_can_be_ended() {
     let its = whose(ids(&spec, &launcher).await);
     kill_process(pid_of(&config.member.data_dir), Signal::STOP).unwrap();
     assert_eq!(launcher.running().await, Running::Yes);
-    tokio::time::timeout(Duration::from_secs(9), launcher.stop(&its)).await.expect("SIGTERM is enough").unwrap();
+    launcher.stop(&its).await.unwrap();
+    let log = std::fs::read_to_string(&config.log_file).unwrap();
+    assert!(log.contains("received signal; shutting down"), "SIGTERM did not reach it: {log}");
     assert!(matches!(launcher.running().await, Running::No { .. }));
 }
 

@@ -2,7 +2,6 @@
 //! destroys no member that is not its own.
 
 use std::fs;
-use std::time::Duration;
 
 use runner_harness::{Finished, RealMember, SOON, Stage, Tls, eventually, newest, processes_of};
 
@@ -69,10 +68,7 @@ async fn assert_untouched(stage: &Stage, member: &mut RealMember, end: &Finished
     assert!(member.running(), "its process was ended: {end:?}");
     assert!(member.data_dir.join("member/wal").is_dir(), "its data is gone: {end:?}");
     assert!(stage.is_voter().await, "{end:?}");
-    let put = tokio::time::timeout(Duration::from_secs(10), async {
-        stage.cluster.client_of(0).await.put("written-after", "x", None).await
-    });
-    put.await.expect("the cluster has its quorum").expect("the cluster takes writes");
+    stage.cluster.client_of(0).await.put("written-after", "x", None).await.expect("the cluster takes writes");
     runner_harness::assert_serves(&stage.node).await;
 }
 

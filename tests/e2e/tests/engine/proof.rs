@@ -8,9 +8,6 @@ use runner_harness::{
     Family, Host, Network, Node, RealMember, SOON, Scratch, Spawned, Tls, eventually, in_a_network_of_its_own, newest,
 };
 
-/// The longest time for a write. If it takes longer, the cluster has lost its quorum.
-const WRITE: Duration = Duration::from_secs(5);
-
 /// How long the learner has to be steady. This is long enough for the link to be cut before the promotion, even on a
 /// busy machine.
 const STEADY: &str = "7s";
@@ -67,7 +64,7 @@ async fn written(url: &str) -> Result<(), String> {
         let mut client = Client::connect([url], None).await.map_err(|e| e.to_string())?;
         client.put("written", "x", None).await.map(drop).map_err(|e| e.to_string())
     };
-    tokio::time::timeout(WRITE, write).await.map_err(|_| "no answer".to_owned())?
+    tokio::time::timeout(SOON, write).await.map_err(|_| "no answer".to_owned())?
 }
 
 /// If the learner's peer link stays cut, the join is undone and the cluster keeps its quorum.

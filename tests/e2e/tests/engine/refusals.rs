@@ -1,17 +1,12 @@
-//! Tests of joins that must be refused: each ends soon, with one line that gives the reason, a hint and its own exit
+//! Tests of joins that must be refused: each ends with one line that gives the reason, a hint and its own exit
 //! code, and leaves no member and no folder.
 
 use std::fs;
 use std::net::TcpListener;
-use std::time::{Duration, Instant};
 
 use runner_harness::{
     Finished, RealCluster, SOON, Spawned, Stage, Tls, free_port, guest, newest, of_minor, processes_of, write_ca,
 };
-
-/// The longest time until a refusal: the ten seconds that discovery has, and what a machine that is busy with other
-/// tests adds.
-const BOUND: Duration = Duration::from_secs(60);
 
 /// How a refused join ended: the line with the reason, and the hints.
 #[derive(Debug)]
@@ -59,11 +54,8 @@ async fn refused(stage: &Stage, args: &[&str], code: i32, outcome: &str) -> Refu
 async fn refused_at(stage: &Stage, endpoints: &[String], args: &[&str], code: i32, outcome: &str) -> Refusal {
     let mut command = stage.node.join_for_people(endpoints);
     command.args(args);
-    let began = Instant::now();
     let ended = Spawned::start(command).finish(SOON).await;
-    let refusal = Refusal::of(ended, code, outcome);
-    assert!(began.elapsed() < BOUND, "it took {:?}\n{}", began.elapsed(), refusal.stderr);
-    refusal
+    Refusal::of(ended, code, outcome)
 }
 
 async fn stage(members: usize) -> Stage {
@@ -148,10 +140,11 @@ async fn a_ca_that_did_not_sign_the_members() {
     let mut stage = stage(1).await;
     write_ca(&stage.cluster.scratch.join("other/etcd"));
     stage.node = stage.node.clone().with_ca_of(&stage.cluster.scratch.join("other"));
-    let began = Instant::now();
     let refusal = refused(&stage, &[], 13, "unreachable").await;
     refusal.expect("cannot read the cluster: ", "the CA must be the one that signed the members' server certificates");
-    assert!(began.elapsed() < Duration::from_secs(9), "trying again does not help: {:?}", began.elapsed());
+    // A run that tried again would report its wait between the step's start and its failure.
+    let reports = refusal.stderr.lines().filter(|line| line.starts_with("discover: "));
+    assert_eq!(reports.count(), 2, "trying again does not help: {}", refusal.stderr);
     stage.assert_baseline().await;
 }
 

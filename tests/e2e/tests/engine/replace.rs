@@ -5,6 +5,7 @@ use std::process::Command;
 use runner_harness::{EtcdBinary, Finished, Node, RealCluster, SOON, Spawned, Stage, Tls, assert_serves, newest, of_minor};
 use serde_json::Value;
 
+use super::kill9::KILL_ATTEMPTS;
 use super::removal::names;
 
 fn replace(node: &Node, cluster: &RealCluster, old: &str) -> Command {
@@ -61,6 +62,17 @@ async fn a_running_leader_is_replaced() {
 /// Kills a replacement as it begins each of these steps, and goes on with it each time. In the end, the new member has the
 /// old one's place.
 async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
+    for _ in 0..KILL_ATTEMPTS {
+        // A kill in the last step often comes after the run's end.
+        if replace_with_kills(voters, runs, at).await >= at.len() - 1 {
+            return;
+        }
+    }
+    panic!("in each of {KILL_ATTEMPTS} replacements, kills came too late");
+}
+
+/// Makes one such replacement, and returns how many kills came before its end.
+async fn replace_with_kills(voters: usize, runs: bool, at: &[&str]) -> usize {
     let mut stage = Stage::set(voters, &newest(), Tls::On).await;
     if !runs {
         stage.cluster.kill(voters - 1);
@@ -74,7 +86,7 @@ async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
             |event: &Value| event["kind"] == "step-started" && at[next..].iter().any(|step| event["step"] == *step);
         running.event_that(step, SOON, |event| reached(event) || event["kind"] == "run-finished").await;
         running.kill();
-        let over = stage.node.journal().last().is_some_and(|record| record == "finished");
+        let over = stage.node.has_finished_run();
         running = stage.node.resume();
         if over {
             break;
@@ -82,13 +94,11 @@ async fn killed_at_each_step(voters: usize, runs: bool, at: &[&str]) {
         kills += 1;
     }
     let ended = running.finish(SOON).await;
-    assert!(
-        ended.code() == Some(if kills == at.len() { 0 } else { 2 }) && kills >= at.len() - 1,
-        "{kills} kills: {ended:?}"
-    );
+    assert_eq!(ended.code(), Some(if kills == at.len() { 0 } else { 2 }), "{kills} kills: {ended:?}");
     let names = names(&stage.cluster, 0).await;
     assert!(names.len() == voters && names.contains(&"new".to_owned()) && !names.contains(&old), "{names:?}");
     assert_serves(&stage.node).await;
+    kills
 }
 
 #[tokio::test]

@@ -88,14 +88,7 @@ async fn after_a_power_cut_of_all_nodes_one_command_on_each_brings_the_cluster_b
 
 #[tokio::test]
 async fn a_promoted_run_is_ended_after_a_power_cut_of_both_voters() {
-    let mut stage = Stage::set(1, &newest(), Tls::On).await;
-    let mut join = stage.join();
-    join.event("step-started", "verify", SOON).await;
-    join.kill();
-    if stage.node.journal().last().is_some_and(|record| record == "finished") {
-        // The kill came too late.
-        return;
-    }
+    let mut stage = crate::kill9::killed_at("step-started", "verify").await;
     power_off(&stage.node).await;
     stage.cluster.kill(0);
     // The other voter is started first, and waits for this node's vote.
@@ -131,7 +124,7 @@ async fn a_member_whose_place_was_given_away_is_not_started() {
 #[tokio::test]
 async fn status_tells_what_is_unfinished_without_etcd() {
     let mut stage = Stage::set(1, &newest(), Tls::On).await;
-    let mut join = stage.join();
+    let mut join = stage.join_until_sync();
     join.event("member-added", "", SOON).await;
     join.kill();
     stage.cluster.kill(0);
@@ -151,7 +144,7 @@ async fn status_tells_what_is_unfinished_without_etcd() {
 #[tokio::test]
 async fn the_run_of_a_cluster_that_is_gone_is_closed_and_nothing_touched() {
     let mut stage = Stage::set(1, &newest(), Tls::On).await;
-    let mut join = stage.join();
+    let mut join = stage.join_until_sync();
     join.event("step-finished", "start-member", SOON).await;
     join.kill();
     stage.cluster.kill(0);

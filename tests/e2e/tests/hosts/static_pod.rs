@@ -80,7 +80,9 @@ async fn an_undo_waits_for_a_kubelet_that_starts_the_member_once_more() {
     let stage = Stage::set(1, &newest(), Tls::On).await;
     let pods =
         Pods::with(&stage.cluster.scratch, &stage.node, |kubelet| kubelet.starts_once_more = Some(Duration::from_secs(1)));
-    let mut join = Spawned::start(pods.launching(stage.node.join(&stage.cluster.endpoints())));
+    let mut command = pods.launching(stage.command());
+    command.args(["--stability", "10m"]);
+    let mut join = Spawned::start(command);
     join.event("step-started", "sync", SOON).await;
     join.kill();
     let serves = async || stage.node.client().await.status().await;
@@ -163,7 +165,9 @@ async fn a_crash_loop_is_told_with_its_last_words_and_undone() {
 /// Interrupts the join when this step begins.
 async fn interrupted(step: &str) {
     let (stage, pods) = stage(&newest()).await;
-    let mut joining = Spawned::start(pods.launching(stage.command()));
+    let mut command = pods.launching(stage.command());
+    command.args(["--stability", "10m"]);
+    let mut joining = Spawned::start(command);
     joining.event("step-started", step, SOON).await;
     joining.signal(Signal::INT);
     joining.finish(SOON).await;

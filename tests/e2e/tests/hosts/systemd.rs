@@ -90,7 +90,9 @@ async fn a_unit_that_fails_is_told_with_its_last_words_and_undone() {
 
 async fn interrupted(step: &str) {
     let (stage, systemd) = stage(&newest()).await;
-    let mut joining = Spawned::start(launching(&systemd, stage.command()));
+    let mut command = launching(&systemd, stage.command());
+    command.args(["--stability", "10m"]);
+    let mut joining = Spawned::start(command);
     joining.event("step-started", step, SOON).await;
     joining.signal(Signal::INT);
     joining.finish(SOON).await;

@@ -48,12 +48,12 @@ async fn discovery_waits_for_a_busy_api() {
 async fn a_credential_program_that_hangs_is_named_and_ended() {
     let scratch = Scratch::new();
     let api = KubeApi::start(&scratch).await;
-    let user = "exec: {command: sh, args: [-c, 'sleep 40 & echo $! > pid; wait']}";
+    let user = "exec: {command: sh, args: [-c, 'sleep 600 & echo $! > pid; wait']}";
     let said = discover(&scratch, &write_kubeconfig(&scratch, &api, user), &[]).await;
     assert!(said.contains("credential program `sh` did not finish"), "{said}");
 
     let pid = fs::read_to_string(scratch.join("pid")).unwrap();
-    eventually("the program to be killed", std::time::Duration::from_secs(10), async || {
+    eventually("the program to be killed", runner_harness::SOON, async || {
         let line = fs::read_to_string(format!("/proc/{}/cmdline", pid.trim())).unwrap_or_default();
         if line.is_empty() { Ok(()) } else { Err(line) }
     })

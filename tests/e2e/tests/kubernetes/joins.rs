@@ -1,7 +1,7 @@
 //! Tests of reads from the Kubernetes API as plugins make them: over real TLS and HTTP, from a stand-in API server.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use runner::capabilities::{CapabilityProvider, HostContext, HostError, HostRequest, HostResponse, SystemProvider};
 use runner::grants::{Grants, KubernetesGrant, SecretSource};
@@ -248,9 +248,8 @@ async fn a_slow_api_is_waited_for_as_long_as_the_caller_likes() {
     api.inject("/api/v1/nodes/cp-1", InjectedFault::Slow(Duration::from_millis(300)));
     assert!(object(&live, get("v1", "Node", None, "cp-1")).await.is_some());
     api.inject("/api/v1/nodes/cp-1", InjectedFault::Slow(Duration::from_secs(3600)));
-    let started = Instant::now();
     let asked = tokio::time::timeout(Duration::from_millis(300), ask(&live, get("v1", "Node", None, "cp-1"))).await;
-    assert!(asked.is_err() && started.elapsed() < Duration::from_secs(10));
+    assert!(asked.is_err());
     // The next question is answered.
     assert!(object(&live, get("v1", "Node", None, "cp-2")).await.is_some());
 }

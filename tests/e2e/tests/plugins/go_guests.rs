@@ -5,7 +5,7 @@
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use runner::Problem;
 use runner::authoring::{Language, Project, build, create};
@@ -146,10 +146,9 @@ async fn hundreds_of_fresh_instances() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn time_is_virtual_and_sleeping_takes_none() {
-    let started = Instant::now();
     let (said, _) = said(json!({ "mode": "sleep" }), 3).await;
+    // A real sleep of this length would exceed the call's limit.
     assert_eq!(said, "1h1m0s");
-    assert!(started.elapsed() < Duration::from_secs(600), "{:?}", started.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use jiff::{Timestamp, ToSpan};
 use runner::capabilities::{
@@ -81,7 +81,7 @@ async fn a_measurement_that_nobody_waits_for_ends_and_cleans_up() {
     let question = HostRequest::Fsync { directory: text(scratch.path()), writes: 1000 };
     // On a disk in memory, the measurement may be over before the timeout.
     let _ = tokio::time::timeout(Duration::from_millis(2), ask(&live, &grant, question)).await;
-    runner_harness::eventually("the probe's file is gone", Duration::from_secs(30), async || {
+    runner_harness::eventually("the probe's file is gone", runner_harness::SOON, async || {
         match fs::read_dir(scratch.path())?.count() {
             0 => Ok(()),
             n => anyhow::bail!("{n} files"),
@@ -192,17 +192,24 @@ async fn a_member_that_speaks_tls_is_measured() {
     }
 }
 
+/// How wide the range of an offset can be: the second of a `Date` header, the time that the question
+/// took, and the rounding of both ends.
+fn widest_range_ms(asked: Instant) -> i32 {
+    1_000 + i32::try_from(asked.elapsed().as_millis()).unwrap() + 3
+}
+
 #[tokio::test]
 async fn the_clock_of_every_etcd_is_ours_when_it_runs_here() {
     for etcd in every_minor() {
         let cluster = RealCluster::start(1, &etcd, Tls::On).await;
         let (live, member) = (SystemProvider::new(site(&cluster)), &cluster.members[0]);
         for url in [&member.client_url, &member.peer_url] {
+            let asked = Instant::now();
             let offset = ask(&live, &members(), HostRequest::ClockOffset { url: url.clone() }).await;
             let Ok(HostResponse::ClockOffset(offset)) = offset else { panic!("etcd {} at {url}: {offset:?}", etcd.version) };
             // How narrow the range is depends on how busy the machine is, but zero is always in it.
             assert!(offset.earliest_ms <= 0 && offset.latest_ms >= 0, "etcd {}: {offset:?}", etcd.version);
-            assert!(offset.latest_ms - offset.earliest_ms < 3000, "etcd {}: {offset:?}", etcd.version);
+            assert!(offset.latest_ms - offset.earliest_ms <= widest_range_ms(asked), "etcd {}: {offset:?}", etcd.version);
         }
     }
 }
@@ -305,12 +312,13 @@ async fn a_clock_that_is_off_is_found_to_be_off_by_that() {
     for seconds in [-90, 0, 7] {
         let (target, server) = server_ahead(seconds).await;
         let grant = ProbesGrant { targets: vec![target.clone()], ..ProbesGrant::default() };
+        let asked = Instant::now();
         let offset =
             ask(&SystemProvider::default(), &grant, HostRequest::ClockOffset { url: format!("http://{target}") }).await;
         let Ok(HostResponse::ClockOffset(ClockOffset { earliest_ms, latest_ms })) = offset else { panic!("{offset:?}") };
         let truth = i32::try_from(-seconds * 1000).unwrap();
         assert!(earliest_ms <= truth && truth <= latest_ms, "{seconds}: {earliest_ms} to {latest_ms}");
-        assert!(latest_ms - earliest_ms < 3000, "{seconds}: {earliest_ms} to {latest_ms}");
+        assert!(latest_ms - earliest_ms <= widest_range_ms(asked), "{seconds}: {earliest_ms} to {latest_ms}");
         server.abort();
     }
 }

@@ -50,11 +50,12 @@ async fn a_source_that_fills_up() {
     };
     fill_to(65).await;
     let mut join = stage.command();
-    join.args(["--seed=always", "--copy-rate=1Mi"]);
+    // At this rate the copy would take over ten minutes.
+    join.args(["--seed=always", "--copy-rate=64Ki"]);
     let mut join = Spawned::start(join);
     join.event("copy-progress", "", SOON).await;
     fill_to(90).await;
-    let ended = join.finish(Duration::from_secs(20)).await;
+    let ended = join.finish(SOON).await;
     assert!(ended.stdout.contains("has reached 90 % of its quota"), "{}", ended.stdout);
     client.put("after", "x", None).await.expect("the cluster takes writes");
     stage.assert_baseline().await;

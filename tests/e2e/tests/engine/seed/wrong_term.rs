@@ -127,14 +127,12 @@ async fn joins_all_the_same(minor: &str, members: usize, wrong: fn(u64) -> u64) 
     let ended = execute(Operation::Join, plan, serde_json::Value::Null, services, journal, Interrupt::default()).await;
     let told: Vec<Event> = events.0.lock().expect("nobody panicked").clone();
     assert_eq!(ended.outcome, Outcome::Joined, "{ended:?}\n{told:#?}");
-    let given_up = told.iter().position(|e| matches!(&e.kind, EventKind::Finding { code, .. } if code == "copy-given-up"));
-    let started =
-        told.iter().position(|e| matches!(&e.kind, EventKind::StepStarted { step } if step.name() == "start-member"));
-    let (started, given_up) = (&told[started.expect("it was started")], &told[given_up.expect("it was noticed")]);
-    // A wrong term is noticed 15 heartbeats after the member hears from a leader. Before that comes the start and, if
-    // the term is too high, an election. The rest of the limit is for a busy machine.
-    let after = given_up.at.duration_since(started.at);
-    assert!(after.as_secs_f64() < 10.0, "noticed after {after:?}: {told:#?}");
+    // It was noticed by the standstill, whose limits are tested in virtual time, and not by a timeout.
+    let is_noticed = |event: &Event| {
+        matches!(&event.kind, EventKind::Finding { code, message, .. }
+            if code == "copy-given-up" && message.contains("makes no progress beyond its copy"))
+    };
+    assert!(told.iter().any(is_noticed), "{told:#?}");
     let report = load.stop().await;
     // A term that is too high forces an election, which costs a client some writes. The real copier exists to prevent
     // that.

@@ -3,7 +3,6 @@
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use runner_harness::{Family, InjectedFault, SOON, Spawned, eventually, guest, in_a_network_of_its_own, newest, running_on};
 use rustix::process::{Pid, Signal, kill_process};
@@ -139,11 +138,10 @@ async fn an_undo_that_waits_for_the_kubelet_can_be_left() {
     let mut joining = site.joining_at(joiner, "sync").await;
     joining.signal(Signal::INT);
     joining.event("undoing", "start-member", SOON).await;
-    let asked = Instant::now();
     joining.signal(Signal::INT);
-    joining.finish(SOON).await.expect_code(130);
-    // Otherwise runner would check for at least three seconds whether the kubelet starts anything again.
-    assert!(asked.elapsed() < Duration::from_secs(2), "{:?}", asked.elapsed());
+    let left = joining.finish(SOON).await.expect_code(130);
+    assert!(!left.events_of("undone").iter().any(|event| event["step"] == "start-member"), "{}", left.stdout);
+    assert!(!site.machines[joiner].node.has_finished_run(), "{}", left.stdout);
     site.on(joiner, "rollback").await.expect_code(0);
     site.assert_undone(joiner, &before).await;
     site.assert_nobody_joins();

@@ -71,17 +71,29 @@ async fn is_said_and_closed(log_apart: bool) {
     assert_eq!(log.is_dir(), log_apart);
 }
 
+/// Kills a join in the step `verify`, and returns its site and machine. The step takes milliseconds, so
+/// the kill can come too late.
+async fn kill_after_promotion() -> (Site, usize) {
+    for _ in 0..30 {
+        let mut site = Site::start(Family::V4, &newest()).await;
+        let joiner = site.machine();
+        let mut joining = Spawned::start(site.join(joiner));
+        joining.event("step-started", "verify", SOON).await;
+        joining.kill();
+        if !site.machines[joiner].node.has_finished_run() {
+            return (site, joiner);
+        }
+    }
+    panic!("no kill came in time");
+}
+
 /// A run whose member is a voter is not closed, and the advice to remove that member has a condition.
 #[tokio::test]
 async fn a_run_whose_member_votes_is_not_closed() {
     if !in_a_network_of_its_own() {
         return;
     }
-    let mut site = Site::start(Family::V4, &newest()).await;
-    let joiner = site.machine();
-    let mut joining = Spawned::start(site.join(joiner));
-    joining.event("step-started", "verify", SOON).await;
-    joining.kill();
+    let (site, joiner) = kill_after_promotion().await;
     let machine = &site.machines[joiner];
     let aside = machine.node.pki_dir.with_extension("aside");
     std::fs::rename(&machine.node.pki_dir, &aside).expect("it is the test's");
