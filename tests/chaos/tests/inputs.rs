@@ -13,7 +13,8 @@ const RUNS: u64 = 2_500;
 #[test]
 fn whatever_is_read_is_taken_or_refused_with_words() {
     let mut tally = Tally::default();
-    let until = Instant::now() + Duration::from_secs(600);
+    // The number of runs ends the test, not the time.
+    let until = Instant::now() + Duration::from_hours(24);
     inputs::run(until, Some(RUNS), 0, &mut tally).expect("real inputs to begin with");
     let wrong: Vec<_> = tally.violations.iter().map(|v| format!("seed {}: {}", v.seed, v.what)).collect();
     assert!(wrong.is_empty(), "{tally}\n{}", wrong.join("\n"));

@@ -9,7 +9,8 @@ use runner_chaos::tally::Tally;
 #[test]
 fn what_the_oracle_says_is_what_etcd_answers() {
     let mut tally = Tally::default();
-    let until = Instant::now() + Duration::from_secs(600);
+    // The number of runs ends the test, not the time.
+    let until = Instant::now() + Duration::from_hours(24);
     oracle::ask(oracle::sample(5), until, &mut tally).expect("a runtime");
     let wrong: Vec<_> = tally.violations.iter().map(|v| v.what.as_str()).collect();
     assert!(wrong.is_empty(), "{tally}\n{}", wrong.join("\n"));

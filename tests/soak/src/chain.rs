@@ -64,7 +64,7 @@ impl Chain {
                 if round == self.rounds {
                     site.restart(voters, Signal::KILL).await.with_context(place)?;
                     compare(site).await.with_context(place).context("after it was killed and started again")?;
-                    served(site).await.with_context(place).context("one that it serves")?;
+                    served(site, tally).await.with_context(place).context("one that it serves")?;
                 } else if round == 1
                     && let Some(next) = &next
                 {

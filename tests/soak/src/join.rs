@@ -18,7 +18,7 @@ const WITHOUT_COPY: [&str; 3] = ["copy-given-up", "copy-unused", "copy-left"];
 
 /// Adds one voter, which begins with a copy. Fails with the first thing that is wrong.
 pub(crate) async fn copied(site: &mut Site, kind: &str, tally: &mut Tally) -> Result<()> {
-    let (run, writes) = join(site, true).await?;
+    let (run, writes) = join(site, true, tally).await?;
     let finding = |code: &str| run.events_of("finding").into_iter().find(|event| event["code"] == code);
     if let Some(finding) = WITHOUT_COPY.iter().find_map(|code| finding(code)) {
         bail!("the member began without its copy: {finding}");
@@ -28,7 +28,6 @@ pub(crate) async fn copied(site: &mut Site, kind: &str, tally: &mut Tally) -> Re
     ensure!(cluster_version(newest).await?.is_some(), "it does not tell the cluster's version, which was in its copy");
     tally.joins += 1;
     tally.writes += writes.written;
-    tally.slowest_write = tally.slowest_write.max(writes.slowest());
     tally.snapshots += usize::from(finding("copy-overtaken").is_some());
     tally.uncompared += usize::from(finding("not-compared").is_some());
     tally.took.entry(kind.to_owned()).or_default().push(start_to_read(&run)?);
@@ -37,12 +36,12 @@ pub(crate) async fn copied(site: &mut Site, kind: &str, tally: &mut Tally) -> Re
 
 /// Adds one voter without a copy, to which the leader sends everything. The leader is then the newest member, which has
 /// begun with a copy and was restarted since.
-pub(crate) async fn served(site: &mut Site) -> Result<()> {
+pub(crate) async fn served(site: &mut Site, tally: &mut Tally) -> Result<()> {
     site.lead(site.voters.len() - 1).await?;
-    join(site, false).await.map(drop)
+    join(site, false, tally).await.map(drop)
 }
 
-async fn join(site: &mut Site, copy: bool) -> Result<(Finished, LoadReport)> {
+async fn join(site: &mut Site, copy: bool, tally: &mut Tally) -> Result<(Finished, LoadReport)> {
     let mut client = site.client().await?;
     let before = revision(&mut client).await?;
     let load = Load::start(site.client().await?);
@@ -63,13 +62,14 @@ async fn join(site: &mut Site, copy: bool) -> Result<(Finished, LoadReport)> {
     ensure!(run.code() == Some(0), "runner join: {:?}\n{}\n{}", run.code(), run.stdout, run.stderr);
     leases.grant("after the join").await?;
     ensure!(writes.failures.is_empty(), "writes failed: {:?}", writes.failures);
+    tally.slowest_write = tally.slowest_write.max(writes.slowest());
 
     site.voters.push(node);
     let newest = site.voters.len() - 1;
     compare(site).await?;
     events::compare(site, before + 1).await?;
     site.lead(newest).await?;
-    leases.run_out(&site.voters[newest]).await?;
+    tally.lapsed_leases += leases.run_out(&site.voters[newest]).await?;
     Ok((run, writes))
 }
 

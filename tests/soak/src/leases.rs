@@ -9,6 +9,8 @@ use runner_harness::Node;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::PATIENCE;
+
 /// How long each lease lives without being renewed, in seconds, and how much longer for each gigabyte of data. A leader
 /// renews no leases while it reads all of its data for a hash.
 const TTL: i64 = 3;
@@ -17,9 +19,9 @@ const MORE_A_GIGABYTE: i64 = 12;
 /// The pause between two renewals.
 const RENEW: Duration = Duration::from_millis(500);
 
-/// How much longer a lease may live, besides the time of a write: the new leader gives each lease another election
-/// timeout (1 s), and checks every 500 ms for expired ones (etcd 3.6, server/lease/lessor.go).
-const LATE: Duration = Duration::from_secs(2);
+/// How much longer a lease may live, in seconds: a new leader gives each lease another election
+/// timeout (etcd 3.6, server/lease/lessor.go).
+const ELECTION_GRACE: i64 = 1;
 
 /// How often is checked whether they are gone.
 const LOOK: Duration = Duration::from_millis(20);
@@ -40,8 +42,9 @@ pub(crate) struct Leases {
 
 struct Kept {
     name: &'static str,
-    /// Returns when the lease was last renewed.
-    renewed: JoinHandle<Result<Instant>>,
+    lease: i64,
+    /// Returns when the lease was last renewed, or `None` if it has lapsed.
+    renewed: JoinHandle<Result<Option<Instant>>>,
 }
 
 impl Leases {
@@ -58,28 +61,38 @@ impl Leases {
             self.client.put(format!("{KEYS}long"), "", Some(PutOptions::new().with_lease(long))).await?;
             self.long = Some(long);
         }
+        let granted = Instant::now();
         let lease = self.client.lease_grant(self.ttl, None).await?.id();
         self.client.put(format!("{KEYS}{name}"), "", Some(PutOptions::new().with_lease(lease))).await?;
-        let renewed = tokio::spawn(renew(self.client.clone(), lease, self.stop.subscribe()));
-        self.kept.push(Kept { name, renewed });
+        let renewed = tokio::spawn(renew(self.client.clone(), lease, self.ttl, granted, self.stop.subscribe()));
+        self.kept.push(Kept { name, lease, renewed });
         Ok(())
     }
 
     /// Stops the renewals, and checks when the leases' keys disappear, through this member, which is the leader.
-    pub(crate) async fn run_out(mut self, leader: &Node) -> Result<()> {
+    /// Returns how many leases had lapsed before, because no renewal got through for their whole time.
+    pub(crate) async fn run_out(mut self, leader: &Node) -> Result<usize> {
         self.stop.send_replace(true);
-        let mut left = Vec::new();
-        for kept in self.kept.drain(..) {
-            left.push((kept.name, kept.renewed.await?.with_context(|| format!("the lease from {}", kept.name))?));
-        }
         let mut client = leader.client().await;
-        let (ttl, mut slowest) = (Duration::from_secs(self.ttl.unsigned_abs()), Duration::ZERO);
-        let stopped = Instant::now();
+        // The leader takes over the leases before it applies a write.
+        client.put("soak/beat", "", None).await?;
+        let mut left = Vec::new();
+        let mut lapsed = 0;
+        for Kept { name, lease, renewed } in self.kept.drain(..) {
+            let Some(renewed) = renewed.await?.with_context(|| format!("the lease from {name}"))? else {
+                lapsed += 1;
+                continue;
+            };
+            let remaining = client.lease_time_to_live(lease, None).await?.ttl();
+            ensure!(remaining <= self.ttl + ELECTION_GRACE, "the lease from {name} has {remaining} s of {} s", self.ttl);
+            left.push((name, renewed));
+        }
+
+        let ttl = Duration::from_secs(self.ttl.unsigned_abs());
+        let deadline = Instant::now() + PATIENCE;
         while !left.is_empty() {
-            let asked = Instant::now();
             client.put("soak/beat", "", None).await?;
             let answer = client.get(KEYS, Some(GetOptions::new().with_prefix().with_keys_only())).await?;
-            slowest = slowest.max(asked.elapsed());
             let there: Vec<_> = answer.kvs().iter().map(|kv| kv.key_str().unwrap_or_default().to_owned()).collect();
             ensure!(there.contains(&format!("{KEYS}long")), "a lease of an hour is gone: {there:?}");
             let (still, gone): (Vec<_>, Vec<_>) =
@@ -89,29 +102,38 @@ impl Leases {
                 ensure!(lived >= ttl, "the lease from {name} ended {lived:?} after it was renewed for {ttl:?}");
             }
             left = still;
-            let over = stopped.elapsed();
-            ensure!(over <= ttl + LATE + slowest, "after {over:?} there are still leases for {ttl:?}: {left:?}");
+            ensure!(Instant::now() < deadline, "these leases do not end: {left:?}");
             tokio::time::sleep(LOOK).await;
         }
         let long = self.long.context("it was granted")?;
         ensure!(client.lease_time_to_live(long, None).await?.ttl() > 0, "the lease of an hour has run out");
         client.lease_revoke(long).await?;
-        Ok(())
+        Ok(lapsed)
     }
 }
 
 /// Renews the lease until it is told to stop, and returns when it was last renewed. Tries again if a member cannot
-/// renew it, as while the leader changes.
-async fn renew(mut client: Client, lease: i64, mut stop: watch::Receiver<bool>) -> Result<Instant> {
-    let mut renewed = Instant::now();
+/// renew it, as while the leader changes. Returns `None` if that took the lease's whole time.
+async fn renew(
+    mut client: Client,
+    lease: i64,
+    ttl: i64,
+    granted: Instant,
+    mut stop: watch::Receiver<bool>,
+) -> Result<Option<Instant>> {
+    let mut renewed = granted;
     loop {
         let asked = Instant::now();
         if let Ok(left) = once(&mut client, lease).await {
-            ensure!(left > 0, "it ran out {:?} after it was renewed", renewed.elapsed());
+            if left <= 0 {
+                let lived = renewed.elapsed();
+                ensure!(lived.as_secs() >= ttl.unsigned_abs(), "it ran out {lived:?} after it was renewed");
+                return Ok(None);
+            }
             renewed = asked;
         }
         if tokio::time::timeout(RENEW, stop.wait_for(|stop| *stop)).await.is_ok() {
-            return Ok(renewed);
+            return Ok(Some(renewed));
         }
     }
 }

@@ -19,6 +19,8 @@ pub struct Tally {
     pub writes: u64,
     /// How long the slowest write took.
     pub slowest_write: Duration,
+    /// The number of leases that ended because no renewal got through for their whole time to live.
+    pub lapsed_leases: usize,
     /// For each kind of cluster: the times from the start of a new member until it has served a read as a voter.
     pub took: BTreeMap<String, Vec<Duration>>,
     /// The total time.
@@ -33,6 +35,7 @@ impl Tally {
             all.violations.extend(one.violations);
             all.snapshots += one.snapshots;
             all.uncompared += one.uncompared;
+            all.lapsed_leases += one.lapsed_leases;
             all.writes += one.writes;
             all.slowest_write = all.slowest_write.max(one.slowest_write);
             all.took.extend(one.took);
@@ -57,14 +60,15 @@ impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} joins in {} s, {} violations; the leader sent its database in {}; the data was not compared in {}; {} writes meanwhile, none failed unless told, the longest {} ms",
+            "{} joins in {} s, {} violations; the leader sent its database in {}; the data was not compared in {}; {} writes meanwhile, none failed unless told, the longest {} ms; {} leases lapsed",
             self.joins,
             self.elapsed.as_secs(),
             self.violations.len(),
             self.snapshots,
             self.uncompared,
             self.writes,
-            self.slowest_write.as_millis()
+            self.slowest_write.as_millis(),
+            self.lapsed_leases
         )
     }
 }

@@ -15,7 +15,7 @@ use super::witness::{KEYS, Witness};
 /// The longest pause between writes that an election explains: a follower waits 1 s to 2 s before it becomes a
 /// candidate (etcd's default `--election-timeout`, randomised), a vote may be split once, and the witness loses a
 /// second with each member that does not answer. A fault may also have effects for this long after its end.
-pub(super) const ELECTION: Duration = Duration::from_secs(6);
+pub const ELECTION: Duration = Duration::from_secs(6);
 
 /// One check of an invariant: its name, and what was wrong.
 pub(super) type Look = (&'static str, Result<(), String>);
@@ -48,8 +48,13 @@ pub(super) async fn after_a_call(site: &Site, joiner: &Joiner, ended: Ended) -> 
 }
 
 /// Checks at the end that every member has all acknowledged writes and the same data, and that no pause between writes
-/// was longer than the faults explain.
-pub(super) async fn at_the_end(site: &Site, hurts: &Hurts, witness: &Witness) -> anyhow::Result<Vec<Look>> {
+/// was longer than `max_pause`, unless the faults explain it.
+pub(super) async fn at_the_end(
+    site: &Site,
+    hurts: &Hurts,
+    witness: &Witness,
+    max_pause: Duration,
+) -> anyhow::Result<Vec<Look>> {
     let mut looks = Vec::new();
     let wrong = std::mem::take(&mut *witness.wrong.borrow_mut());
     looks.extend(wrong.into_iter().map(|what| ("no list that should not be", Err(what))));
@@ -71,7 +76,7 @@ pub(super) async fn at_the_end(site: &Site, hurts: &Hurts, witness: &Witness) ->
     }
     let same = hashes.len() == 1;
     looks.push(("all members have the same", same.then_some(()).ok_or_else(|| format!("hashes {hashes:?} at {revision}"))));
-    looks.extend(witness.gaps(ELECTION).into_iter().map(|gap| {
+    looks.extend(witness.gaps(max_pause).into_iter().map(|gap| {
         let happened = hurts.happened.borrow();
         let touching: Vec<_> = happened.iter().filter(|h| h.touches(gap, ELECTION)).collect();
         let out: BTreeSet<_> = touching.iter().flat_map(|h| &h.hosts).collect();

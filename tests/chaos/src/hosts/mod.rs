@@ -23,6 +23,8 @@ use schedule::Schedule;
 use site::Site;
 use witness::Witness;
 
+pub use judge::ELECTION;
+
 mod hurt;
 mod joiner;
 mod judge;
@@ -53,11 +55,12 @@ struct Report {
 }
 
 /// Runs schedules until the time is up or this many `runs` have been made; `None` sets no limit. Seeds count up from
-/// `seed`. Prints a line for each run to stderr.
+/// `seed`. Prints a line for each run to stderr. Writes may pause for `max_pause` without a fault that
+/// explains it: [`ELECTION`] on an idle machine.
 ///
 /// The caller must be allowed to create networks: it must be root, or the root of a user namespace.
 #[expect(clippy::print_stderr, reason = "a run of minutes says how it goes")]
-pub fn run(until: Instant, runs: Option<u64>, seed: u64, tally: &mut Tally) -> anyhow::Result<()> {
+pub fn run(until: Instant, runs: Option<u64>, seed: u64, max_pause: Duration, tally: &mut Tally) -> anyhow::Result<()> {
     let next = Arc::new(AtomicU64::new(0));
     let (tell, told) = mpsc::channel();
     for _ in 0..AT_ONCE.min(runs.unwrap_or(AT_ONCE)) {
@@ -65,7 +68,7 @@ pub fn run(until: Instant, runs: Option<u64>, seed: u64, tally: &mut Tally) -> a
         std::thread::spawn(move || {
             while Instant::now() < until {
                 let number = next.fetch_add(1, Ordering::Relaxed);
-                if runs.is_some_and(|runs| number >= runs) || tell.send(alone(seed + number)).is_err() {
+                if runs.is_some_and(|runs| number >= runs) || tell.send(alone(seed + number, max_pause)).is_err() {
                     break;
                 }
             }
@@ -98,12 +101,12 @@ fn count(seed: u64, schedule: &Schedule, report: Report, tally: &mut Tally) {
 }
 
 /// Makes one run on its own thread, because a network belongs to a thread.
-fn alone(seed: u64) -> (u64, Schedule, Result<Report, String>) {
+fn alone(seed: u64, max_pause: Duration) -> (u64, Schedule, Result<Report, String>) {
     let schedule = Schedule::of_seed(seed);
     let ours = schedule.clone();
     let runs = std::thread::spawn(move || -> anyhow::Result<Report> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(one(&ours))
+        runtime.block_on(one(&ours, max_pause))
     });
     let report = match runs.join() {
         Ok(Ok(report)) => Ok(report),
@@ -118,7 +121,7 @@ fn words(panic: &(dyn std::any::Any + Send)) -> &str {
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words")
 }
 
-async fn one(schedule: &Schedule) -> anyhow::Result<Report> {
+async fn one(schedule: &Schedule, max_pause: Duration) -> anyhow::Result<Report> {
     let begun = Instant::now();
     let site = Site::start(schedule).await?;
     let (witness, hurts) = (Witness::new(), Hurts::default());
@@ -130,7 +133,7 @@ async fn one(schedule: &Schedule) -> anyhow::Result<Report> {
     };
     let (looks, ()) = join(scene, witness.watch(&site)).await;
     let (mut looks, calls) = looks?;
-    looks.extend(at_the_end(&site, &hurts, &witness).await?);
+    looks.extend(at_the_end(&site, &hurts, &witness, max_pause).await?);
     let faults = hurts.happened.borrow().iter().map(|h| h.hurt.kind()).collect();
     let end = match calls {
         _ if site.joiners.iter().any(|j| j.spoiled.get()) => "a new voter's data was taken away".to_owned(),

@@ -10,6 +10,9 @@ use runner_harness::{EtcdBinary, RealCluster, RealMember, Tls, eventually, free_
 
 use super::ELECTION;
 
+/// How long a voter must have been connected before etcd adds a member.
+const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
+
 /// etcd's `HealthInterval`, and some time for the connections to be made.
 const SETTLED: Duration = Duration::from_millis(5_500);
 
@@ -118,7 +121,7 @@ impl Cell {
         }
         let mut trial = Trial { cluster, etcd, ids, dead: Vec::new(), asked: Vec::new() };
         if began.elapsed() < FRESH {
-            trial.fresh().await;
+            trial.fresh(began).await;
         }
         tokio::time::sleep(SETTLED).await;
         let learner = match self.last {
@@ -221,13 +224,21 @@ impl Trial {
     }
 
     /// Asks for a new member when the voters have not been connected for 5 s, as right after a join.
-    async fn fresh(&mut self) {
+    async fn fresh(&mut self, began: Instant) {
         let mut situation = self.situation(true).await;
         let asked = situation.asked;
         situation.members.iter_mut().filter(|m| Some(m.member.id) != asked).for_each(|m| m.link = Link::Fresh);
         let change = Change::AddLearner(vec![format!("http://127.0.0.1:{}", free_port())]);
         if matches!(Forecast::of(&situation, &change).answer, Answer::Refused(_)) {
             let answered = self.request(&self.leader_url().await, &change).await;
+            if answered.is_ok() && began.elapsed() >= HEALTH_INTERVAL {
+                // The machine was too slow for this question: the voters were no longer fresh.
+                let leader = self.leader_url().await;
+                let list = self.etcd.member_list(&leader).await.expect("a quorum");
+                let learner = list.learners().next().expect("it was added");
+                self.etcd.remove(&leader, learner.id).await.expect("a learner can always go");
+                return;
+            }
             self.note("leader", &situation, change, answered);
         }
     }
