@@ -4,16 +4,17 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{builtins, context::Context, crates, features, links, process, say, silenced};
+use crate::{builtins, context::Context, crates, features, links, linters, process, say, silenced};
 
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 9] = [
+    let checks: [Check; 13] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
-            let flags = ["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"];
-            process::stream(&mut context.cargo(&flags))
+            // No other build turns this feature on.
+            let flags = ["clippy", "--workspace", "--all-targets", "--features", "runner/test-support"];
+            process::stream(context.cargo(&flags).args(["--", "-D", "warnings"]))
         }),
         ("documentation (cargo doc)", |context| {
             let mut cargo = context.cargo(&["doc", "--workspace", "--no-deps"]);
@@ -25,6 +26,10 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
         ("links of the pages", links::check),
         ("built-in plugins match their sources", builtins::check),
         ("lock files name no host", lock_files),
+        ("new Go files (gofmt, go vet)", linters::go::check),
+        ("new JavaScript and TypeScript files (Biome, tsc)", linters::javascript::check),
+        ("new Python files (Ruff, mypy)", linters::python::check),
+        ("new C files (compiler warnings)", linters::c::check),
     ];
     let checks: Vec<Check> = checks.into_iter().filter(|(name, _)| name.contains(word)).collect();
     if checks.is_empty() {
@@ -45,11 +50,13 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
 
 /// Checks that no lock file names a registry: packages must come from the registry that the machine is set up with.
 fn lock_files(context: &Context) -> Result<()> {
-    let file = context.source("tests/tools/javascript/package-lock.json");
-    let text = fs::read_to_string(&file).with_context(|| format!("failed to read {}", file.display()))?;
-    if text.contains("\"resolved\"") || text.contains("://") {
-        let fix = "npm install --package-lock-only --omit-lockfile-registry-resolved";
-        bail!("{} names hosts; hint: in its folder, {fix}", file.display());
+    for folder in ["tests/tools/javascript", "tests/tools/lint"] {
+        let file = context.source(folder).join("package-lock.json");
+        let text = fs::read_to_string(&file).with_context(|| format!("failed to read {}", file.display()))?;
+        if text.contains("\"resolved\"") || text.contains("://") {
+            let fix = "npm install --package-lock-only --omit-lockfile-registry-resolved";
+            bail!("{} names hosts; hint: in its folder, {fix}, then delete any `funding`", file.display());
+        }
     }
     Ok(())
 }

@@ -19,6 +19,7 @@ mod guests;
 mod installed;
 mod links;
 mod lint;
+mod linters;
 mod lock;
 mod node;
 mod process;
