@@ -4,7 +4,7 @@ use std::{fs, path::Path, process::Command};
 
 use anyhow::{Context as _, Result};
 
-use crate::{context::Context, process, say, scratch::Scratch};
+use crate::{context::Context, process, say, scratch::Scratch, setup::go::COMPILE_FLAGS};
 
 /// The path at which projects expect the SDK: `runner plugin build` puts it there.
 const BESIDE: &str = "./.runner/sdk-go";
@@ -17,8 +17,8 @@ pub(crate) fn run(context: &Context) -> Result<()> {
     }
     let sdk = context.source("plugins/sdk-go");
     say::timed("go test", || {
-        go(&sdk, &["vet", "./..."], &[])?;
-        go(&sdk, &["test", "./..."], &[])?;
+        go(&sdk, "vet", &[])?;
+        go(&sdk, "test", &[])?;
         let scratch = Scratch::new(&context.tools, "go-test")?;
         for project in ["plugins/examples/go-caught-up", "tests/guests/go/stress"] {
             let folder = context.source(project);
@@ -27,16 +27,24 @@ pub(crate) fn run(context: &Context) -> Result<()> {
             let modfile = scratch.path().join("go.mod");
             fs::write(&modfile, text.replace(BESIDE, &sdk.to_string_lossy()))?;
             let modfile = format!("-modfile={}", modfile.display());
-            go(&folder, &["vet", &modfile, "./..."], &[])?;
-            go(&folder, &["test", &modfile, "./..."], &[])?;
+            go(&folder, "vet", &[&modfile])?;
+            go(&folder, "test", &[&modfile])?;
         }
         // These are the files that only components are built from.
-        go(&sdk, &["vet", "-unsafeptr=false", "./..."], &[("GOOS", "wasip1"), ("GOARCH", "wasm")])
+        // With the flags of `runner plugin build`, which then reuses the standard library.
+        let mut vet = command(&sdk);
+        vet.args(["vet", "-trimpath", "-unsafeptr=false", "./..."]).env("GOOS", "wasip1").env("GOARCH", "wasm");
+        process::output(&mut vet).map(drop)
     })
 }
 
-fn go(folder: &Path, arguments: &[&str], target: &[(&str, &str)]) -> Result<()> {
+/// Runs a subcommand on all packages of a folder. It reuses the standard library of etcd's builds.
+fn go(folder: &Path, subcommand: &str, flags: &[&str]) -> Result<()> {
+    process::output(command(folder).arg(subcommand).args(COMPILE_FLAGS).args(flags).arg("./...")).map(drop)
+}
+
+fn command(folder: &Path) -> Command {
     let mut command = Command::new("go");
-    command.args(arguments).current_dir(folder).env("GOWORK", "off").envs(target.iter().copied());
-    process::output(&mut command).map(drop)
+    command.current_dir(folder).env("GOWORK", "off").env("CGO_ENABLED", "0");
+    command
 }
