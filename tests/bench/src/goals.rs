@@ -23,8 +23,8 @@ const CHECK_BY_HEALTH: f64 = 1.2;
 /// How many times as long as wasmtime's own instance a call of a large plugin may take.
 const CALL_BY_INSTANCE: f64 = 2.0;
 
-/// How much worse than its bound a figure may be before `--short` fails: other programs may have disturbed a round.
-const FAR: f64 = 1.5;
+/// How much more memory `--short` allows: the tests run it with a debug build.
+const DEBUG_MEMORY_FACTOR: f64 = 1.5;
 
 /// One goal.
 #[derive(Clone, Debug, Serialize)]
@@ -33,17 +33,18 @@ pub(crate) struct Goal {
     text: String,
     measured: String,
     met: bool,
-    /// Whether it is missed by more than half. A failed write, which the tests look for, does not count.
+    /// Whether it is the goal for memory and is missed by more than half. The others depend on the
+    /// machine's speed.
     pub(crate) far: bool,
 }
 
 impl Goal {
     fn at_most(text: String, shown: String, measured: f64, bound: f64) -> Self {
-        Self { text, measured: shown, met: measured <= bound, far: measured > FAR * bound }
+        Self { text, measured: shown, met: measured <= bound, far: false }
     }
 
     fn at_least(text: String, shown: String, measured: f64, bound: f64) -> Self {
-        Self { text, measured: shown, met: measured >= bound, far: measured < bound / FAR }
+        Self { text, measured: shown, met: measured >= bound, far: false }
     }
 
     /// A join may take only so much longer than the floor, by medians.
@@ -69,14 +70,14 @@ impl Goal {
 
     /// No write of a client may fail during a join.
     pub(crate) fn no_failed_write(place: &str, who: &str, failed: usize) -> Self {
-        let goal = Self::at_most(format!("{place}: {who}: no write fails"), failed.to_string(), failed as f64, 0.0);
-        Self { far: false, ..goal }
+        Self::at_most(format!("{place}: {who}: no write fails"), failed.to_string(), failed as f64, 0.0)
     }
 
     /// The command's memory is limited. Its maximum in any run counts.
     pub(crate) fn resident(what: &str, mib: Spread) -> Self {
         let text = format!("{what}: resident memory at most {RESIDENT_MIB} MiB");
-        Self::at_most(text, format!("{:.1} MiB", mib.max), mib.max, RESIDENT_MIB)
+        let goal = Self::at_most(text, format!("{:.1} MiB", mib.max), mib.max, RESIDENT_MIB);
+        Self { far: mib.max > DEBUG_MEMORY_FACTOR * RESIDENT_MIB, ..goal }
     }
 
     /// A plugin call must be much faster than an exec hook.

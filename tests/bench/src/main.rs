@@ -79,7 +79,7 @@ struct Arguments {
     /// Only these ways to join, and the bare floor; may be given several times [default: all]
     #[arg(long, value_name = "WAY")]
     way: Vec<Contender>,
-    /// Only a short look, for tests: a few rounds on the newest etcd; fails if a goal is missed by more than half
+    /// Only a short look, for tests: one round on the newest etcd; fails for too much memory, never for a time
     #[arg(long)]
     short: bool,
     /// Also write the table to `RESULTS.md` in this folder, with pictures of the joins' steps
@@ -171,14 +171,14 @@ async fn main() -> Result<()> {
         let text = serde_json::to_vec_pretty(&report)?;
         std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
     }
-    ensure!(!missed, "a goal is missed by more than half");
+    ensure!(!missed, "the goal for memory is missed by more than half");
     Ok(())
 }
 
 impl Arguments {
     fn shorten(&mut self) {
         let newest = runner_harness::newest();
-        (self.rounds, self.stalling_rounds, self.decisions, self.crowd_rounds) = (2, 2, 20, 3);
+        (self.rounds, self.stalling_rounds, self.decisions, self.crowd_rounds) = (1, 1, 3, 1);
         self.way = vec![if newest.copies() { Contender::Copy } else { Contender::Runner }];
         self.etcd = vec![newest.version];
     }

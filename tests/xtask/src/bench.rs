@@ -12,28 +12,6 @@ const PLUGINS: [&str; 3] = ["version-window", "steady-sync", "run-summary"];
 /// The same decision in other languages, measured if `cargo xtask guests` has built them.
 const LANGUAGES: [&str; 4] = ["rust-caught-up", "go-caught-up", "js-caught-up", "python-caught-up"];
 
-/// Joins a few members with the runner that the tests have built. Returns an error if a goal is missed by more than half,
-/// twice: the machine may have had other work the first time.
-pub(crate) fn short(context: &Context) -> Result<()> {
-    say::timed("a short look at how fast joins are", || {
-        process::stream(&mut context.cargo(&["build", "--package", "runner-bench", "--bins"]))?;
-        let look = || process::stream(command(context, "debug").arg("--short"));
-        look().or_else(|error| {
-            say::line(&format!("once more: {error:#}"));
-            look()
-        })
-    })
-}
-
-/// The command `runner-bench` with the programs of this profile.
-fn command(context: &Context, profile: &str) -> Command {
-    let programs = context.target.join(profile);
-    let mut bench = Command::new(programs.join("runner-bench"));
-    bench.arg("--runner").arg(programs.join("runner"));
-    bench.arg("--plugins").args(PLUGINS.map(|name| guests::component(context, name)));
-    bench
-}
-
 /// Sets up, builds, and replaces this process with `runner-bench`, which gets `arguments`.
 pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     setup::for_bench(context)?;
@@ -42,7 +20,10 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
         let packages = ["--package", "runner", "--package", "runner-bench"];
         process::stream(context.cargo(&["build", "--release", "--bins"]).args(packages))
     })?;
-    let mut bench = command(context, "release");
+    let programs = context.target.join("release");
+    let mut bench = Command::new(programs.join("runner-bench"));
+    bench.arg("--runner").arg(programs.join("runner"));
+    bench.arg("--plugins").args(PLUGINS.map(|name| guests::component(context, name)));
     bench.arg(format!(
         "--called={}",
         ["cargo xtask bench"].into_iter().chain(arguments.iter().map(String::as_str)).collect::<Vec<_>>().join(" ")

@@ -2,31 +2,38 @@
 
 mod building;
 mod lanes;
+mod linting;
 mod program;
 
 use anyhow::Result;
 
 use self::{
     building::Building,
+    linting::Linting,
     program::{Built, Program},
 };
-use crate::{bench, bindings, context::Context, go_tests, guests, node, process, say, setup};
+use crate::{bindings, context::Context, go_tests, guests, node, process, say, setup};
 
 /// The least number of tests of one program that run at once, unless `RUST_TEST_THREADS` is set. Most tests wait (for
 /// etcd's elections, for timeouts); with one test per core, the machine would be idle meanwhile. On 2 cores the 106
 /// tests of `engine` take 344 s with two at once and 133 s with eight.
 const THREADS: usize = 8;
 
-/// The same number for each of several programs that run in parallel: on 2 cores all tests take 5 min 32 s.
+/// The same number for each of several programs that run in parallel.
 const SIDE_BY_SIDE: usize = 5;
 
 /// Sets up, builds and tests: the whole workspace, or what `arguments` choose, which are those of `cargo test`.
+/// `--lint` alone tests the whole workspace and runs the lint meanwhile.
 pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
-    if arguments.is_empty() { everything(context) } else { chosen(context, arguments) }
+    match arguments {
+        [] => everything(context, false),
+        [flag] if flag == "--lint" => everything(context, true),
+        _ => chosen(context, arguments),
+    }
 }
 
 /// Tests the whole workspace. Steps that need not wait for each other run in parallel.
-fn everything(context: &Context) -> Result<()> {
+fn everything(context: &Context, with_lint: bool) -> Result<()> {
     let mut building = Building::start(context)?;
     setup::everything(context)?.require_all()?;
     building.check()?;
@@ -38,15 +45,20 @@ fn everything(context: &Context) -> Result<()> {
     built.programs.push(Program::documentation());
     let left_out = real_nodes(context, &mut built);
     let out = &mut std::io::stdout();
-    let ended = lanes::run(context, built, &threads(SIDE_BY_SIDE), out, |runner| guests::by_runner(context, runner));
+    let mut linting = None;
+    let ended = lanes::run(context, built, &threads(SIDE_BY_SIDE), out, |runner| {
+        guests::by_runner(context, runner)?;
+        // Not earlier: the cores are busy until now, and the lint takes the locks of the builds.
+        linting = with_lint.then(|| Linting::start(context)).transpose()?;
+        Ok(())
+    });
+    let linted = linting.map_or(Ok(()), |linting| linting.finish(out));
     if let Some(why) = left_out {
         say::line(&format!(
             "LEFT OUT: joins of real nodes by kubeadm, kubelet and containerd: {why}; `cargo xtask node` as root runs them"
         ));
     }
-    ended?;
-    // Not beside the tests, which would slow it down.
-    bench::short(context)
+    ended.and(linted)
 }
 
 /// Keeps the quick tests of real nodes if their parts are built already. Otherwise removes all of them, and returns the

@@ -1,0 +1,18 @@
+//! The benchmark runs to its end, and a join stays within its memory. No time is judged here: the
+//! figures are those of `cargo xtask bench`.
+
+use std::process::Command;
+
+use runner_harness::{guest, runner_bin};
+
+#[test]
+fn a_short_run_reports_its_goals() {
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_runner-bench"));
+    bench.arg("--short").arg("--runner").arg(runner_bin());
+    bench.arg("--plugins").args(["version-window", "steady-sync", "run-summary"].map(guest));
+    let output = bench.output().expect("it is built");
+
+    let table = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{table}\n{}", String::from_utf8_lossy(&output.stderr));
+    assert!(table.contains("resident memory at most"), "{table}");
+}
