@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::json;
 
 use super::{command_in_root, read, require_all, selection, write};
-use crate::{context::Context, process, scratch::Scratch};
+use crate::{context::Context, process, scratch::Scratch, setup};
 
 const PLUGIN_PLATFORM: [(&str, &str); 2] = [("GOOS", "wasip1"), ("GOARCH", "wasm")];
 
@@ -48,7 +48,7 @@ fn vet(context: &Context, folder: &Path, new_files: &[&str]) -> Result<()> {
         let mut go = context.command("go");
         go.arg(subcommand).arg("-overlay").arg(&overlay).current_dir(folder);
         // As in `setup::go::build`, whose compiled packages can then be reused.
-        go.args(["-trimpath", "-buildvcs=false"]).env("CGO_ENABLED", "0").env("GOWORK", "off");
+        go.args(setup::go::COMPILE_FLAGS).arg("-buildvcs=false").env("CGO_ENABLED", "0").env("GOWORK", "off");
         go
     };
 
