@@ -22,3 +22,6 @@ const _: () = { use runner::cluster::simulated::Op::{
     Running, Stop, DiscardData, DataSize, Acquire, Held, Release,
 }; };
 const _: () = { use runner::cluster::simulated::When::{After, Call, AnyCall}; };
+// Another crate has this one, so only the feature brings it: `cargo xtask lint` compiles it.
+#[cfg(feature = "test-support")]
+const _: () = { use runner::kubernetes::lease::memory::MemoryLease; };

@@ -11,7 +11,7 @@ use crate::ApiError;
 
 /// The Lease of a simulated API server.
 #[derive(Default)]
-pub(crate) struct MemoryLease {
+pub struct MemoryLease {
     state: Mutex<State>,
 }
 
@@ -27,27 +27,27 @@ struct State {
 impl MemoryLease {
     /// Makes the API unreachable from this call on. `applied`: that call still takes effect, and only its answer is
     /// lost.
-    pub(crate) fn away_from(&self, call: u64, applied: bool) {
+    pub fn away_from(&self, call: u64, applied: bool) {
         self.lock().away = Some((call, applied));
     }
 
     /// Makes the API reachable again.
-    pub(crate) fn back(&self) {
+    pub fn back(&self) {
         self.lock().away = None;
     }
 
     /// The number of calls so far.
-    pub(crate) fn calls(&self) -> u64 {
+    pub fn calls(&self) -> u64 {
         self.lock().calls
     }
 
     /// The Lease now.
-    pub(crate) fn lease(&self) -> Option<Lease> {
+    pub fn lease(&self) -> Option<Lease> {
         self.lock().lease.clone()
     }
 
     /// Stores a Lease, as another client would.
-    pub(crate) fn put(&self, lease: Lease) {
+    pub fn put(&self, lease: Lease) {
         let mut state = self.lock();
         state.version += 1;
         state.lease = Some(versioned(lease, state.version));

@@ -19,8 +19,9 @@ use runner_core::pipeline::Queue;
 pub use store::{ApiLease, LeaseStore};
 
 mod holder;
-#[cfg(test)]
-pub(super) mod memory;
+#[cfg(any(test, feature = "test-support"))]
+#[doc(hidden)]
+pub mod memory;
 mod record;
 mod store;
 
