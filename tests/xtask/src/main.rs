@@ -51,6 +51,7 @@ enum Command {
     /// Run all tests, real etcd of several versions and guests of several languages included.
     Test {
         /// Passed on to `cargo test`, for example `-p runner-core journal`. Default: the whole workspace.
+        /// `--lint` alone also runs the lint meanwhile, as CI does.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         cargo_test: Vec<String>,
     },
@@ -85,7 +86,7 @@ enum Command {
     },
     /// Join real control-plane nodes (kubeadm, kubelet, containerd) in namespaces of this machine; as root.
     ///
-    /// The first time builds Kubernetes and containerd with Go, some five minutes for each version on two cores; they are kept.
+    /// The first time builds Kubernetes and containerd with Go, which takes minutes for each version; they are kept.
     Node {
         /// Only build the parts of this version, for example 1.37.
         #[arg(long, value_name = "MINOR", conflicts_with = "arguments")]
