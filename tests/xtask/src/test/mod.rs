@@ -22,6 +22,10 @@ const THREADS: usize = 8;
 /// The same number for each of several programs that run in parallel.
 const SIDE_BY_SIDE: usize = 5;
 
+/// cargo's arguments for the doctests. It would build the generator of gRPC code as a library of its
+/// own, which changes how syn is compiled, and so builds nearly every dependency again.
+const DOCTEST_ARGUMENTS: [&str; 6] = ["test", "--workspace", "--doc", "--no-fail-fast", "--exclude", "tonic-prost-build"];
+
 /// Sets up, builds and tests: the whole workspace, or what `arguments` choose, which are those of `cargo test`.
 /// `--lint` alone tests the whole workspace and runs the lint meanwhile.
 pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {

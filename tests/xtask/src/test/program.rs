@@ -84,7 +84,7 @@ impl Program {
     /// The command that runs the program. If it is `patient`, it runs with a lower priority than the others.
     pub(super) fn command(&self, context: &Context, patient: bool) -> Command {
         let Some(Executable { file, package, folder }) = &self.built else {
-            return context.cargo(&["test", "--workspace", "--doc", "--no-fail-fast"]);
+            return context.cargo(&super::DOCTEST_ARGUMENTS);
         };
         let mut command = context.command(if patient { Path::new("nice") } else { file });
         if patient {
