@@ -85,13 +85,14 @@ async fn a_cluster_is_rebuilt_from_the_survivors_data() {
     let [a, b, survivor] = start_cluster(&scratch).await;
     stop(&a).await;
     stop(&b).await;
-    let arguments = stop(&survivor).await;
+    // Not killed: etcd buffers its commit index, and the forced start drops the entries beyond it.
+    let arguments = end(&survivor.data_dir, Signal::TERM).await.expect("it runs");
 
     let mut command = Command::new(&survivor.binary.path);
     command.args(arguments).arg("--force-new-cluster");
     let forced = Spawned::start(command);
     wait_for_members(&survivor, 1).await;
-    stop(&survivor).await;
+    end(&survivor.data_dir, Signal::TERM).await.expect("it runs");
     drop(forced);
     run(survivor.command("start")).await.expect_code(0);
     assert_has_key(&survivor).await;

@@ -5,7 +5,7 @@ use std::fs;
 use std::process::Command;
 
 use runner_harness::{
-    Family, Host, Network, Node, SOON, Scratch, Spawned, Tls, etcdctl, eventually, in_a_network_of_its_own, newest,
+    Family, Finished, Host, Network, Node, SOON, Scratch, Spawned, Tls, etcdctl, eventually, in_a_network_of_its_own, newest,
 };
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
@@ -121,6 +121,9 @@ const SET_UPS: &[(&str, &str, Works)] = &[
     ("p256", "--endpoints=http://127.0.0.1:2979 --insecure", EtcdctlOnly("is an etcd grpc-proxy")),
 ];
 
+/// How often a row is repeated after runner has timed out.
+const MAX_TIMED_OUT_TRIES: usize = 10;
+
 struct Site {
     host: Host,
     proxy_url: String,
@@ -184,6 +187,21 @@ impl Site {
         servers
     }
 
+    /// Runs `runner status`, and again if it timed out: on a busy machine, a handshake with a large
+    /// RSA key takes longer than runner waits for a connection.
+    async fn run_status(&self, line: &str) -> Finished {
+        let mut tries_left = MAX_TIMED_OUT_TRIES;
+        loop {
+            let status = Node::plan(&self.scratch, "client", &newest(), Tls::On).command("status");
+            let ended = self.start(status, &format!("--kubernetes=off --output=json {line}")).finish(SOON).await;
+            let has_timed_out = [&ended.stdout, &ended.stderr].iter().any(|text| text.contains("no answer within"));
+            if !has_timed_out || tries_left == 0 {
+                return ended;
+            }
+            tries_left -= 1;
+        }
+    }
+
     /// Runs a row. Returns what differs from its expectation.
     async fn compare(&self, served: &str, line: &str, works: Works) -> Option<String> {
         // etcd reads its certificate for each connection.
@@ -193,8 +211,7 @@ impl Site {
         let theirs =
             format!("member list --command-timeout={limit} --dial-timeout={limit} {}", line.trim_end_matches("--insecure"));
         let theirs = self.start(Command::new(etcdctl()), &theirs);
-        let status = Node::plan(&self.scratch, "client", &newest(), Tls::On).command("status");
-        let ours = self.start(status, &format!("--kubernetes=off --output=json {line}")).finish(SOON).await;
+        let ours = self.run_status(line).await;
         let theirs = theirs.finish(SOON).await;
 
         let is_ours_right = match works {
