@@ -112,10 +112,8 @@ fn only_one(state: &StateDir) -> Result<String, Failure> {
     }
     match unfinished.as_slice() {
         [name] => Ok(name.clone()),
-        [] => {
-            Err(Failure::bad_input(format!("no run in {} is unfinished", state.path.display()))
-                .hint("`runner join` starts one"))
-        }
+        [] => Err(Failure::bad_input(format!("no run in {} is unfinished", state.path.display()))
+            .hint("there is nothing to resume or to undo; `runner status` shows the members")),
         names => {
             Err(Failure::bad_input(format!("several runs are unfinished: {}", names.join(", ")))
                 .hint("choose one with --name"))

@@ -212,3 +212,16 @@ fn a_voter_joins_again_while_another_one_is_down() {
     assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}");
     assert_eq!(world.simulation.members().voters().count(), 3, "{}", world.story());
 }
+
+/// `runner leave` on the successor's node would remove a healthy voter.
+#[test]
+fn advice_to_leave_tells_the_old_node_from_a_successor_of_the_same_name() {
+    let mut world = replacing(VERSIONS[3], 3, true, Faults::none());
+    world.plan_mut().name = world.simulation.voter(3);
+
+    let conclusion = virtually(world.run(Operation::Join));
+
+    assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}");
+    let advice = "run `runner leave` on the old node, https://node-3:2380, not on this one";
+    assert!(conclusion.hints[0].starts_with(advice), "{conclusion:?}");
+}

@@ -73,11 +73,16 @@ pub(super) async fn describe_loss(run: &mut Run) -> Option<String> {
 /// Says what to do on the node of a member that has left. Its etcd is started again and again
 /// there, and without its data a first member's may found a second cluster.
 fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
-    (old.started() && !old.has_peer_urls(&run.plan.peer_urls)).then(|| {
-        format!(
-            "run `runner leave` on the node of {}, also if it comes back later; if runner did not set it up, \
-             first take away what starts its etcd (kubeadm's manifest, a unit), and only then its data",
-            old.label()
-        )
-    })
+    if !old.started() || old.has_peer_urls(&run.plan.peer_urls) {
+        return None;
+    }
+    // After a replacement under the same name, that name means the healthy successor.
+    let node = match run.workflow.replacement() {
+        Some(_) if old.name == run.plan.name => format!("the old node, {}, not on this one", old.peer_urls.join(" ")),
+        _ => format!("the node of {}", old.label()),
+    };
+    Some(format!(
+        "run `runner leave` on {node}, also if it comes back later; if runner did not set it up, first take away \
+         what starts its etcd (kubeadm's manifest, a unit), and only then its data"
+    ))
 }
