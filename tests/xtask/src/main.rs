@@ -51,7 +51,6 @@ enum Command {
     /// Run all tests, real etcd of several versions and guests of several languages included.
     Test {
         /// Passed on to `cargo test`, for example `-p runner-core journal`. Default: the whole workspace.
-        /// `--lint` alone also runs the lint meanwhile, as CI does.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         cargo_test: Vec<String>,
     },

@@ -2,14 +2,12 @@
 
 mod building;
 mod lanes;
-mod linting;
 mod program;
 
 use anyhow::Result;
 
 use self::{
     building::Building,
-    linting::Linting,
     program::{Built, Program},
 };
 use crate::{bindings, context::Context, go_tests, guests, node, process, say, setup};
@@ -27,17 +25,12 @@ const SIDE_BY_SIDE: usize = 5;
 const DOCTEST_ARGUMENTS: [&str; 6] = ["test", "--workspace", "--doc", "--no-fail-fast", "--exclude", "tonic-prost-build"];
 
 /// Sets up, builds and tests: the whole workspace, or what `arguments` choose, which are those of `cargo test`.
-/// `--lint` alone tests the whole workspace and runs the lint meanwhile.
 pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
-    match arguments {
-        [] => everything(context, false),
-        [flag] if flag == "--lint" => everything(context, true),
-        _ => chosen(context, arguments),
-    }
+    if arguments.is_empty() { everything(context) } else { chosen(context, arguments) }
 }
 
 /// Tests the whole workspace. Steps that need not wait for each other run in parallel.
-fn everything(context: &Context, with_lint: bool) -> Result<()> {
+fn everything(context: &Context) -> Result<()> {
     let mut building = Building::start(context)?;
     setup::everything(context)?.require_all()?;
     building.check()?;
@@ -49,20 +42,13 @@ fn everything(context: &Context, with_lint: bool) -> Result<()> {
     built.programs.push(Program::documentation());
     let left_out = real_nodes(context, &mut built);
     let out = &mut std::io::stdout();
-    let mut linting = None;
-    let ended = lanes::run(context, built, &threads(SIDE_BY_SIDE), out, |runner| {
-        guests::by_runner(context, runner)?;
-        // Not earlier: the cores are busy until now, and the lint takes the locks of the builds.
-        linting = with_lint.then(|| Linting::start(context)).transpose()?;
-        Ok(())
-    });
-    let linted = linting.map_or(Ok(()), |linting| linting.finish(out));
+    let ended = lanes::run(context, built, &threads(SIDE_BY_SIDE), out, |runner| guests::by_runner(context, runner));
     if let Some(why) = left_out {
         say::line(&format!(
             "LEFT OUT: joins of real nodes by kubeadm, kubelet and containerd: {why}; `cargo xtask node` as root runs them"
         ));
     }
-    ended.and(linted)
+    ended
 }
 
 /// Keeps the quick tests of real nodes if their parts are built already. Otherwise removes all of them, and returns the
