@@ -34,11 +34,19 @@ pub struct LoadReport {
 }
 
 impl Load {
+    /// The longest time for a write in the benchmark and the soak. Tests only look for a hang.
+    pub const MAX_WRITE_TIME: Duration = Duration::from_secs(5);
+
     /// Writes one key after the other through this client, 10 ms after each answer, until it is stopped. A failed write
     /// is counted and not repeated.
     pub fn start(client: Client) -> Self {
+        Self::start_with_timeout(client, SOON)
+    }
+
+    /// Like [`Load::start`], but a write that takes longer than `timeout` counts as failed.
+    pub fn start_with_timeout(client: Client, timeout: Duration) -> Self {
         let (stop, stopped) = oneshot::channel();
-        Self { task: tokio::spawn(write(client, stopped)), stop }
+        Self { task: tokio::spawn(write(client, timeout, stopped)), stop }
     }
 
     /// Stops after the write that is under way, and returns the report.
@@ -75,16 +83,16 @@ pub async fn fill(client: &Client, megabytes: usize) -> Result<(), etcd_client::
     batches.buffer_unordered(WRITERS).try_collect().await
 }
 
-async fn write(client: Client, mut stopped: oneshot::Receiver<()>) -> LoadReport {
+async fn write(client: Client, timeout: Duration, mut stopped: oneshot::Receiver<()>) -> LoadReport {
     let mut kv = client.kv_client();
     let mut report = LoadReport::default();
     while matches!(stopped.try_recv(), Err(oneshot::error::TryRecvError::Empty)) {
         let start = Instant::now();
         let key = format!("load/{}", report.written % 1000);
-        match tokio::time::timeout(SOON, kv.put(key, "x".repeat(100), None)).await {
+        match tokio::time::timeout(timeout, kv.put(key, "x".repeat(100), None)).await {
             Ok(Ok(_)) => report.written += 1,
             Ok(Err(error)) => report.failures.push(error.to_string()),
-            Err(_) => report.failures.push(format!("no answer within {SOON:?}")),
+            Err(_) => report.failures.push(format!("no answer within {timeout:?}")),
         }
         report.times.push(start.elapsed());
         tokio::time::sleep(PAUSE).await;

@@ -2,15 +2,12 @@
 #![allow(clippy::print_stdout, reason = "a program whose result is what it prints")]
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Parser;
+use runner_harness::Load;
 use runner_harness::{EtcdBinary, etcd_versions};
 use runner_soak::Plan;
-
-/// The longest time for a write during a join. It depends on the machine, so the tests do not judge it.
-const MAX_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The oldest etcd of each line with which runner begins with a copy.
 const OLDEST: [&str; 2] = ["3.6.4", "3.7.0"];
@@ -45,9 +42,9 @@ async fn main() -> Result<ExitCode> {
     };
     let tally = plan.run(|line| println!("{line}")).await;
     println!("\n{}\n\n{tally}", tally.table());
-    let has_stalled = tally.lapsed_leases > 0 || tally.slowest_write > MAX_WRITE_TIME;
+    let has_stalled = tally.lapsed_leases > 0 || tally.slowest_write > Load::MAX_WRITE_TIME;
     if has_stalled {
-        println!("NOT MET: no lease lapses, and no write takes longer than {MAX_WRITE_TIME:?}");
+        println!("NOT MET: no lease lapses, and no write takes longer than {:?}", Load::MAX_WRITE_TIME);
     }
     Ok(if tally.violations.is_empty() && !has_stalled { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

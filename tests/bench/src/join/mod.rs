@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use runner_harness::EtcdBinary;
+use runner_harness::{EtcdBinary, Load};
 use serde::Serialize;
 
 use cost::{Cost, Costs};
@@ -152,7 +152,7 @@ impl Bench {
 
     async fn join(&self, contender: Contender, site: &mut Site) -> Result<Measured> {
         let spare = site.spare_memory()?.filter(|_| contender.copies());
-        let load = site.cluster.load().await;
+        let load = Load::start_with_timeout(site.cluster.client().await, Load::MAX_WRITE_TIME);
         let costs = Costs::begin(&mut site.cluster).await?;
         let joined = match contender {
             Contender::Floor => floor::join(site).await,

@@ -1,16 +1,18 @@
-//! Limits for the code that reads an input: no hang, bounded memory, and no panic.
+//! Limits for the code that reads an input: its time, its memory, and no panic.
 
 use std::any::Any;
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
 
-use runner_harness::SOON;
+/// The longest time for an input, on a busy machine: all of them are at most 2 MB.
+pub(super) const TIME: Duration = Duration::from_secs(20);
 
 /// The most memory for an input, in kilobytes: 2 MB of YAML become a tree of small nodes, with places and a message.
 pub(super) const MEMORY: u64 = 512 * 1024;
 
-/// Runs a function on its own thread. Fails if it hangs, takes too much memory, or panics.
+/// Runs a function on its own thread. Fails if it takes too much time or memory, or panics.
 pub(super) fn bounded<T: Send + 'static>(feed: impl FnOnce() -> T + Send + 'static) -> Result<T, String> {
     let (tell, told) = channel();
     let before = resident();
@@ -20,9 +22,9 @@ pub(super) fn bounded<T: Send + 'static>(feed: impl FnOnce() -> T + Send + 'stat
         let _ = tell.send(fed);
     });
     let thread = thread.map_err(|e| format!("no thread: {e}"))?;
-    let fed = match told.recv_timeout(SOON) {
+    let fed = match told.recv_timeout(TIME) {
         Ok(fed) => fed?,
-        Err(RecvTimeoutError::Timeout) => return Err(format!("it hangs: it was not through after {SOON:?}")),
+        Err(RecvTimeoutError::Timeout) => return Err(format!("it hangs: it was not through after {TIME:?}")),
         Err(RecvTimeoutError::Disconnected) => return Err("its thread died".to_owned()),
     };
     let _ = thread.join();

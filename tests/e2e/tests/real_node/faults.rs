@@ -8,12 +8,6 @@ use serde_json::Value;
 
 use crate::{NEWEST, begun};
 
-/// Prints a time beside its goal, as the benchmark does. It depends on the machine, so it fails no test.
-fn report_time(what: &str, took: Duration, goal: Duration) {
-    let verdict = if took < goal { "met" } else { "NOT MET" };
-    note(&format!("  {what}: {took:.1?} (goal {goal:?}: {verdict})"));
-}
-
 /// Starts `runner kubeadm-join` on the second node, with its events on standard output.
 fn joining(plane: &ControlPlane) -> Spawned {
     joining_with(plane, &[])
@@ -67,7 +61,8 @@ async fn a_silent_member_is_restarted() {
         plane.assert_voters(&[0, 1]).await;
         let restart = |event: &Value| event["reason"].as_str().is_some_and(|reason| reason.contains("restarted, because"));
         if let Some(took) = run.to_the_end_of("sync", "waiting", restart) {
-            report_time("from the restart of a silent member to the end of sync", took, Duration::from_secs(5));
+            note(&format!("  from the restart of a silent member to the end of sync: {:.1} s", took.as_secs_f64()));
+            assert!(took < Duration::from_secs(5), "{took:?}: {}", run.stdout);
             return;
         }
         assert!(!run.stdout.contains("does not serve clients"), "silent and not restarted: {}", run.stdout);
@@ -150,7 +145,7 @@ async fn a_kubelet_that_is_stopped_when_the_join_is_undone() {
     let began = std::time::Instant::now();
     node.runner(&["rollback"]).await.expect_code(0);
     // A kubelet that runs is given a minute.
-    report_time("the undo with a stopped kubelet", began.elapsed(), Duration::from_secs(45));
+    assert!(began.elapsed() < Duration::from_secs(45), "{:?}", began.elapsed());
     assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member"));
     plane.assert_voters(&[0]).await;
     node.mend_kubelet();
