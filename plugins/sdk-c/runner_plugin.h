@@ -45,6 +45,45 @@ bool runner_samples_reachable(runner_samples_t window, uint32_t i);
 /* The leader's member id; false where there was none. */
 bool runner_samples_leader(runner_samples_t window, uint32_t i, char id[RUNNER_ID]);
 
+/* The labels of a Node or of a run, sorted by key. */
+typedef struct {
+  const char *key, *value;
+} runner_label_t;
+typedef struct {
+  const runner_label_t *items;
+  size_t len;
+} runner_labels_t;
+
+/* A member that is in the cluster before or after the change. */
+typedef struct {
+  const char *id; /* NULL before it has been added */
+  const char *name;
+  runner_labels_t labels; /* of its Node; those of the member that joins include the run's */
+} runner_participant_t;
+
+/* A change of the members. */
+typedef struct {
+  const char *operation;               /* join, replace, promote or remove; new ones may appear in any release */
+  const char *run;                     /* the run's id */
+  const char *initiator;               /* operator or watcher */
+  runner_labels_t labels;              /* the run's, from --label */
+  const runner_participant_t *joining; /* NULL in a removal */
+  const runner_participant_t *leaving; /* NULL unless a member is removed or replaced */
+  bool leaving_is_lost;                /* whether that member leaves because it is down */
+  const runner_participant_t *voters_after;
+  size_t voters_after_len;
+  const char *override_reason; /* NULL if the policy is obeyed */
+} runner_change_t;
+
+/* What these three return lasts until the call ends, and is not freed. */
+
+/* The change that the call is about; NULL if it is about none, like the news of a lost voter. */
+const runner_change_t *runner_change(void);
+/* The labels of a member's Node. */
+runner_labels_t runner_member_labels(runner_member_t member);
+/* The value of a label; NULL if there is none. */
+const char *runner_find_label(runner_labels_t labels, const char *key);
+
 #ifdef RUNNER_PROMOTION
 typedef struct {
   enum { RUNNER_APPROVE, RUNNER_WAIT, RUNNER_REJECT, RUNNER_CANNOT_TELL } kind;

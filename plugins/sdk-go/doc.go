@@ -33,8 +33,8 @@
 // its own: random, http, kubernetes, probes, etcd, secrets. There are no files, no sockets, no environment and no arguments.
 // What is printed, to standard output or error, becomes lines of the plugin's log.
 //
-// Go's own clock is a virtual one: it starts at the same moment in each call, and jumps over sleeps, timeouts and tickers at once.
-// [Now] is the time. `crypto/rand` ends the plugin unless the package random is imported; then its bytes come from the host.
+// Go's own clock is a virtual one: it starts at the time of the call, and jumps over sleeps, timeouts and tickers at once.
+// `crypto/rand` ends the plugin unless the package random is imported; then its bytes come from the host.
 //
 // Goroutines work, and end with the call: each call runs in a fresh instance.
 //

@@ -50,7 +50,7 @@ func (c *Cluster) FaultTolerance() int { return int(c.from.FaultTolerance()) }
 // ObservedAt is when all this was observed.
 func (c *Cluster) ObservedAt() time.Time { return time.UnixMilli(int64(c.from.ObservedAtMs())).UTC() }
 
-// Label is a further fact by name; false where runner has none of that name.
+// Label is a label of the run, from --label.
 func (c *Cluster) Label(key string) (string, bool) { return c.from.Label(key) }
 
 // Member is one member of the cluster, as the leader's member list and its own status describe it.
@@ -107,8 +107,11 @@ func (m *Member) RoundTrip() (time.Duration, bool) {
 // Problems are the errors that it reports about itself (for example NOSPACE), and alarms raised for it.
 func (m *Member) Problems() []string { return m.from.Problems() }
 
-// Label is a further fact by name; false where runner has none of that name.
+// Label is a label of its Node; false without such a label, or without Kubernetes.
 func (m *Member) Label(key string) (string, bool) { return m.from.Label(key) }
+
+// Labels are all labels of its Node.
+func (m *Member) Labels() map[string]string { return readMemberLabels(m) }
 
 // Newcomer is the member that wants to join, as it is planned.
 type Newcomer struct{ from source.Newcomer }
@@ -125,7 +128,7 @@ func (n *Newcomer) ClientURLs() []string { return n.from.ClientURLs() }
 // Version is the etcd version that it will run; false where runner does not start it and nobody has said.
 func (n *Newcomer) Version() (string, bool) { return n.from.Version() }
 
-// Label is a further fact by name; false where runner has none of that name.
+// Label is a label of the run, or else of its Node.
 func (n *Newcomer) Label(key string) (string, bool) { return n.from.Label(key) }
 
 // Samples is a window of samples of the candidate's progress, oldest first.

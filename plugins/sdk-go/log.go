@@ -20,7 +20,7 @@ func Warnf(format string, args ...any) { say("warn", fmt.Sprintf(format, args...
 // Errorf says that something is wrong. What refuses or delays a join is a finding, a verdict or an error instead.
 func Errorf(format string, args ...any) { say("error", fmt.Sprintf(format, args...)) }
 
-// Now is the time: the host's, recorded with the run. Go's own clock is a virtual one.
+// Now is the time of the call, which is recorded with the run. time.Now starts at the same time; only Now can be set in a test.
 func Now() time.Time { return now() }
 
 // Logger is the log as a slog.Logger. It makes a component half a megabyte larger.

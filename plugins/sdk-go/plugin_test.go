@@ -125,3 +125,19 @@ func TestCapabilitiesAreFaked(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestTheChangeAndLabelsAreMadeUp(t *testing.T) {
+	t.Run("with a change", func(t *testing.T) {
+		plugintest.SetChange(t, plugin.Change{Operation: plugin.OperationRemove, Leaving: &plugin.Participant{Name: "cp-3"}})
+		if change, ok := plugin.CurrentChange(); !ok || change.Operation != "remove" || change.Leaving.Name != "cp-3" {
+			t.Fatal(change, ok)
+		}
+	})
+	if change, ok := plugin.CurrentChange(); ok {
+		t.Fatal("the change outlasts its test:", change)
+	}
+	member := plugintest.Member{Labels: map[string]string{"zone": "a"}}.Build()
+	if labels := member.Labels(); labels["zone"] != "a" {
+		t.Fatal(labels)
+	}
+}

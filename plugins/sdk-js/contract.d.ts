@@ -1,17 +1,33 @@
 // The contract's interfaces that a plugin may import itself. What is not in every plugin's world must be named under
 // `capabilities` in runner-plugin.toml, and be granted by the operator. A refusal is thrown; `text(error)` says what it was.
 
-declare module 'runner:plugin/clock@0.1.1' {
+declare module 'runner:plugin/clock@0.1.2' {
   /** Milliseconds since 1970 (UTC). */
   export function nowMs(): number;
 }
 
-declare module 'runner:plugin/random@0.1.1' {
+/** A role's function gets the same facts as `change`. */
+declare module 'runner:plugin/change@0.1.2' {
+  export interface Label { key: string; value: string }
+  export interface Participant { id: string | null; name: string; labels: Label[] }
+  export function operation(): string;
+  export function run(): string;
+  export function initiator(): string;
+  export function labels(): Label[];
+  export function joining(): Participant | null;
+  export function leaving(): Participant | null;
+  export function leavingIsLost(): boolean;
+  export function votersAfter(): Participant[];
+  export function memberLabels(id: string): Label[];
+  export function overrideReason(): string | null;
+}
+
+declare module 'runner:plugin/random@0.1.2' {
   /** At most 4096 random bytes, recorded with the run: not for keys. */
   export function bytes(len: number): Uint8Array;
 }
 
-declare module 'runner:plugin/http@0.1.1' {
+declare module 'runner:plugin/http@0.1.2' {
   export interface Header { name: string; value: string }
   export interface Request { method: string; url: string; headers: Header[]; body: Uint8Array; timeoutMs: number | null }
   export interface Response { status: number; headers: Header[]; body: Uint8Array }
@@ -19,12 +35,38 @@ declare module 'runner:plugin/http@0.1.1' {
   export function send(request: Request): Response;
 }
 
-declare module 'runner:plugin/secrets@0.1.1' {
+/** The capability `http`, with text and JSON. A request returns once its whole answer is there. */
+declare module 'runner-plugin/http' {
+  export interface Options {
+    headers?: Record<string, string>;
+    /** Sent as JSON, with its content type. */
+    json?: unknown;
+    body?: string | Uint8Array;
+    /** Default: what is left of the call's time. */
+    timeoutMs?: number;
+  }
+  export interface Response {
+    status: number;
+    /** Whether the status is from 200 to 299. */
+    ok: boolean;
+    /** By name in lower case. The values of a repeated header are joined by commas. */
+    headers: Record<string, string | undefined>;
+    body: Uint8Array;
+    text(): string;
+    /** Throws unless the answer is `ok` and JSON. For the JSON of another status, use `JSON.parse(response.text())`. */
+    json<T = any>(): T;
+  }
+  export function get(url: string | { href: string }, options?: Options): Response;
+  export function post(url: string | { href: string }, options?: Options): Response;
+  export function request(method: string, url: string | { href: string }, options?: Options): Response;
+}
+
+declare module 'runner:plugin/secrets@0.1.2' {
   export interface Secret { reveal(): string }
   export function get(name: string): Secret;
 }
 
-declare module 'runner:plugin/etcd@0.1.1' {
+declare module 'runner:plugin/etcd@0.1.2' {
   export interface Entry { key: string; value: Uint8Array; modRevision: number }
   export interface MemberStatus {
     version: string; dbSize: number; dbSizeInUse: number; raftIndex: number; raftAppliedIndex: number; raftTerm: number;
@@ -35,13 +77,13 @@ declare module 'runner:plugin/etcd@0.1.1' {
   export function status(member: string): MemberStatus;
 }
 
-declare module 'runner:plugin/kubernetes@0.1.1' {
+declare module 'runner:plugin/kubernetes@0.1.2' {
   /** The object as JSON; null where there is none. */
   export function get(apiVersion: string, kind: string, namespace: string | null, name: string): string | null;
   export function listObjects(apiVersion: string, kind: string, namespace: string | null, selector: string | null): string[];
 }
 
-declare module 'runner:plugin/probes@0.1.1' {
+declare module 'runner:plugin/probes@0.1.2' {
   export interface Latency { count: number; minUs: number; medianUs: number; p90Us: number; p99Us: number; maxUs: number }
   export interface Space { total: number; available: number }
   export interface ClockOffset { earliestMs: number; latestMs: number }
@@ -55,3 +97,12 @@ declare module 'runner:plugin/probes@0.1.1' {
   export function certificates(path: string): Certificate[];
   export function certificatesOf(url: string): Certificate[];
 }
+
+// Sources that were written for contract 0.1.1 get the same interfaces.
+declare module 'runner:plugin/clock@0.1.1' { export * from 'runner:plugin/clock@0.1.2'; }
+declare module 'runner:plugin/random@0.1.1' { export * from 'runner:plugin/random@0.1.2'; }
+declare module 'runner:plugin/http@0.1.1' { export * from 'runner:plugin/http@0.1.2'; }
+declare module 'runner:plugin/secrets@0.1.1' { export * from 'runner:plugin/secrets@0.1.2'; }
+declare module 'runner:plugin/etcd@0.1.1' { export * from 'runner:plugin/etcd@0.1.2'; }
+declare module 'runner:plugin/kubernetes@0.1.1' { export * from 'runner:plugin/kubernetes@0.1.2'; }
+declare module 'runner:plugin/probes@0.1.1' { export * from 'runner:plugin/probes@0.1.2'; }

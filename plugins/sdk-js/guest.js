@@ -1,8 +1,23 @@
 // What runs around an author's functions: settings are read, whatever is thrown becomes the contract's text (a trap would lose
 // it), and the window of samples becomes something that one can loop over.
-import { get } from 'runner:plugin/settings@0.1.1';
+import { Member } from 'runner:plugin/facts@0.1.2';
+import { get } from 'runner:plugin/settings@0.1.2';
+import { convert, repairText } from './arguments.js';
+import { readChange, readMemberLabels } from './change.js';
+import { beginCall } from './globals/index.js';
 import { log, text } from './index.js';
 import { read } from './settings.js';
+
+const TEXT = { kind: 'string' };
+const OPTIONAL_TEXT = { kind: 'option', of: TEXT };
+const FINDING = {
+  kind: 'record',
+  fields: [['severity', TEXT], ['code', TEXT], ['message', TEXT], ['remedy', OPTIONAL_TEXT], ['member', OPTIONAL_TEXT]],
+};
+
+Member.prototype.labels = function labels() {
+  return readMemberLabels(this.id());
+};
 
 /** One sample of the window. */
 class Sample {
@@ -48,10 +63,11 @@ class Samples {
 /** Runs an author's function. Whatever it throws becomes a text; where it was thrown goes to the log. */
 function guarded(work) {
   try {
+    beginCall();
     return work();
   } catch (error) {
     if (error instanceof Error && error.stack) log.debug(String(error.stack).trim());
-    throw text(error);
+    throw repairText(text(error));
   }
 }
 
@@ -61,6 +77,19 @@ function settingsOf(module) {
   const own = problems.filter(({ path }) => path === '' || Object.hasOwn(module.settings ?? {}, path));
   if (own.length) throw new Error(`bad settings: ${own.map(({ path, message }) => (path ? `${path}: ${message}` : message)).join('; ')}`);
   return values;
+}
+
+/** Returns the argument of a role's function. Only a function that uses the change pays for reading it. */
+function createArgument(module, facts) {
+  let change;
+  return {
+    ...facts,
+    settings: settingsOf(module),
+    get change() {
+      change ??= readChange();
+      return change;
+    },
+  };
 }
 
 /** Nothing here waits: there is no event loop. */
@@ -73,10 +102,11 @@ function verdict(answer) {
   atOnce('promotion', answer);
   const { tag, val } = answer ?? {};
   const whole = (n) => n === null || n === undefined || (Number.isInteger(n) && n >= 0 && n <= 0xffffffff);
-  if (tag === 'approve' || (tag === 'reject' && typeof val === 'string')) return answer;
+  if (tag === 'approve') return answer;
+  if (tag === 'reject' && typeof val === 'string') return { tag, val: repairText(val) };
   if (tag === 'wait' && typeof val?.reason === 'string') {
     if (!whole(val.retryAfterMs)) throw new TypeError(`retryAfterMs must be a whole number of milliseconds, not ${text(val.retryAfterMs)}`);
-    return { tag, val: { reason: val.reason, retryAfterMs: val.retryAfterMs ?? null } };
+    return { tag, val: { reason: repairText(val.reason), retryAfterMs: val.retryAfterMs ?? null } };
   }
   throw new TypeError(`promotion must return approve(), wait(…) or reject(…), not ${text(answer)}`);
 }
@@ -88,7 +118,7 @@ function findings(answer) {
     if (!['info', 'warning', 'error'].includes(one?.severity) || typeof one.code !== 'string' || typeof one.message !== 'string') {
       throw new TypeError(`not a finding: ${text(one)}`);
     }
-    return { severity: one.severity, code: one.code, message: one.message, remedy: one.remedy ?? null, member: one.member ?? null };
+    return convert(one, FINDING, 'finding');
   });
 }
 
@@ -96,6 +126,7 @@ function findings(answer) {
 export const configuration = (modules) => ({
   validate(json) {
     try {
+      beginCall();
       const table = Object.assign({}, ...modules.map((module) => module.settings ?? {}));
       const { values, problems } = read(json, table);
       if (problems.length) return problems;
@@ -108,13 +139,13 @@ export const configuration = (modules) => ({
 
 /** The `health-check` export. */
 export const healthCheck = (module) => ({
-  check: (cluster, newcomer) => guarded(() => findings(module.healthCheck({ cluster, newcomer, settings: settingsOf(module) }))),
+  check: (cluster, newcomer) => guarded(() => findings(module.healthCheck(createArgument(module, { cluster, newcomer })))),
 });
 
 /** The `promotion` export. */
 export const promotion = (module) => ({
   evaluate: (cluster, candidate, window) =>
-    guarded(() => verdict(module.promotion({ cluster, candidate, window: new Samples(window), settings: settingsOf(module) }))),
+    guarded(() => verdict(module.promotion(createArgument(module, { cluster, candidate, window: new Samples(window) })))),
 });
 
 /** The `notifier` export. */
@@ -122,6 +153,6 @@ export const notifier = (module) => ({
   notify: (events) =>
     guarded(() => {
       const read = events.map(({ kind, atMs, json }) => ({ kind, atMs: Number(atMs), details: JSON.parse(json) }));
-      atOnce('notifier', module.notifier({ events: read, settings: settingsOf(module) }));
+      atOnce('notifier', module.notifier(createArgument(module, { events: read })));
     }),
 });

@@ -23,7 +23,10 @@ export interface Member {
   roundTripUs(): number | null;
   /** Errors that it reports about itself, and alarms raised for it. */
   problems(): string[];
+  /** A label of its Node. */
   label(key: string): string | null;
+  /** All labels of its Node. */
+  labels(): Labels;
 }
 
 /** The cluster that is being joined. */
@@ -35,6 +38,7 @@ export interface Cluster {
   /** How many more voters may be lost before the cluster stops. */
   faultTolerance(): number;
   observedAtMs(): number;
+  /** A label of the run, from `--label`. */
   label(key: string): string | null;
 }
 
@@ -44,7 +48,48 @@ export interface Newcomer {
   peerUrls(): string[];
   clientUrls(): string[];
   version(): string | null;
+  /** A label of the run, or else of its Node. */
   label(key: string): string | null;
+}
+
+/** The labels of a Node or of a run. */
+export type Labels = Record<string, string | undefined>;
+
+/** A member that is in the cluster before or after the change. */
+export interface Participant {
+  /** Null before it has been added. */
+  id: string | null;
+  name: string;
+  /** The labels of its Node. Those of the member that joins include the run's labels. */
+  labels: Labels;
+}
+
+/** The change of the members that the call is about. */
+export interface Change {
+  /** `join`, `replace`, `promote` or `remove`. New ones may appear in any release. */
+  operation: string;
+  /** The run's id. */
+  run: string;
+  /** Who began the run: `operator` or `watcher`. */
+  initiator: string;
+  /** The run's labels, from `--label`. */
+  labels: Labels;
+  /** The member that joins or is promoted; null in a removal. */
+  joining: Participant | null;
+  /** The member that is removed or replaced. */
+  leaving: Participant | null;
+  /** Whether that member leaves because it is down. */
+  leavingIsLost: boolean;
+  /** The voters as they will be if the run succeeds. */
+  votersAfter: Participant[];
+  /** Why the operator overrides the policy; null if it is obeyed. */
+  overrideReason: string | null;
+}
+
+/** What every role is given. It is optional so that a test of a role's function may leave it out. */
+interface About {
+  /** Null if the call is about no change, like the news of a lost voter. */
+  change?: Change | null;
 }
 
 /** One sample of the candidate's progress. */
@@ -113,7 +158,7 @@ type Widen<T> = T extends number ? number : T extends string ? string : T extend
 export type Values<T extends Table> = { [K in keyof T]: Widen<T[K]['default']> };
 
 /** Role: has the learner caught up enough to become a voter? */
-export type Promotion<T extends Table = {}> = (asked: {
+export type Promotion<T extends Table = {}> = (asked: About & {
   cluster: Cluster;
   candidate: Member;
   window: Samples;
@@ -121,10 +166,10 @@ export type Promotion<T extends Table = {}> = (asked: {
 }) => Verdict;
 
 /** Role: is the cluster healthy enough for this node to join? */
-export type HealthCheck<T extends Table = {}> = (asked: { cluster: Cluster; newcomer: Newcomer; settings: Values<T> }) => Finding[];
+export type HealthCheck<T extends Table = {}> = (asked: About & { cluster: Cluster; newcomer: Newcomer; settings: Values<T> }) => Finding[];
 
 /** Role: who is told what happened? */
-export type Notifier<T extends Table = {}> = (asked: { events: Event[]; settings: Values<T> }) => void;
+export type Notifier<T extends Table = {}> = (asked: About & { events: Event[]; settings: Values<T> }) => void;
 
 /** The candidate may become a voter. */
 export function approve(): Verdict;

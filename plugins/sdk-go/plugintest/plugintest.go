@@ -86,6 +86,13 @@ func SetNow(t testing.TB, now time.Time) {
 	t.Cleanup(func() { hook.Now = before })
 }
 
+// SetChange sets what plugin.CurrentChange returns until the test ends. Without it there is no change.
+func SetChange(t testing.TB, change plugin.Change) {
+	before := hook.Change
+	hook.Change = change
+	t.Cleanup(func() { hook.Change = before })
+}
+
 // Log hands over what the plugin logs until the test ends.
 func Log(t testing.TB, to func(level, message string)) {
 	before := hook.Log
@@ -135,6 +142,10 @@ func (c fakeCluster) ObservedAtMs() uint64            { return uint64(c.Observed
 func (c fakeCluster) Label(key string) (string, bool) { v, ok := c.Labels[key]; return v, ok }
 
 type fakeMember struct{ Member }
+
+func init() {
+	hook.MemberLabels = func(member source.Member) map[string]string { return member.(fakeMember).Labels }
+}
 
 func (m fakeMember) ID() string   { return m.Member.ID }
 func (m fakeMember) Name() string { return m.Member.Name }

@@ -7,7 +7,9 @@ can be tested without WebAssembly. What runs around them in a component is in `r
 from dataclasses import dataclass
 from typing import Any, Optional, Union
 
-__all__ = ["Approve", "Event", "Finding", "Reject", "Wait", "approve", "finding", "log", "reject", "wait"]
+from . import change
+
+__all__ = ["Approve", "Event", "Finding", "Reject", "Wait", "approve", "change", "finding", "log", "reject", "wait"]
 
 
 @dataclass(frozen=True)

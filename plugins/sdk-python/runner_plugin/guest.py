@@ -12,7 +12,11 @@ from wit_world.imports import settings as host_settings
 
 import runner_plugin
 
+from . import guest_change, guest_clock
 from .settings import read
+
+guest_change.install()
+guest_clock.install()
 
 _LEVELS = {
     "debug": logging.Level.DEBUG,
@@ -91,6 +95,7 @@ def _places(error):
 
 def guarded(work):
     """Calls an author's function. Whatever it raises becomes a text; where it was raised goes to the log."""
+    guest_clock.begin_call()
     try:
         return work()
     except Err as error:
@@ -112,6 +117,7 @@ def settings_of(module):
 
 def problems_of(modules, settings):
     """Everything that is wrong with these settings, as pairs of path and message."""
+    guest_clock.begin_call()
     try:
         table = {}
         for module in modules:

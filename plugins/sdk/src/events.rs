@@ -20,6 +20,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Severity;
+use crate::change::{Change, Participant};
 
 /// What happened in a run. Any release may add kinds, and fields to a kind.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
@@ -64,6 +65,16 @@ pub enum Details {
     UndoFailed(UndoFailed),
     /// The run ended.
     RunFinished(RunFinished),
+    /// The checks have passed. Only for notifiers with `notifyOn: [start]`.
+    ChangeStarted(ChangeStarted),
+    /// A promotion plugin does not approve yet. Only for notifiers with `notifyOn: [waiting]`.
+    ApprovalAwaited(ApprovalAwaited),
+    /// A voter has stopped answering. Like the next two, only for notifiers with `notifyOn: [voters]`.
+    VoterLost(VoterNews),
+    /// A lost voter answers again.
+    VoterBack(VoterNews),
+    /// A lost voter is no longer a member.
+    VoterRemoved(VoterNews),
     /// A kind that this SDK does not know.
     #[serde(other)]
     Other,
@@ -86,7 +97,7 @@ details! {
     RunStarted {
         /// The run's id.
         run: String,
-        /// `join`, `promote`, `remove`, `resume`, `rollback` or `check`.
+        /// `join` (a replacement, too), `promote`, `remove`, `resume`, `rollback` or `check`.
         operation: String,
         /// The name of the joining member.
         member: String,
@@ -290,6 +301,30 @@ details! {
         /// How long the run took, in milliseconds.
         duration_ms: u64,
     }
+    /// The beginning of a change, which [`change::current`](crate::change::current) describes.
+    ChangeStarted {}
+    /// A wait for approval.
+    ApprovalAwaited {
+        /// What the plugins wait for.
+        reason: String,
+        /// The time until the run gives up, in milliseconds.
+        left_ms: u64,
+    }
+    /// What the watcher has seen of a voter.
+    VoterNews {
+        /// The cluster's id, in hex.
+        cluster: String,
+        /// The voter's name.
+        member: String,
+        /// Its id.
+        id: String,
+        /// How many voters the cluster has.
+        voters: u32,
+        /// How many of them show a sign of life.
+        alive: u32,
+        /// The news in one sentence.
+        message: String,
+    }
     /// What a plugin's call used.
     Usage {
         /// The processor time in the plugin's code, in microseconds.
@@ -304,5 +339,25 @@ details! {
         bytes_in: u64,
         /// The bytes that the plugin returned.
         bytes_out: u64,
+    }
+}
+
+impl RunStarted {
+    /// Names the run with the members that it changes: `join of cp-4`, `replace of cp-2 by cp-4`, `remove of cp-2`.
+    pub fn describe(&self, change: Option<&Change>) -> String {
+        let Self { operation, member, .. } = self;
+        let replaced = change.filter(|change| change.joining.is_some()).and_then(|change| change.leaving.as_ref());
+        match replaced.map(Participant::describe) {
+            Some(old) if operation == "join" || operation == "promote" => format!("replace of {old} by {member}"),
+            Some(old) => format!("{operation} of {member} in place of {old}"),
+            None => format!("{operation} of {member}"),
+        }
+    }
+}
+
+impl Participant {
+    /// Returns its name, or its id if it has never been started.
+    pub fn describe(&self) -> &str {
+        if self.name.is_empty() { self.id.as_deref().unwrap_or_default() } else { &self.name }
     }
 }

@@ -1,4 +1,4 @@
-//! The macro that turns a plugin into a component.
+//! The macros that turn a plugin into a component.
 
 /// Turns a plugin into a component: `export!(SteadySync: Promotion)`, or with several roles
 /// `export!(Gate: HealthCheck, Promotion)`.
@@ -14,6 +14,27 @@
 macro_rules! export {
     ($plugin:ty: $($role:ident),+ $(,)?) => {
         $crate::__export!($plugin: $($role),+);
+    };
+}
+
+/// Declares capabilities that the plugin can do without: `optional!(http: "requests", random)`.
+///
+/// runner then loads the plugin without a grant for them, and denies each request that is not granted. The text after a
+/// capability is the path of the setting that needs it, such as `requests.token`: if that setting is given, a missing
+/// grant refuses the plugin when it is loaded. Call it once, at the crate's root.
+#[macro_export]
+macro_rules! optional {
+    ($($capability:ident $(: $setting:literal)?),+ $(,)?) => {
+        #[allow(unsafe_code, unused_imports, reason = "the section is only data; the imports check the names")]
+        const _: () = {
+            $(use $crate::$capability as _;)+
+            #[cfg(target_family = "wasm")]
+            const _: () = {
+                const LINES: &str = concat!($(stringify!($capability), $("=", $setting,)? "\n"),+);
+                #[unsafe(link_section = "runner:optional")]
+                static SECTION: [u8; LINES.len()] = *LINES.as_bytes().first_chunk().unwrap();
+            };
+        };
     };
 }
 

@@ -75,8 +75,7 @@ impl Cluster {
         self.0.observed_at_ms()
     }
 
-    /// The fact of this name, or `None` if this release of runner does not know it. Reserved for facts of later
-    /// releases.
+    /// A label that the operator gave the run with `--label`.
     pub fn label(&self, key: &str) -> Option<String> {
         self.0.label(key)
     }
@@ -174,10 +173,17 @@ impl Member {
         self.0.problems()
     }
 
-    /// The fact of this name, or `None` if this release of runner does not know it. Reserved for facts of later
-    /// releases.
+    /// A label of the member's Node, or `None` without such a label or without Kubernetes.
     pub fn label(&self, key: &str) -> Option<String> {
         self.0.label(key)
+    }
+
+    /// All labels of the member's Node.
+    pub fn labels(&self) -> crate::change::Labels {
+        #[cfg(target_family = "wasm")]
+        return crate::guest::change::read_member_labels(&self.id());
+        #[cfg(not(target_family = "wasm"))]
+        return self.0.labels();
     }
 }
 
@@ -202,8 +208,7 @@ impl Newcomer {
         self.0.version()
     }
 
-    /// The fact of this name, or `None` if this release of runner does not know it. Reserved for facts of later
-    /// releases.
+    /// A label of the run, or else of the newcomer's Node.
     pub fn label(&self, key: &str) -> Option<String> {
         self.0.label(key)
     }

@@ -13,8 +13,8 @@
 //! ```
 //!
 //! runner resolves the name, and refuses loopback, link-local, private and metadata addresses unless the grant names
-//! them. It follows at most 10 redirects, and checks each against the grants. It uses no proxies, cookies or cache, and
-//! never retries.
+//! them. It follows at most 10 redirects, and checks each against the grants. It uses no cookies or cache, no proxy but
+//! the grant's, and never retries.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

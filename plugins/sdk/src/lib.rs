@@ -55,9 +55,9 @@
 //!
 //! Beyond the facts, a plugin may use what the operator grants it: [`http`], [`random`], [`kubernetes`], [`probes`],
 //! [`etcd`] and [`secrets`]. A component imports only the capabilities whose functions it calls, and runner refuses to
-//! load it if one of them is not granted. A capability that refuses or fails returns a [`Failure`], which `?` converts
-//! into the plugin's [`Error`]. [`fake`] has a stand-in of the same name for each capability, so that a test needs no
-//! network and no cluster:
+//! load it if one of them is neither granted nor [`optional!`]. A capability that refuses or fails returns a
+//! [`Failure`], which `?` converts into the plugin's [`Error`]. [`fake`] has a stand-in of the same name for each
+//! capability, so that a test needs no network and no cluster:
 //!
 //! ```
 //! use runner_plugin::prelude::*;
@@ -78,8 +78,8 @@
 //!
 //! # Limits
 //!
-//! A plugin has no clock, no randomness, no files and no network except what the contract offers. `std::time` panics in
-//! a component: use [`clock::now_ms`].
+//! A plugin has no randomness, no files and no network except what the contract offers. [`clock::now`] is the time of
+//! the call. `SystemTime::now()` starts at the same time on `wasm32-wasip2`, and panics on `wasm32-unknown-unknown`.
 
 pub use error::{Error, Result};
 pub use facts::{Cluster, Member, Newcomer, Role, Sample, Samples};
@@ -87,6 +87,7 @@ pub use failure::{Failure, FailureKind};
 pub use roles::{HealthCheck, Notifier, Plugin, Promotion};
 pub use verdict::{Event, Finding, Problem, Severity, Verdict};
 
+pub mod change;
 pub mod clock;
 pub mod etcd;
 pub mod events;

@@ -16,6 +16,12 @@ var (
 	Load     func(settings string) error
 )
 
+// Change is the plugin.Change that a test has set, or nil.
+var Change any
+
+// MemberLabels returns the labels of a member that plugintest has made.
+var MemberLabels func(source.Member) map[string]string
+
 // What the host would answer.
 var (
 	Settings = "{}"

@@ -276,6 +276,10 @@ pub(crate) mod source {
         pub(crate) fn label(&self, key: &str) -> Option<String> {
             find(&self.0.labels, key)
         }
+
+        pub(crate) fn labels(&self) -> crate::change::Labels {
+            self.0.labels.iter().cloned().collect()
+        }
     }
 
     impl Cluster {

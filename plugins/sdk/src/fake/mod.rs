@@ -22,6 +22,7 @@ use std::cell::{Cell, RefCell};
 pub use cluster::{Cluster, Member, Newcomer};
 pub use samples::{Sample, Samples};
 
+use crate::change::Change;
 use crate::log::Level;
 
 pub mod etcd;
@@ -47,6 +48,7 @@ pub const START_MS: u64 = 1_800_000_000_000;
 
 thread_local! {
     static NOW_MS: Cell<u64> = const { Cell::new(START_MS) };
+    static CHANGE: RefCell<Option<Change>> = const { RefCell::new(None) };
     static LOG: RefCell<Vec<(Level, String)>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -54,6 +56,12 @@ thread_local! {
 /// [`START_MS`].
 pub fn set_now_ms(now_ms: u64) {
     NOW_MS.set(now_ms);
+}
+
+/// Sets what [`change::current`](crate::change::current) returns in this thread. Before the first call it returns
+/// `None`.
+pub fn set_change(change: Option<Change>) {
+    CHANGE.set(change);
 }
 
 /// Moves this thread's clock forward by `ms` milliseconds.
@@ -75,6 +83,10 @@ pub fn event(json: &str) -> crate::Event {
 /// Takes the messages that were logged in this thread since the last call, oldest first.
 pub fn take_log() -> Vec<(Level, String)> {
     LOG.take()
+}
+
+pub(crate) fn read_change() -> Option<Change> {
+    CHANGE.with_borrow(Clone::clone)
 }
 
 pub(crate) fn now_ms() -> u64 {

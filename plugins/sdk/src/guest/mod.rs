@@ -16,6 +16,7 @@ use promotion::exports::runner::plugin::promotion as wit_promotion;
 
 mod bindings;
 pub(crate) mod capabilities;
+pub(crate) mod change;
 
 /// The host's facts, which [`crate::facts`] wraps.
 pub(crate) mod source {
@@ -95,6 +96,10 @@ fn log_panics() {
             match info.location() {
                 Some(place) => logging::error(format!("panicked at {place}: {text}")),
                 None => logging::error(format!("panicked: {text}")),
+            }
+            // Not std's whole message: `runner plugin build` looks for that in the component.
+            if text.starts_with("time not implemented") {
+                logging::error("std::time has no clock on this target: use runner_plugin::clock::now or clock::now_ms");
             }
         }));
     });

@@ -61,3 +61,10 @@ impl<T: Word> JsonSchema for Spelled<T> {
         json_schema!({ "oneOf": all, "description": T::ABOUT.trim() })
     }
 }
+
+/// Returns the schema of a list of words that are written as on the command line, such as the names of commands.
+pub(crate) fn describe_names<T: Word>(_: &mut SchemaGenerator) -> Schema {
+    let one = |word: &T| json_schema!({ "type": "string", "const": word.name(), "description": word.meaning().trim() });
+    let all: Vec<Schema> = T::ALL.iter().map(one).collect();
+    json_schema!({ "type": "array", "minItems": 1, "items": { "oneOf": all } })
+}

@@ -37,6 +37,7 @@ static BUILTINS: &[Builtin] = embed![
     "leader-stability",
     "maintenance-window",
     "peer-network",
+    "rego",
     "run-summary",
     "steady-sync",
     "time-offset",

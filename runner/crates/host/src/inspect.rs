@@ -35,8 +35,11 @@ pub struct Description {
     pub roles: Vec<Role>,
     /// The names of everything that it imports: what it asks for.
     pub imports: Vec<String>,
-    /// The capabilities that it imports. They must be granted, or the plugin is not loaded.
+    /// The capabilities that it imports. Unless they are optional, they must be granted, or the plugin is not loaded.
     pub capabilities: Vec<Capability>,
+    /// Those of its capabilities that need a grant only if its settings use them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub optional_capabilities: Vec<Capability>,
     /// What is granted to it, each entry the end of a sentence, or `None` if no grants were considered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub granted: Option<Vec<String>>,
@@ -63,13 +66,13 @@ pub struct Refusal {
 
 impl Description {
     /// Adds what is granted to the component. A capability that it imports without a grant becomes a reason not to use
-    /// it.
+    /// it, unless it is optional.
     #[must_use]
     pub fn with_grants(mut self, grants: &Grants) -> Self {
         let lacking = |import: &&String| {
             InterfaceName::parse(import)
                 .and_then(|interface| interface.capability())
-                .is_some_and(|wanted| !grants.has(wanted))
+                .is_some_and(|wanted| !grants.has(wanted) && !self.optional_capabilities.contains(&wanted))
         };
         let lacking: Vec<_> = self.imports.iter().filter(lacking).cloned().collect();
         if !lacking.is_empty() {
@@ -146,8 +149,9 @@ fn describe(path: PathBuf, compiled: Compiled, missing: Vec<String>, refusals: V
         digest: digest_text(&digest),
         size: size as u64,
         contract: interface.contract.map(|(major, minor, patch)| format!("{major}.{minor}.{patch}")),
+        capabilities: interface.list_capabilities(),
+        optional_capabilities: interface.list_optional(&serde_json::Value::Null),
         roles: interface.roles,
-        capabilities: interface.imports.iter().filter_map(|import| InterfaceName::parse(import)?.capability()).collect(),
         granted: None,
         imports: interface.imports,
         checks_settings: interface.configuration,
@@ -165,6 +169,7 @@ fn meaning(import: &str) -> &'static str {
     }
     match path {
         "runner:plugin/facts" => "the cluster as runner observed it",
+        "runner:plugin/change" => "the change of the members that it is asked about",
         "runner:plugin/logging" => "log messages for the operator",
         "runner:plugin/clock" => "the time of the call",
         "runner:plugin/settings" => "its own settings",
@@ -193,7 +198,10 @@ impl fmt::Display for Description {
         block(f, "imports", others.iter().map(|name| format!("{name}: {}", meaning(name))).chain(world))?;
         if !self.capabilities.is_empty() {
             writeln!(f, "\nIt wants to")?;
-            self.capabilities.iter().try_for_each(|capability| writeln!(f, "  {}", capability.wish()))?;
+            for capability in &self.capabilities {
+                let note = if self.optional_capabilities.contains(capability) { "optional: " } else { "" };
+                writeln!(f, "  {note}{}", capability.wish())?;
+            }
         }
         match self.granted.as_deref() {
             None => {}
@@ -207,9 +215,10 @@ impl fmt::Display for Description {
             writeln!(f, "\nThe plugin {}.", load::newer(&self.missing))?;
         }
         if self.refusals.is_empty() {
-            return match (self.granted.is_none(), self.capabilities.as_slice()) {
-                (true, [_, ..]) => writeln!(f, "\nThis runner can use it after a policy file grants it these capabilities."),
-                _ => writeln!(f, "\nThis runner can use it."),
+            let needs_grants = self.capabilities.iter().any(|capability| !self.optional_capabilities.contains(capability));
+            return match self.granted.is_none() && needs_grants {
+                true => writeln!(f, "\nThis runner can use it after a policy file grants it these capabilities."),
+                false => writeln!(f, "\nThis runner can use it."),
             };
         }
         for refused in &self.refusals {
@@ -243,7 +252,8 @@ mod tests {
             size: 41_984,
             contract: Some("0.1.0".into()),
             roles: vec![Role::HealthCheck],
-            capabilities: vec![Capability::Http],
+            capabilities: vec![Capability::Http, Capability::Random],
+            optional_capabilities: vec![Capability::Random],
             granted: None,
             imports: vec!["runner:plugin/facts@0.1.0".into(), "wasi:io/poll@0.2.6".into(), "wasi:http/types@0.2.6".into()],
             checks_settings: true,
@@ -266,6 +276,7 @@ mod tests {
 
         It wants to
           send HTTP requests (to the hosts that you grant)
+          optional: get random bytes (recorded with the run)
 
         This runner refuses it: the plugin imports what it was not granted: wasi:http/types@0.2.6.
         hint: drop it

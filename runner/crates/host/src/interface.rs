@@ -1,10 +1,13 @@
 //! What a compiled component shows before it is instantiated: its imports, its roles, and its version of the contract.
 
+use serde_json::Value;
 use wasmtime::component::Component;
 
 use super::interface_name::{Granted, InterfaceName, MINOR, PACKAGE};
 use super::load_error::LoadError;
+use super::optional::OptionalCapability;
 use super::role::Role;
+use runner_config::grants::Capability;
 
 /// The packages of WASI 0.2 that this runner provides, as an empty world.
 const WASI: [&str; 6] = ["wasi:cli", "wasi:clocks", "wasi:filesystem", "wasi:io", "wasi:random", "wasi:sockets"];
@@ -24,17 +27,26 @@ pub(super) struct ComponentInterface {
     pub(super) contract: Option<(u64, u64, u64)>,
     /// Whether it imports WASI.
     pub(super) wasi: bool,
+    /// The capabilities among its imports that it can do without.
+    optional: Vec<OptionalCapability>,
 }
 
 impl ComponentInterface {
-    /// Reads the imports and exports from the component's type.
-    pub(super) fn of(component: &Component) -> Self {
+    /// Reads the imports and exports from the component's type, and which imports are optional from its bytes.
+    pub(super) fn of(component: &Component, bytes: &[u8]) -> Self {
         let (ty, engine) = (component.component_type(), component.engine());
         let names = |it: &mut dyn Iterator<Item = &str>| it.map(str::to_owned).collect();
-        Self::of_names(
+        let mut interface = Self::of_names(
             names(&mut ty.imports(engine).map(|(name, _)| name)),
             names(&mut ty.exports(engine).map(|(name, _)| name)),
-        )
+        );
+        let imported = interface.list_capabilities();
+        // Most components import no capability, and need not be searched.
+        if !imported.is_empty() {
+            interface.optional = OptionalCapability::read_all(bytes);
+            interface.optional.retain(|optional| imported.contains(&optional.capability));
+        }
+        interface
     }
 
     pub(super) fn of_names(imports: Vec<String>, exports: Vec<String>) -> Self {
@@ -51,7 +63,18 @@ impl ComponentInterface {
             wasi: imports.iter().any(|name| name.starts_with("wasi:")),
             imports,
             exports,
+            optional: Vec::new(),
         }
+    }
+
+    /// Lists the capabilities that it imports.
+    pub(super) fn list_capabilities(&self) -> Vec<Capability> {
+        self.imports.iter().filter_map(|import| InterfaceName::parse(import)?.capability()).collect()
+    }
+
+    /// Lists the capabilities that it imports and, with these settings, can do without.
+    pub(super) fn list_optional(&self, settings: &Value) -> Vec<Capability> {
+        self.optional.iter().filter(|optional| !optional.is_needed_by(settings)).map(|it| it.capability).collect()
     }
 
     /// Returns every reason not to use the component that its imports and exports show.

@@ -7,22 +7,33 @@ pub(super) const PACKAGE: &str = "runner:plugin";
 pub(super) const MINOR: (u64, u64) = (0, 1);
 
 /// The interfaces of the contract that every plugin may import without a grant.
-const GRANTED: [&str; 5] = ["facts", "failures", "logging", "clock", "settings"];
+const GRANTED: [&str; 6] = ["facts", "change", "failures", "logging", "clock", "settings"];
 
 /// The grants that a component's imports are checked against.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Granted<'a> {
     /// These grants.
     These(&'a Grants),
+    /// These grants, and these optional capabilities without one.
+    WithOptional(&'a Grants, &'a [Capability]),
     /// No grants yet, because the component is only inspected: it may import every capability.
     Looking,
 }
 
-impl Granted<'_> {
+impl<'a> Granted<'a> {
+    /// Lets the component import these capabilities, too.
+    pub(super) fn with_optional(self, optional: &'a [Capability]) -> Self {
+        match self {
+            Self::These(grants) | Self::WithOptional(grants, _) => Self::WithOptional(grants, optional),
+            Self::Looking => Self::Looking,
+        }
+    }
+
     /// Whether this capability may be imported.
     pub(super) fn has(self, capability: Capability) -> bool {
         match self {
             Self::These(grants) => grants.has(capability),
+            Self::WithOptional(grants, optional) => grants.has(capability) || optional.contains(&capability),
             Self::Looking => true,
         }
     }

@@ -10,12 +10,13 @@ pub use component_names::ComponentNames;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use limits::{Limits, MAX_SIZE};
 pub use load::PluginConfig;
-pub use policy_engine::Plugins;
+pub use policy_engine::{Plugins, RunSettings};
 pub use record::{Answered, CallRecord, Exchange, Identity, Question, Recorder, Secrets, ToldEvent};
 pub use role::Role;
 pub use setting_problem::SettingProblem;
 pub use source::{Embedded, PluginSource, digest_of, find};
 pub use standalone::{CallContext, StandalonePlugin};
+pub use told::Told;
 
 mod bindings;
 mod builtin;
@@ -35,6 +36,7 @@ mod link;
 mod load;
 mod load_error;
 mod log;
+mod optional;
 mod policy_engine;
 mod pool;
 mod record;
@@ -48,4 +50,5 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod text;
+mod told;
 mod wasi;

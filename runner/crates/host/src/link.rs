@@ -1,17 +1,19 @@
-//! The linker of one component: it gets what it was granted, and nothing else.
+//! The linker of one component: it gets what it was granted or declares optional, and nothing else.
 
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, HasSelf, InstancePre, Linker, ResourceType};
 use wasmtime_wasi::p2::bindings::LinkOptions;
 
-use super::bindings::runner::plugin::{clock, etcd, facts, http, kubernetes, logging, probes, random, secrets, settings};
+use super::bindings::runner::plugin::{
+    change, clock, etcd, facts, http, kubernetes, logging, probes, random, secrets, settings,
+};
 use super::interface::ComponentInterface;
 use super::interface_name::{Granted, InterfaceName};
 use super::state::Ctx;
 use runner_config::grants::Capability;
 
 /// The patch version that this runner implements.
-const OURS: &str = "0.1.1";
+const OURS: &str = "0.1.2";
 
 /// A component that is ready to be instantiated, and the names of its imports that this runner lacks.
 pub(super) struct Linked {
@@ -29,6 +31,7 @@ pub(super) fn link(component: &Component, interface: &ComponentInterface, grante
     logging::add_to_linker::<_, HasSelf<Ctx>>(&mut linker, |ctx| ctx)?;
     clock::add_to_linker::<_, HasSelf<Ctx>>(&mut linker, |ctx| ctx)?;
     settings::add_to_linker::<_, HasSelf<Ctx>>(&mut linker, |ctx| ctx)?;
+    change::add_to_linker::<_, HasSelf<Ctx>>(&mut linker, |ctx| ctx)?;
     for capability in Capability::ALL.into_iter().filter(|capability| granted.has(*capability)) {
         add(&mut linker, capability)?;
     }

@@ -148,7 +148,7 @@ pub(super) fn compile(
         }
     };
     Ok(Compiled {
-        interface: ComponentInterface::of(&component),
+        interface: ComponentInterface::of(&component, &bytes),
         component,
         digest,
         size: bytes.len(),
@@ -167,6 +167,8 @@ pub(super) async fn link_and_instantiate(
     provider: &Arc<dyn CapabilityProvider>,
     sink: &Arc<dyn EventSink>,
 ) -> Result<(Plugin, Vec<String>), LoadError> {
+    let optional = compiled.interface.list_optional(&config.settings);
+    let granted = granted.with_optional(&optional);
     if let Some(error) = compiled.interface.refusals(granted).into_iter().next() {
         return Err(error);
     }
@@ -287,9 +289,9 @@ pub(super) fn newer(missing: &[String]) -> String {
 
 async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     let exports = plugin.exports.clone();
-    let called = plugin
-        .callee
-        .call(|guest| Box::pin(async move { Ok(exports.check_types(guest.store, guest.instance).map_err(|e| chain(&e))) }));
+    let called = plugin.callee.call(None, |guest| {
+        Box::pin(async move { Ok(exports.check_types(guest.store, guest.instance).map_err(|e| chain(&e))) })
+    });
     called.await.result.map_err(|fault| match fault.kind {
         FaultKind::Error => LoadError::WrongShape(fault.message),
         _ => LoadError::DoesNotStart(fault),
@@ -297,7 +299,7 @@ async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
 }
 
 async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -> Result<(), LoadError> {
-    let called = callee.put(Question::Settings, |guest| Box::pin(configuration_role::validate(guest, indices))).await;
+    let called = callee.put(Question::Settings, None, |guest| Box::pin(configuration_role::validate(guest, indices))).await;
     match called.result {
         Ok(problems) if problems.is_empty() => Ok(()),
         Ok(problems) => Err(LoadError::BadSettings(problems)),

@@ -1,10 +1,11 @@
 //! Asks the plugins the pipeline's questions. All plugins of a role are asked concurrently, each in its own guarded
 //! call.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, Shared, join_all};
@@ -16,17 +17,22 @@ use super::call::{Called, Trace};
 use super::engine::Engine;
 use super::load::{self, Plugin, PluginConfig, default_failure_policy};
 use super::load_error::{self, LoadError};
-use super::record::{Question, Recorder};
+use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, health_check_role, notifier_role, promotion_role};
+use super::told::{News, Told};
 use runner_config::capabilities::CapabilityProvider;
-use runner_config::grants::Grants;
+use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
+use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
 use runner_core::pipeline::{
     Answer, FailurePolicy, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict,
 };
+
+/// The least time between two questions to a plugin that has approved and may ask a server.
+const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The plugins of a run. Loading starts at once, in the background. Dropping this ends loading and every call.
 pub struct Plugins {
@@ -35,6 +41,21 @@ pub struct Plugins {
     /// Which plugins this asks.
     asked: Asked,
     loaded: Shared<BoxFuture<'static, Loaded>>,
+    settings: Arc<RunSettings>,
+    /// The change that questions are about.
+    change: Mutex<Option<Arc<Change>>>,
+}
+
+/// What a run says about its plugins as a whole.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct RunSettings {
+    /// What they are given besides the cluster.
+    pub input: PolicyInput,
+    /// When each is asked and told, by its name, unless that is the default.
+    pub triggers: BTreeMap<String, Triggers>,
+    /// What the notifiers know from earlier runs.
+    pub told: Arc<Told>,
 }
 
 /// Which plugins a question is put to.
@@ -45,7 +66,20 @@ enum Asked {
     Nobody,
 }
 
-type Loaded = Result<Arc<[Arc<Plugin>]>, Problem>;
+type Loaded = Result<Arc<[Arc<Plugin>]>, LoadFailure>;
+
+/// Why some plugin cannot be used, and those that can.
+#[derive(Clone)]
+struct LoadFailure {
+    problem: Problem,
+    usable: Arc<[Arc<Plugin>]>,
+}
+
+impl From<Problem> for LoadFailure {
+    fn from(problem: Problem) -> Self {
+        Self { problem, usable: Arc::new([]) }
+    }
+}
 
 impl Asked {
     fn has(self, mode: Mode) -> bool {
@@ -90,26 +124,72 @@ impl Plugins {
     ) -> Self {
         let configured = configs.iter().map(|c| (c.name.clone(), c.failure_policy, c.mode)).collect();
         let loading = AbortOnDropHandle::new(tokio::spawn(load_all(configs, cache_dir, provider, sink, recorder)));
-        let loaded = loading.map(|ended| ended.unwrap_or_else(|e| Err(LoadError::Internal(e.to_string()).of("*"))));
-        Self { configured, asked: Asked::Everybody, loaded: loaded.boxed().shared() }
+        let loaded = loading.map(|ended| ended.unwrap_or_else(|e| Err(LoadError::Internal(e.to_string()).of("*").into())));
+        let loaded = loaded.boxed().shared();
+        Self { configured, asked: Asked::Everybody, loaded, settings: Arc::default(), change: Mutex::default() }
+    }
+
+    /// Returns the same plugins with these settings.
+    #[must_use]
+    pub fn with_settings(self, settings: RunSettings) -> Self {
+        Self { settings: Arc::new(settings), ..self }
     }
 
     /// Returns the same plugins (they are not loaded again), but asks only those in this mode. Returns `None` if no
     /// plugin has this mode.
     pub fn only(&self, mode: Mode) -> Option<Self> {
         let configured: Vec<_> = self.configured.iter().filter(|(.., m)| *m == mode).cloned().collect();
-        (!configured.is_empty()).then(|| Self { configured, asked: Asked::In(mode), loaded: self.loaded.clone() })
+        (!configured.is_empty()).then(|| Self { configured, asked: Asked::In(mode), ..self.nobody() })
     }
 
     /// Returns the same plugins, but asks none of them. [`PolicyEngine::ready`] still says whether they can be used.
     pub fn nobody(&self) -> Self {
-        Self { configured: Vec::new(), asked: Asked::Nobody, loaded: self.loaded.clone() }
+        Self {
+            configured: Vec::new(),
+            asked: Asked::Nobody,
+            loaded: self.loaded.clone(),
+            settings: Arc::clone(&self.settings),
+            change: Mutex::new(self.read_change()),
+        }
     }
 
-    /// Asks every plugin that has `role`, concurrently. The answers are in the order of the configuration.
+    fn read_change(&self) -> Option<Arc<Change>> {
+        self.change.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn find_triggers(&self, plugin: &str) -> &Triggers {
+        const DEFAULT: &Triggers = &Triggers { operations: None, notify_on: None };
+        self.settings.triggers.get(plugin).unwrap_or(DEFAULT)
+    }
+
+    /// Whether the plugin is asked about this change. A question without one is about a join.
+    fn is_judge(&self, plugin: &str, change: Option<&Change>) -> bool {
+        self.find_triggers(plugin).is_asked_about(change.map(|change| change.operation).unwrap_or_default())
+    }
+
+    /// Passes the events to the notifiers that want this news, and do not have it yet.
+    async fn tell(&self, events: Arc<[ToldEvent]>, news: News, change: Option<Arc<Change>>) -> Vec<Answer<()>> {
+        let kind = change.as_ref().map(|change| change.operation);
+        let told = &self.settings.told;
+        let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && !told.has(plugin, &news);
+        let question = |plugin: Arc<Plugin>, role| {
+            let events = events.clone();
+            let change = change.clone();
+            let asked = Question::Notifier { events: events.clone() };
+            async move { plugin.callee.put(asked, change, |guest| notifier_role::notify(guest, role, events).boxed()).await }
+                .boxed()
+        };
+
+        let answers = self.ask(Role::Notifier, is_chosen, |exports| exports.notifier.clone(), question).await;
+        answers.iter().filter(|answer| answer.result.is_ok()).for_each(|answer| told.add(&answer.plugin, &news));
+        answers
+    }
+
+    /// Asks every chosen plugin that has `role`, concurrently. The answers are in the order of the configuration.
     async fn ask<I, T>(
         &self,
         role: Role,
+        is_chosen: impl Fn(&str) -> bool,
         find: impl Fn(&Exports) -> Option<I>,
         question: impl Fn(Arc<Plugin>, I) -> BoxFuture<'static, Called<T>>,
     ) -> Vec<Answer<T>>
@@ -118,9 +198,13 @@ impl Plugins {
     {
         let plugins = match self.loaded.clone().await {
             Ok(plugins) => plugins,
-            Err(error) => return self.no_answers(role, &error),
+            // One broken plugin must not keep an override from those who audit it.
+            Err(failure) if role == Role::Notifier && self.settings.input.override_reason.is_some() => failure.usable,
+            Err(failure) => {
+                return self.no_answers(role, &failure.problem).into_iter().filter(|it| is_chosen(&it.plugin)).collect();
+            }
         };
-        let asked = plugins.iter().filter(|plugin| self.asked.has(plugin.mode));
+        let asked = plugins.iter().filter(|plugin| self.asked.has(plugin.mode) && is_chosen(&plugin.callee.name));
         let having: Vec<_> = asked.filter_map(|plugin| find(&plugin.exports).map(|indices| (plugin, indices))).collect();
         // Handing a call over to another thread and back takes longer than a short call itself. A guest lets the other
         // futures of this task run, too (see `Callee::store`), but the host's answer to a granted question may not.
@@ -164,45 +248,88 @@ impl Plugins {
 #[async_trait]
 impl PolicyEngine for Plugins {
     async fn ready(&self) -> Result<(), Problem> {
-        self.loaded.clone().await.map(|_| ())
+        self.loaded.clone().await.map(|_| ()).map_err(|failure| failure.problem)
     }
 
     async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
         let newcomer = Arc::new(newcomer.clone());
+        let change = self.read_change();
+        let is_chosen = |plugin: &str| self.is_judge(plugin, change.as_deref());
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
+            let change = change.clone();
             let ask = async move {
                 let asked = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
-                plugin.callee.put(asked, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await
+                plugin.callee.put(asked, change, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await
             };
             ask.boxed()
         };
-        self.ask(Role::HealthCheck, |exports| exports.health_check.clone(), question).await
+        self.ask(Role::HealthCheck, is_chosen, |exports| exports.health_check.clone(), question).await
     }
 
     async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
+        let change = self.read_change();
+        let is_chosen = |plugin: &str| self.is_judge(plugin, change.as_deref());
         let question = |plugin: Arc<Plugin>, role| {
             let (view, window) = (view.clone(), window.clone());
+            let change = change.clone();
             let ask = async move {
                 let asked = Question::Promotion { view: view.clone(), candidate, window: window.clone() };
                 plugin
                     .callee
-                    .put(asked, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
+                    .put(asked, change, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
                     .await
             };
             ask.boxed()
         };
-        self.ask(Role::Promotion, |exports| exports.promotion.clone(), question).await
+        let mut answers = self.ask(Role::Promotion, is_chosen, |exports| exports.promotion.clone(), question).await;
+        if let Ok(plugins) = self.loaded.clone().await {
+            slow_down_for_servers(&mut answers, &plugins);
+        }
+        answers
     }
 
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        let events = notifier_role::events(events);
-        let question = |plugin: Arc<Plugin>, role| {
-            let events = events.clone();
-            let asked = Question::Notifier { events: events.clone() };
-            async move { plugin.callee.put(asked, |guest| notifier_role::notify(guest, role, events).boxed()).await }.boxed()
-        };
-        self.ask(Role::Notifier, |exports| exports.notifier.clone(), question).await
+        let change = self.read_change();
+        self.tell(notifier_role::events(events), News::of_end(events, change.as_deref()), change).await
+    }
+
+    fn input(&self) -> PolicyInput {
+        self.settings.input.clone()
+    }
+
+    fn set_change(&self, change: &Arc<Change>) {
+        *self.change.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(change));
+    }
+
+    fn is_asked_about(&self, change: ChangeKind) -> bool {
+        self.configured.iter().any(|(name, ..)| self.find_triggers(name).is_asked_about(change))
+    }
+
+    fn is_told(&self, occasion: Occasion) -> bool {
+        self.configured.iter().any(|(name, ..)| self.find_triggers(name).is_told(occasion, None))
+    }
+
+    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
+        let change = self.read_change();
+        self.tell(notifier_role::append_notice(events, notice), News::of_notice(notice, change.as_deref()), change).await
+    }
+}
+
+/// Spaces the rounds out if a plugin that may ask a server has approved. It is asked again for as long as another one waits, and an
+/// approval cannot say when.
+fn slow_down_for_servers(answers: &mut [Answer<Verdict>], plugins: &[Arc<Plugin>]) {
+    let may_ask_server = |name: &str| {
+        let mut grants = plugins.iter().filter(|it| *it.callee.name == *name).map(|it| &it.callee.identity.grants);
+        grants.any(|grants| grants.has(Capability::Http) || grants.has(Capability::Kubernetes))
+    };
+    if !answers.iter().any(|answer| answer.result == Ok(Verdict::Approve) && may_ask_server(&answer.plugin)) {
+        return;
+    }
+    for answer in answers {
+        if let Ok(Verdict::Wait { retry_after, .. }) = &mut answer.result {
+            *retry_after = (*retry_after).max(Some(SERVER_POLL_INTERVAL));
+        }
     }
 }
 
@@ -226,7 +353,7 @@ async fn load_all(
     let mut names = BTreeSet::new();
     let twice = configs.iter().filter(|c| !names.insert(&c.name)).map(|c| LoadError::SameName.of(&c.name));
     if let Some(error) = load_error::join(twice.collect()) {
-        return Err(error);
+        return Err(error.into());
     }
     let plugins = configs.len();
     let prepared = tokio::task::spawn_blocking(move || {
@@ -254,7 +381,7 @@ async fn load_all(
         }
     }
     match load_error::join(errors) {
-        Some(error) => Err(error),
+        Some(problem) => Err(LoadFailure { problem, usable: plugins.into() }),
         None => Ok(plugins.into()),
     }
 }

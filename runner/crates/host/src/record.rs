@@ -14,6 +14,7 @@ use super::role::Role;
 use super::setting_problem::SettingProblem;
 use runner_config::capabilities::{HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
+use runner_core::change::Change;
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
 use runner_core::pipeline::{Finding, Newcomer, PluginFault, Sample, Verdict};
@@ -109,6 +110,8 @@ pub struct CallRecord {
     pub question: Question,
     /// The time that the plugin saw.
     pub now: Timestamp,
+    /// The change that the call was about, if any.
+    pub change: Option<Arc<Change>>,
     /// What the plugin asked, in order. The answer to a request for a secret does not contain the secret's text.
     pub asked: Vec<Exchange>,
     /// What the plugin read from WASI's clocks, in nanoseconds since the call began.
@@ -182,7 +185,7 @@ impl CallRecord {
     /// Creates the record of a call that happens now and asked nothing, to test a [`Recorder`] with.
     pub fn new(plugin: Arc<Identity>, question: Question, result: Result<Answered, PluginFault>, usage: Usage) -> Self {
         let (asked, wasi_clock, redactor) = (Vec::new(), Vec::new(), Redactor::default());
-        Self { plugin, question, now: runner_core::clock::now(), asked, wasi_clock, result, usage, redactor }
+        Self { plugin, question, now: runner_core::clock::now(), change: None, asked, wasi_clock, result, usage, redactor }
     }
 
     /// Returns what the plugin asked, with its secrets redacted, as it would be recorded.
@@ -265,7 +268,9 @@ fn stand_in(name: &str, text: &str) -> String {
     match scheme {
         Some(scheme) => {
             let host: String = name.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
-            format!("{scheme}{host}.secret.invalid/stand-in")
+            // A plugin may add its API's path to a URL that has none.
+            let has_path = text.trim()[scheme.len()..].trim_end_matches('/').contains(['/', '?']);
+            format!("{scheme}{host}.secret.invalid{}", if has_path { "/stand-in" } else { "" })
         }
         None => format!("[secret {name}]"),
     }

@@ -21,6 +21,7 @@ use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::Grants;
 use runner_core::Problem;
+use runner_core::change::Change;
 use runner_core::event::EventSink;
 
 /// A compiled component that is asked outside of any run.
@@ -100,6 +101,20 @@ impl StandalonePlugin {
     /// Fails if the plugin cannot be used in this context: it imports something that is not granted, does not fit the
     /// contract, or lacks the role.
     pub async fn ask(&self, at: CallContext, question: Question) -> Result<CallRecord, Problem> {
+        self.ask_about(None, at, question).await
+    }
+
+    /// Like [`Self::ask`], for a question that is about this change.
+    ///
+    /// # Errors
+    ///
+    /// The same as [`Self::ask`].
+    pub async fn ask_about(
+        &self,
+        change: Option<Arc<Change>>,
+        at: CallContext,
+        question: Question,
+    ) -> Result<CallRecord, Problem> {
         let refuse = |error: LoadError| error.of(&self.name);
         let grants = at.grants.clone().unwrap_or_default();
         let config = PluginConfig {
@@ -126,25 +141,27 @@ impl StandalonePlugin {
         match question.clone() {
             Question::Settings => match exports.configuration.clone() {
                 Some(role) => {
-                    let called = callee.call(|guest| configuration_role::validate(guest, role).boxed()).await;
+                    let called = callee.call(None, |guest| configuration_role::validate(guest, role).boxed()).await;
                     Ok(callee.record(&called, question))
                 }
                 None => Err(lacks()),
             },
             Question::HealthCheck { view, newcomer } => {
                 let role = exports.health_check.clone().ok_or_else(lacks)?;
-                let called = callee.call(|guest| health_check_role::check(guest, role, view, newcomer).boxed()).await;
+                let called =
+                    callee.call(change, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await;
                 Ok(callee.record(&called, question))
             }
             Question::Promotion { view, candidate, window } => {
                 let role = exports.promotion.clone().ok_or_else(lacks)?;
-                let called =
-                    callee.call(move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed()).await;
+                let called = callee
+                    .call(change, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
+                    .await;
                 Ok(callee.record(&called, question))
             }
             Question::Notifier { events } => {
                 let role = exports.notifier.clone().ok_or_else(lacks)?;
-                let called = callee.call(|guest| notifier_role::notify(guest, role, events).boxed()).await;
+                let called = callee.call(change, |guest| notifier_role::notify(guest, role, events).boxed()).await;
                 Ok(callee.record(&called, question))
             }
         }

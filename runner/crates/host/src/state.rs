@@ -12,6 +12,7 @@ use super::record::Exchange;
 use super::redact::Redactor;
 use runner_config::capabilities::{self, CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
+use runner_core::change::Change;
 
 /// The state of one call.
 pub(super) struct Ctx {
@@ -30,6 +31,8 @@ pub(super) struct Ctx {
     pub(super) redactor: Redactor,
     /// The time of the call, which is the same throughout the call.
     pub(super) now: Timestamp,
+    /// The change that the call is about, which is the same throughout the call.
+    pub(super) change: Option<Arc<Change>>,
     /// The empty WASI world, or `None` for a guest that does not import WASI and so cannot reach it.
     wasi: Option<WasiCtx>,
     /// Whether the component was instantiated and its role is being called.
@@ -53,6 +56,7 @@ pub(super) struct Given {
     pub(super) permission: Permission,
     pub(super) provider: Arc<dyn CapabilityProvider>,
     pub(super) redactor: Redactor,
+    pub(super) change: Option<Arc<Change>>,
 }
 
 /// Returns the time in milliseconds since 1970, or 0 for earlier times.
@@ -62,7 +66,7 @@ pub(super) fn millis(at: Timestamp) -> u64 {
 
 impl Ctx {
     pub(super) fn new(limits: &Limits, given: Given, now: Timestamp, wasi: Option<WasiCtx>) -> Self {
-        let Given { plugin, log, settings, permission, provider, redactor } = given;
+        let Given { plugin, log, settings, permission, provider, redactor, change } = given;
         let mut table = ResourceTable::new();
         table.set_max_capacity(limits.handles);
         let (meter, memory) = (Meter::new(limits), Memory::new(limits));
@@ -79,6 +83,7 @@ impl Ctx {
             asked,
             redactor,
             now,
+            change,
             wasi,
             entered: false,
         }
@@ -133,13 +138,6 @@ impl Ctx {
     pub(super) fn optional_text(&mut self, text: Option<String>) -> wasmtime::Result<Option<String>> {
         self.meter.give(text.as_ref().map_or(0, String::len))?;
         Ok(text)
-    }
-
-    /// Answers a request for a fact by name. This runner has no such facts.
-    pub(super) fn no_label(&mut self, key: &str) -> wasmtime::Result<Option<String>> {
-        self.host_call()?;
-        self.meter.take(key.len())?;
-        Ok(None)
     }
 }
 

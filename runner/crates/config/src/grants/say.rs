@@ -31,6 +31,12 @@ fn http(grant: &HttpGrant) -> String {
     if let Some(file) = &grant.ca_file {
         text += &format!(", trusting the CAs in {}", file.display());
     }
+    if let Some(file) = &grant.cert_file {
+        text += &format!(", showing the client certificate in {}", file.display());
+    }
+    if let Some(proxy) = &grant.proxy {
+        text += &format!(", through the proxy {proxy}");
+    }
     text
 }
 
@@ -98,6 +104,7 @@ mod tests {
             "http": [{
                 "hosts": ["a.example", "*.b.example", "10.0.0.1"], "methods": ["GET", "POST"], "ports": [443, 8080],
                 "plain": true, "privateNetworks": ["10.0.0.0/8"], "caFile": "/etc/ca.crt",
+                "certFile": "/etc/me.crt", "keyFile": "/etc/me.key", "proxy": "http://proxy.example:3128",
             }],
             "kubernetes": [
                 { "apiVersion": "v1", "kind": "Node" },
@@ -110,7 +117,7 @@ mod tests {
         .unwrap();
         insta::assert_snapshot!(grants.sentences().join("\n"), @r#"
         get random bytes
-        send GET or POST to a.example, *.b.example or 10.0.0.1 over https:// and http:// on port 443 or 8080, even if they resolve to addresses in 10.0.0.0/8, trusting the CAs in /etc/ca.crt
+        send GET or POST to a.example, *.b.example or 10.0.0.1 over https:// and http:// on port 443 or 8080, even if they resolve to addresses in 10.0.0.0/8, trusting the CAs in /etc/ca.crt, showing the client certificate in /etc/me.crt, through the proxy http://proxy.example:3128
         read every Node (v1)
         read the ConfigMap freeze in ops (v1)
         time fsync writes in /var/lib/etcd

@@ -13,7 +13,8 @@ use super::backup::Backup;
 use super::quantity::{HumanDuration, Quantity};
 use super::watch::Watch;
 use crate::grants::Grants;
-use crate::spelled::Spelled;
+use crate::spelled::{Spelled, describe_names};
+use runner_core::change::{ChangeKind, Occasion, Triggers};
 use runner_core::pipeline;
 use runner_core::terms::{FailurePolicy, Mode, OnApprovalTimeout, Seed, SilentLearner, StaleLearner};
 
@@ -126,6 +127,34 @@ pub struct Plugin {
     /// Findings of this plugin that do not refuse the join.
     #[serde(default)]
     pub waivers: Vec<Waiver>,
+    /// The changes that the plugin is asked and told about. Default: checks are asked about all but `remove`, and
+    /// notifiers are told of all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "describe_names::<ChangeKind>")]
+    pub operations: Option<Vec<ChangeKind>>,
+    /// When a notifier is told. Default: `[end]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "describe_names::<Occasion>")]
+    pub notify_on: Option<Vec<Occasion>>,
+}
+
+impl Plugin {
+    /// Returns when the plugin is asked and told.
+    pub fn triggers(&self) -> Triggers {
+        Triggers { operations: self.operations.clone(), notify_on: self.notify_on.clone() }
+    }
+
+    /// Returns a key with which the plugin could never answer, and why.
+    pub(crate) fn find_mistake(&self) -> Option<(&'static str, &'static str)> {
+        const EMPTY: &str = "the list is empty, so the plugin would never be called; omit the key for the default";
+        if self.limits.nothing() {
+            return Some(("limits", "the plugin cannot run with a limit of zero"));
+        }
+        if self.operations.as_ref().is_some_and(Vec::is_empty) {
+            return Some(("operations", EMPTY));
+        }
+        self.notify_on.as_ref().is_some_and(Vec::is_empty).then_some(("notifyOn", EMPTY))
+    }
 }
 
 /// The limits of one call to a plugin.

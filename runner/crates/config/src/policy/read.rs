@@ -114,8 +114,8 @@ impl PolicyFile {
                     .plugin_diagnostic(i, "name", format!("{} is already the name of spec.plugins[{first}]", name.0))
                     .hint("give each plugin its own name: verdicts and flags refer to plugins by name"));
             }
-            if plugin.limits.nothing() {
-                return Err(self.plugin_diagnostic(i, "limits", "the plugin cannot run with a limit of zero"));
+            if let Some((key, what)) = plugin.find_mistake() {
+                return Err(self.plugin_diagnostic(i, key, what));
             }
         }
         if let Some((key, what)) = spec.timeouts.trouble() {

@@ -149,8 +149,8 @@ impl ProfileFile {
                     "add the digest that `runner plugin inspect` prints: it keeps others from replacing the component",
                 ));
             }
-            if plugin.limits.nothing() {
-                return Err(at("limits", "the plugin cannot run with a limit of zero".to_owned()));
+            if let Some((key, what)) = plugin.find_mistake() {
+                return Err(at(key, what.to_owned()));
             }
         }
         for (i, name) in self.profile.adjustable.iter().enumerate() {

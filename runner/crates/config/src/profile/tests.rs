@@ -187,7 +187,7 @@ fn plugins_and_flags_that_cannot_be() {
     "##);
     insta::assert_snapshot!(said("[[plugins]]\nsource = \"embedded:a\"\nsetings = {}\n"), @r##"
     profile.toml:5:1: plugins[0].setings: unknown key `setings`
-    did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers
+    did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
     "##);
     insta::assert_snapshot!(said("[[plugins]]\nsource = \"embedded:a\"\n[plugins.limits]\ncpu = \"0s\"\n"), @r##"profile.toml:5:1: plugins[0].limits: the plugin cannot run with a limit of zero"##);
     insta::assert_snapshot!(said("adjustable = [\"b\"]\n[[plugins]]\nsource = \"embedded:a\"\n"), @r##"

@@ -116,8 +116,9 @@ impl HostMember for Ctx {
         self.texts(problems)
     }
 
-    fn label(&mut self, _: Resource<MemberHandle>, key: String) -> Result<Option<String>> {
-        self.no_label(&key)
+    fn label(&mut self, this: Resource<MemberHandle>, key: String) -> Result<Option<String>> {
+        let id = self.table.get(&this)?.get().member.id.to_string();
+        self.read_label(&key, |change| change.member_labels.get(&id))
     }
 
     fn drop(&mut self, this: Resource<MemberHandle>) -> Result<()> {
@@ -164,7 +165,7 @@ impl HostCluster for Ctx {
     }
 
     fn label(&mut self, _: Resource<ClusterHandle>, key: String) -> Result<Option<String>> {
-        self.no_label(&key)
+        self.read_label(&key, |change| Some(&change.labels))
     }
 
     fn drop(&mut self, this: Resource<ClusterHandle>) -> Result<()> {
@@ -199,7 +200,7 @@ impl HostNewcomer for Ctx {
     }
 
     fn label(&mut self, _: Resource<NewcomerHandle>, key: String) -> Result<Option<String>> {
-        self.no_label(&key)
+        self.read_label(&key, |change| Some(&change.joining.as_ref()?.labels))
     }
 
     fn drop(&mut self, this: Resource<NewcomerHandle>) -> Result<()> {

@@ -1,9 +1,10 @@
-//! The host's side of the contract's imports, one file per interface. Every plugin has facts, logging, clock and
-//! settings; the capabilities are only for plugins that were granted them.
+//! The host's side of the contract's imports, one file per interface. Every plugin has facts, change, logging, clock
+//! and settings; the capabilities are only for plugins that were granted them.
 
 use super::bindings::runner::plugin::failures::Failure;
 use runner_config::capabilities::HostError;
 
+mod change;
 mod clock;
 mod etcd;
 mod facts;

@@ -59,6 +59,7 @@ fn candidate(name: &str, component: &[u8], key: Option<&SigningKey>) -> Candidat
         roles: Vec::new(),
         imports: names.imports,
         capabilities: Vec::new(),
+        optional_capabilities: Vec::new(),
         granted: None,
         checks_settings: false,
         wasi: false,

@@ -2,17 +2,23 @@
 
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use ipnet::IpNet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 use url::Url;
 
-use crate::grants::{Header, HostError, HttpRequest};
+use crate::grants::{Header, HostError, HttpRequest, SecretSource};
 use host::Pattern;
+pub use proxy::Proxy;
 
 mod address;
 mod host;
+mod proxy;
+
+/// The header by which a plugin, which cannot sleep, has its request sent later. It is not sent on.
+pub const DELAY_HEADER: &str = "runner-delay-ms";
 
 /// Allows HTTP requests to certain hosts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -40,6 +46,19 @@ pub struct HttpGrant {
     /// A PEM file with CAs that are trusted for these hosts, in addition to the system's CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<PathBuf>,
+    /// A PEM file with a client certificate for these hosts, and any intermediate certificates after it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cert_file: Option<PathBuf>,
+    /// A PEM file with the key of `certFile`. It must not be open to all users.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_file: Option<PathBuf>,
+    /// The proxy through which these hosts are reached, as `http://host:port`. Environment variables name none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub proxy: Option<Proxy>,
+    /// Where `user:password` for the proxy comes from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proxy_credentials: Option<SecretSource>,
 }
 
 impl HttpGrant {
@@ -52,6 +71,10 @@ impl HttpGrant {
             plain: false,
             private_networks: Vec::new(),
             ca_file: None,
+            cert_file: None,
+            key_file: None,
+            proxy: None,
+            proxy_credentials: None,
         }
     }
 
@@ -223,9 +246,25 @@ fn check_headers(request: &HttpRequest) -> Result<(), HostError> {
     Ok(())
 }
 
+/// Returns how long the request is to wait before it is sent.
+///
+/// # Errors
+///
+/// `invalid` if its [`DELAY_HEADER`] is not a number.
+pub fn read_delay(request: &HttpRequest) -> Result<Duration, HostError> {
+    let Some(header) = request.headers.iter().find(|header| header.name.eq_ignore_ascii_case(DELAY_HEADER)) else {
+        return Ok(Duration::ZERO);
+    };
+    match header.value.parse::<u32>() {
+        Ok(ms) => Ok(Duration::from_millis(ms.into())),
+        Err(_) => Err(HostError::invalid(format!("the header {DELAY_HEADER} must be a whole number of milliseconds"))),
+    }
+}
+
 pub(super) fn permit(grants: &[HttpGrant], request: &HttpRequest) -> Result<(), HostError> {
     let url = read_url(&request.url)?;
     check_headers(request)?;
+    read_delay(request)?;
     let allowing = allowing(grants, &request.method, &url)?;
     match url.host() {
         Some(url::Host::Ipv4(address)) => permit_address(&allowing, None, address.into()),

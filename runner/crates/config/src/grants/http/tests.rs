@@ -118,6 +118,34 @@ fn bad_grants_are_refused_when_they_are_read() {
 }
 
 #[test]
+fn a_proxy_is_a_host_and_a_port_and_never_a_password() {
+    let read = |proxy: &str| Proxy::try_from(proxy.to_owned()).map(String::from);
+    assert_eq!(read("http://Proxy.example:3128/").as_deref(), Ok("http://proxy.example:3128"));
+    assert_eq!(read("http://[fd00::1]:3128").as_deref(), Ok("http://[fd00::1]:3128"));
+    for (bad, said) in [
+        ("http://me:hunter2@proxy.example:3128", "proxyCredentials"),
+        ("me:hunter2@proxy.example", "proxyCredentials"),
+        ("https://proxy.example", "reached by http://"),
+        ("socks5://proxy.example:1080", "http://host:port"),
+        ("proxy.example:3128", "http://host:port"),
+        ("http://proxy.example:0", "http://host:port"),
+        ("http://proxy.example/proxy.pac", "http://host:port"),
+    ] {
+        assert!(read(bad).unwrap_err().contains(said), "{bad}");
+    }
+}
+
+#[test]
+fn a_grant_is_written_with_only_the_keys_that_it_was_given() {
+    for json in [
+        r#"{"hosts":["a"],"methods":["GET"],"ports":[443],"caFile":"/ca"}"#,
+        r#"{"hosts":["a"],"methods":["GET"],"ports":[443],"proxy":"http://p:3128","proxyCredentials":{"env":"P"}}"#,
+    ] {
+        assert_eq!(serde_json::to_string(&grant(json)).unwrap(), json);
+    }
+}
+
+#[test]
 fn headers_that_would_reach_somebody_else_are_refused() {
     let grants = [grant(r#"{"hosts": ["a.example"]}"#)];
     let with = |name: &str, value: &str| {
@@ -135,6 +163,7 @@ fn headers_that_would_reach_somebody_else_are_refused() {
         ("X", "a\r\nHost: evil"),
         ("X\r\nHost", "evil"),
         ("", "x"),
+        ("Runner-Delay-Ms", "soon"),
     ] {
         assert_eq!(with(name, value).unwrap_err().kind, "invalid", "{name:?}");
     }

@@ -22,15 +22,15 @@ macro_rules! says {
 fn unknown_keys_and_the_nearest() {
     says!(plugin("setings: {}"), @r"
     policy.yaml:9:5: spec.plugins[1].setings: unknown key `setings`
-    hint: did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers
+    hint: did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
     ");
     says!(plugin("failure_policy: Fail"), @r"
     policy.yaml:9:5: spec.plugins[1].failure_policy: unknown key `failure_policy`
-    hint: did you mean `failurePolicy`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers
+    hint: did you mean `failurePolicy`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
     ");
     says!(plugin("banana: 1"), @r"
     policy.yaml:9:5: spec.plugins[1].banana: unknown key `banana`
-    hint: expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers
+    hint: expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
     ");
     says!(plugin("grants: {htpp: []}"), @r"
     policy.yaml:9:14: spec.plugins[1].grants.htpp: unknown key `htpp`
@@ -38,7 +38,7 @@ fn unknown_keys_and_the_nearest() {
     ");
     says!(plugin("grants: {http: [{hosts: [a], method: [GET]}]}"), @r"
     policy.yaml:9:34: spec.plugins[1].grants.http[0].method: unknown key `method`
-    hint: did you mean `methods`? expected one of hosts, methods, ports, plain, privateNetworks, caFile
+    hint: did you mean `methods`? expected one of hosts, methods, ports, plain, privateNetworks, caFile, certFile, keyFile, proxy, proxyCredentials
     ");
     says!(plugin("limits: {memry: 1Mi}"), @r"
     policy.yaml:9:14: spec.plugins[1].limits.memry: unknown key `memry`

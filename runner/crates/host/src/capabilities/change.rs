@@ -1,0 +1,85 @@
+//! `change`: the change of the members that the call is about.
+
+use runner_core::change::{Change, Labels, Participant};
+
+use crate::bindings::runner::plugin::change as wit;
+use crate::state::Ctx;
+
+type Result<T> = wasmtime::Result<T>;
+
+impl Ctx {
+    /// Reads one fact of the change. Returns its type's empty value if the call is about none.
+    fn read_change<T: Default>(&mut self, fact: impl FnOnce(&Change) -> T) -> Result<T> {
+        self.host_call()?;
+        Ok(self.change.as_deref().map(fact).unwrap_or_default())
+    }
+
+    /// Returns the value of `key` among the labels that `find` chooses.
+    pub(super) fn read_label(&mut self, key: &str, find: impl FnOnce(&Change) -> Option<&Labels>) -> Result<Option<String>> {
+        self.meter.take(key.len())?;
+        let value = self.read_change(|change| find(change)?.get(key).cloned())?;
+        self.optional_text(value)
+    }
+
+    fn give_labels(&mut self, labels: Labels) -> Result<Vec<wit::Label>> {
+        labels.into_iter().map(|(key, value)| Ok(wit::Label { key: self.text(key)?, value: self.text(value)? })).collect()
+    }
+
+    fn give_participant(&mut self, participant: Participant) -> Result<wit::Participant> {
+        Ok(wit::Participant {
+            id: self.optional_text(participant.id.map(|id| id.to_string()))?,
+            name: self.text(participant.name)?,
+            labels: self.give_labels(participant.labels)?,
+        })
+    }
+}
+
+impl wit::Host for Ctx {
+    fn operation(&mut self) -> Result<String> {
+        let operation = self.read_change(|change| change.operation.to_string())?;
+        self.text(operation)
+    }
+
+    fn run(&mut self) -> Result<String> {
+        let run = self.read_change(|change| change.run.clone())?;
+        self.text(run)
+    }
+
+    fn initiator(&mut self) -> Result<String> {
+        let initiator = self.read_change(|change| change.initiator.to_string())?;
+        self.text(initiator)
+    }
+
+    fn labels(&mut self) -> Result<Vec<wit::Label>> {
+        let labels = self.read_change(|change| change.labels.clone())?;
+        self.give_labels(labels)
+    }
+
+    fn joining(&mut self) -> Result<Option<wit::Participant>> {
+        self.read_change(|change| change.joining.clone())?.map(|joining| self.give_participant(joining)).transpose()
+    }
+
+    fn leaving(&mut self) -> Result<Option<wit::Participant>> {
+        self.read_change(|change| change.leaving.clone())?.map(|leaving| self.give_participant(leaving)).transpose()
+    }
+
+    fn leaving_is_lost(&mut self) -> Result<bool> {
+        self.read_change(|change| change.leaving_is_lost)
+    }
+
+    fn voters_after(&mut self) -> Result<Vec<wit::Participant>> {
+        let voters = self.read_change(|change| change.voters_after.clone())?;
+        voters.into_iter().map(|voter| self.give_participant(voter)).collect()
+    }
+
+    fn member_labels(&mut self, id: String) -> Result<Vec<wit::Label>> {
+        self.meter.take(id.len())?;
+        let labels = self.read_change(|change| change.member_labels.get(&id).cloned().unwrap_or_default())?;
+        self.give_labels(labels)
+    }
+
+    fn override_reason(&mut self) -> Result<Option<String>> {
+        let reason = self.read_change(|change| change.override_reason.clone())?;
+        self.optional_text(reason)
+    }
+}
