@@ -46,3 +46,56 @@ settings:
   promotion:
   - expression: window.size() < 5 || window.all(s, s.lagg <= 10)
 expect: { problems: [{ path: "promotion[0].expression", message: "*there is no field `lagg`*" }] }
+---
+name: a successor may take the zone of the member that it replaces
+settings:
+  variables:
+  - { name: zones, expression: "change.votersAfter.map(v, v.labels.zone)" }
+  checks:
+  - expression: variables.zones.distinct().size() == variables.zones.size()
+  - expression: newcomer.labels.zone == change.leaving.labels.zone && cluster.members[0].labels.zone == "a"
+change: { operation: replace, leaving: cp-2 }
+cluster: { members: [{ name: cp-1, labels: { zone: a } }, { name: cp-2, labels: { zone: b } }] }
+newcomer: { name: cp-3, labels: { zone: b } }
+expect: { findings: [] }
+---
+name: a removal is refused at night, by the clock in Berlin
+now: 2027-07-01T21:30:00Z
+settings:
+  checks:
+  - expression: has(change.joining) || time.getHours("Europe/Berlin") < 22
+    messageExpression: change.leaving.name + " stays until the morning"
+change: { operation: remove, leaving: cp-3 }
+expect: { findings: [{ severity: error, message: cp-3 stays until the morning }] }
+---
+name: an approved ticket lets the learner vote
+grants:
+  http: [{ hosts: [tickets.example.com] }]
+settings:
+  requests:
+  - { name: ticket, url: "https://tickets.example.com/api/changes", path: [change.labels.ticket] }
+  promotion:
+  - expression: responses.ticket.json.state == "approved"
+change: { labels: { ticket: CHG1 } }
+samples: { lag: [0] }
+hostCalls:
+- ask: { http: { method: GET, url: "https://tickets.example.com/api/changes/CHG1" } }
+  reply: { http: { status: 200, body: '{"state": "approved"}' } }
+expect: { verdict: approve }
+---
+name: a secret needs its grant when the plugin is loaded
+role: health-check
+grants:
+  http: [{ hosts: [tickets.example.com] }]
+settings:
+  requests:
+  - { name: ticket, url: "https://tickets.example.com/", bearerSecret: token }
+expect: { refused: "*imports what it was not granted: runner:plugin/secrets@0.1.2" }
+---
+name: so do requests and objects
+role: health-check
+grants: {}
+settings:
+  requests: [{ name: ticket, url: "https://tickets.example.com/" }]
+  objects: [{ name: nodes, apiVersion: v1, kind: Node }]
+expect: { refused: "*imports what it was not granted: *http@0.1.2*kubernetes@0.1.2" }

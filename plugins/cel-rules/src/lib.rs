@@ -1,18 +1,37 @@
 #![doc = include_str!("../README.md")]
 
-use cel::{Context, ExecutionError, Value};
+use cel::Value;
+use rule_facts::Facts;
+use runner_plugin::change;
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 
-use facts::Facts;
+pub use definition::{Object, Variable};
+pub use request::Request;
+use scope::{Scope, Unjudged};
 
 mod check;
-mod facts;
+mod definition;
+mod language;
+mod request;
+mod scope;
+
+/// The shortest wait after a call that has asked a server. Samples come every 50 ms, which no server should feel.
+const MIN_POLL_INTERVAL_MS: u32 = 1_000;
+
+/// The shortest wait after a server has failed to answer.
+const RETRY_DELAY_MS: u32 = 5_000;
 
 /// The rules.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Cel {
+    /// What expressions read as `variables.NAME`.
+    pub variables: Vec<Variable>,
+    /// What expressions read as `objects.NAME`.
+    pub objects: Vec<Object>,
+    /// What expressions read as `responses.NAME`.
+    pub requests: Vec<Request>,
     /// What must be true before the join.
     pub checks: Vec<Check>,
     /// What must be true before the promotion.
@@ -52,25 +71,17 @@ struct Rule<'a> {
 
 impl Plugin for Cel {
     fn validate(&self) -> Vec<Problem> {
-        let checks = self
-            .checks
-            .iter()
-            .enumerate()
-            .flat_map(|(at, check)| check.rule().problems(&Facts::sample_of_a_check(), &format!("checks[{at}]")));
-        let promotion = self.promotion.iter().enumerate().flat_map(|(at, criterion)| {
-            criterion.rule().problems(&Facts::sample_of_a_promotion(), &format!("promotion[{at}]"))
-        });
-        checks.chain(promotion).collect()
+        check::find_problems(self).unwrap_or_else(|error| vec![Problem::new("", error.to_string())])
     }
 }
 
 impl HealthCheck for Cel {
     fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
-        let facts = Facts::of_a_check(cluster, newcomer).context()?;
+        let scope = Scope::new(self, &Facts::for_check(cluster, newcomer))?;
         let (mut findings, mut unknown) = (Vec::new(), None);
         for check in &self.checks {
             let severity = check.severity.unwrap_or(Severity::Error);
-            let message = match check.rule().broken(&facts) {
+            let message = match check.rule().judge(&scope) {
                 Ok(None) => continue,
                 Ok(Some(message)) => message,
                 // Whether this stops the join is the operator's choice: the plugin's failure policy.
@@ -83,6 +94,15 @@ impl HealthCheck for Cel {
             let code = check.code.clone().unwrap_or_else(|| "cel".to_owned());
             findings.push(Finding { severity, code, message, remedy: check.remedy.clone(), member: None });
         }
+        if !self.promotion.is_empty() && change::current().is_some_and(|change| change.operation == "remove") {
+            findings.push(Finding {
+                severity: Severity::Warning,
+                code: "promotion-not-asked".to_owned(),
+                message: "the `promotion` rules do not guard a removal, in which nobody gets a vote".to_owned(),
+                remedy: Some("write what a removal needs under `checks`".to_owned()),
+                member: None,
+            });
+        }
         // A rule that is certainly broken counts, whatever another one needs to know.
         match unknown {
             Some(error) if findings.iter().all(|finding| finding.severity != Severity::Error) => Err(error.into()),
@@ -93,17 +113,22 @@ impl HealthCheck for Cel {
 
 impl Promotion for Cel {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
-        let facts = Facts::of_a_promotion(cluster, candidate, window).context()?;
+        let scope = Scope::new(self, &Facts::for_promotion(cluster, candidate, window))?;
         for criterion in &self.promotion {
-            let broken = match criterion.rule().broken(&facts) {
+            let (reason, least_ms) = match criterion.rule().judge(&scope) {
+                Ok(None) => continue,
+                Ok(Some(message)) if criterion.reject => return Ok(Verdict::reject(message)),
+                Ok(Some(message)) => (message, None),
+                Err(Unjudged::Unanswered(text)) => (text, Some(RETRY_DELAY_MS)),
+                // A server's next answer may fit the expression.
+                Err(error) if scope.has_fetched() => (error.to_string(), None),
                 // A member that misses one request answers the next.
                 Err(Unjudged::Unknown(text)) => return Ok(Verdict::wait(text)),
-                other => other?,
+                Err(error) => return Err(error.into()),
             };
-            if let Some(message) = broken {
-                let wait = Verdict::Wait { reason: message.clone(), retry_after_ms: criterion.retry_after_ms };
-                return Ok(if criterion.reject { Verdict::reject(message) } else { wait });
-            }
+            // The requests of earlier rules count, too: the next call repeats them.
+            let least_ms = least_ms.or(scope.has_fetched().then_some(MIN_POLL_INTERVAL_MS));
+            return Ok(Verdict::Wait { reason, retry_after_ms: criterion.retry_after_ms.max(least_ms) });
         }
         Ok(Verdict::Approve)
     }
@@ -124,25 +149,15 @@ impl Criterion {
 }
 
 impl Rule<'_> {
-    /// Returns what is wrong with the rule's expressions. `path` is that of the rule.
-    fn problems(&self, sample: &Facts, path: &str) -> Vec<Problem> {
-        let one = |key: &str, expression: &str, wanted: &serde_json::Value| {
-            let wrong = check::problem(expression, sample, wanted);
-            wrong.map(|text| Problem::new(format!("{path}.{key}"), text))
-        };
-        let message = self.message_expression.and_then(|text| one("messageExpression", text, &"".into()));
-        one("expression", self.expression, &true.into()).into_iter().chain(message).collect()
-    }
-
     /// Returns the rule's message if it is not true.
-    fn broken(&self, facts: &Context<'_, '_>) -> std::result::Result<Option<String>, Unjudged> {
-        match value(self.expression, facts)? {
+    fn judge(&self, scope: &Scope<'_>) -> Result<Option<String>, Unjudged> {
+        match scope.evaluate(self.expression)? {
             Value::Bool(true) => return Ok(None),
             Value::Bool(false) => {}
             other => return Err(Unjudged::Failed(format!("{}: gives {other:?}", self.expression))),
         }
         // A rule is broken even if its message cannot be made.
-        let message = self.message_expression.map(|expression| value(expression, facts));
+        let message = self.message_expression.map(|expression| scope.evaluate(expression));
         Ok(Some(match (message, self.message) {
             (Some(Ok(Value::String(text))), _) => text.to_string(),
             (_, Some(text)) => text.to_owned(),
@@ -151,38 +166,8 @@ impl Rule<'_> {
     }
 }
 
-/// Why a rule has no result.
-#[derive(Debug)]
-enum Unjudged {
-    /// It needs a fact that is not known.
-    Unknown(String),
-    /// The expression is wrong for these facts.
-    Failed(String),
-}
-
-impl std::fmt::Display for Unjudged {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Unknown(text) | Self::Failed(text) => f.write_str(text),
-        }
-    }
-}
-
-impl From<Unjudged> for Error {
-    fn from(unjudged: Unjudged) -> Self {
-        Self::new(unjudged.to_string())
-    }
-}
-
-fn value(expression: &str, facts: &Context<'_, '_>) -> std::result::Result<Value, Unjudged> {
-    let program = facts::program(expression).map_err(|error| Unjudged::Failed(format!("{expression}: {error}")))?;
-    program.execute(facts).map_err(|error| match &error {
-        ExecutionError::NoSuchKey(fact) => Unjudged::Unknown(format!("{expression}: `{fact}` is not known")),
-        _ => Unjudged::Failed(format!("{expression}: {error}")),
-    })
-}
-
 runner_plugin::export!(Cel: HealthCheck, Promotion);
+runner_plugin::optional!(http: "requests", secrets: "requests.bearerSecret", kubernetes: "objects");
 
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::change;
 use runner_plugin::events::Details;
 use runner_plugin::prelude::*;
 use serde::Deserialize;
@@ -34,11 +35,14 @@ impl Plugin for RunSummary {}
 
 impl Notifier for RunSummary {
     fn notify(&self, events: &[Event]) -> Result<()> {
-        let mut story = Story::default();
+        let mut story = Story::new(change::current());
         for event in events {
             let end = match event.details()? {
                 Details::RunFinished(end) => end,
                 details => {
+                    if let Some((level, message)) = story.describe_news(&details) {
+                        log::log(level, message);
+                    }
                     story.add(details);
                     continue;
                 }
@@ -148,6 +152,32 @@ stuck in 850 ms: cannot undo
         let joined = (Level::Info, "join of node-3: joined in 4.2 s: node-3 is a voter".to_owned());
         let untitled = (Level::Info, "joined in 4.2 s: node-3 is a voter".to_owned());
         assert_eq!(told(r#"{"detail": "short"}"#, &[STARTED, JOINED, JOINED]), [joined, untitled]);
+    }
+
+    #[test]
+    fn a_replacement_and_other_news_are_told_in_one_line() {
+        let member = |name: &str| Some(change::Participant { name: name.to_owned(), ..Default::default() });
+        let mut replacement = change::Change::default();
+        replacement.joining = member("node-3");
+        replacement.leaving = member("node-1");
+        fake::set_change(Some(replacement));
+        for (last, level, text) in [
+            (JOINED, Level::Info, "replace of node-1 by node-3: joined in 4.2 s: node-3 is a voter"),
+            (r#"{"kind":"change-started"}"#, Level::Info, "replace of node-1 by node-3: started"),
+            (
+                r#"{"kind":"approval-awaited","reason":"CHG-7 is open","leftMs":600000}"#,
+                Level::Info,
+                "replace of node-1 by node-3: waits up to 10 min 0 s for approval: CHG-7 is open",
+            ),
+        ] {
+            assert_eq!(told("{}", &[STARTED, last]), [(level, text.to_owned())]);
+        }
+
+        fake::set_change(None);
+        for (kind, level) in [("voter-lost", Level::Error), ("voter-back", Level::Info), ("voter-removed", Level::Info)] {
+            let news = format!(r#"{{"kind":"{kind}","member":"node-1","message":"of node-1"}}"#);
+            assert_eq!(told("{}", &[&news]), [(level, "of node-1".to_owned())]);
+        }
     }
 
     #[test]

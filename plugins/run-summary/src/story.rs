@@ -3,13 +3,16 @@
 use std::fmt::Write;
 
 use runner_plugin::Severity;
+use runner_plugin::change::Change;
 use runner_plugin::events::{Details, Found, PluginVerdict, RunFinished};
+use runner_plugin::log::Level;
 
 /// What the events so far say about the run.
 #[derive(Debug, Default)]
 pub(crate) struct Story {
     /// `join of node-3`, or empty if the event of the run's start is missing.
     title: String,
+    change: Option<Change>,
     steps: Vec<(String, u64, String)>,
     /// The plugins that asked to wait, how many times each, and its last reason. All reasons would take one line for
     /// each sample.
@@ -21,9 +24,27 @@ pub(crate) struct Story {
 const NOTES: usize = 100;
 
 impl Story {
+    pub(crate) fn new(change: Option<Change>) -> Self {
+        Self { change, ..Self::default() }
+    }
+
+    /// Returns the message for news other than the end of a run, or `None` for any other event.
+    pub(crate) fn describe_news(&self, details: &Details) -> Option<(Level, String)> {
+        match details {
+            Details::ChangeStarted(_) => Some((Level::Info, self.add_title("started"))),
+            Details::ApprovalAwaited(wait) => {
+                let text = format!("waits up to {} for approval: {}", duration(wait.left_ms), wait.reason);
+                Some((Level::Info, self.add_title(&text)))
+            }
+            Details::VoterLost(voter) => Some((Level::Error, voter.message.clone())),
+            Details::VoterBack(voter) | Details::VoterRemoved(voter) => Some((Level::Info, voter.message.clone())),
+            _ => None,
+        }
+    }
+
     pub(crate) fn add(&mut self, details: Details) {
         match details {
-            Details::RunStarted(run) => self.title = format!("{} of {}", run.operation, run.member),
+            Details::RunStarted(run) => self.title = run.describe(self.change.as_ref()),
             Details::StepFinished(step) => self.steps.push((step.step, step.duration_ms, step.summary)),
             Details::StepFailed(failed) => self.notes.push(format!("failed: {}: {}", failed.step, failed.error)),
             Details::PluginVerdict(verdict) => self.verdict(verdict),
@@ -60,8 +81,11 @@ impl Story {
 
     /// Returns the first line of the message.
     pub(crate) fn headline(&self, end: &RunFinished) -> String {
-        let of = if self.title.is_empty() { String::new() } else { format!("{}: ", self.title) };
-        format!("{of}{} in {}: {}", end.outcome, duration(end.duration_ms), end.message)
+        self.add_title(&format!("{} in {}: {}", end.outcome, duration(end.duration_ms), end.message))
+    }
+
+    fn add_title(&self, text: &str) -> String {
+        if self.title.is_empty() { text.to_owned() } else { format!("{}: {text}", self.title) }
     }
 
     /// Returns the whole message.

@@ -1,16 +1,23 @@
 #![doc = include_str!("../README.md")]
 
 use runner_plugin::prelude::*;
-use runner_plugin::{http, secrets};
+use runner_plugin::{change, http, secrets};
 use serde::Deserialize;
+use serde_json::Value;
 
 use story::Story;
 
+mod alertmanager;
+mod alerts;
 mod body;
+mod delivery;
+mod pagerduty;
 mod story;
 
 /// The most milliseconds that all attempts together may take.
 const LONGEST_MS: u64 = 60_000;
+
+const DEFAULT_URL_SECRET: &str = "url";
 
 /// The notifier and its settings.
 #[derive(Clone, Debug, Deserialize)]
@@ -22,6 +29,8 @@ pub struct Webhook {
     pub url_secret: String,
     /// The name of the secret for the header `authorization`, or `None` to send no such header.
     pub authorization_secret: Option<String>,
+    /// The name of the secret that holds PagerDuty's integration key.
+    pub routing_key_secret: String,
     /// Which runs are reported.
     pub when: When,
     /// The kinds of events that a JSON message includes.
@@ -30,7 +39,7 @@ pub struct Webhook {
     pub cluster: Option<String>,
     /// How many times to try.
     pub attempts: u32,
-    /// The time limit of the first attempt, in milliseconds.
+    /// The time for the first attempt, in milliseconds. Each further one adds twice as much, and they share it all.
     pub timeout_ms: u32,
 }
 
@@ -44,6 +53,10 @@ pub enum Format {
     Slack,
     /// An Adaptive Card for a workflow of Microsoft Teams.
     Teams,
+    /// Alerts and change events for PagerDuty's Events API v2.
+    Pagerduty,
+    /// Alerts for Alertmanager's API v2.
+    Alertmanager,
 }
 
 /// Which runs are reported.
@@ -52,8 +65,14 @@ pub enum Format {
 pub enum When {
     /// All runs.
     Always,
-    /// Runs that did not end well.
+    /// Runs that did not end well, or that overrode the policy.
     Trouble,
+}
+
+/// The body of one request, and its path in the receiver's API.
+struct Message {
+    path: &'static str,
+    body: Value,
 }
 
 impl Default for Webhook {
@@ -61,8 +80,9 @@ impl Default for Webhook {
         let kinds = ["run-started", "finding", "step-failed", "undone", "undo-failed", "run-finished"];
         Self {
             format: Format::Json,
-            url_secret: "url".to_owned(),
+            url_secret: DEFAULT_URL_SECRET.to_owned(),
             authorization_secret: None,
+            routing_key_secret: "routingKey".to_owned(),
             when: When::Always,
             kinds: kinds.map(str::to_owned).to_vec(),
             cluster: None,
@@ -75,9 +95,11 @@ impl Default for Webhook {
 impl Plugin for Webhook {
     fn validate(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
-        for (path, name) in
-            [("urlSecret", Some(&self.url_secret)), ("authorizationSecret", self.authorization_secret.as_ref())]
-        {
+        for (path, name) in [
+            ("urlSecret", Some(&self.url_secret)),
+            ("authorizationSecret", self.authorization_secret.as_ref()),
+            ("routingKeySecret", Some(&self.routing_key_secret)),
+        ] {
             if name.is_some_and(|name| name.is_empty()) {
                 problems.push(Problem::new(path, "give the name of a granted secret"));
             } else if name.is_some_and(|name| name.contains("://")) {
@@ -88,7 +110,7 @@ impl Plugin for Webhook {
         if !(1..=5).contains(&self.attempts) {
             problems.push(Problem::new("attempts", format!("{} is not in 1 to 5", self.attempts)));
         } else {
-            let all: u64 = (1..=self.attempts).map(|attempt| u64::from(self.patience_ms(attempt))).sum();
+            let all = self.total_ms();
             if self.timeout_ms == 0 || all > LONGEST_MS {
                 let text = format!(
                     "{} attempts from {} ms on come to {all} ms; give 1 to {LONGEST_MS} in all",
@@ -97,57 +119,96 @@ impl Plugin for Webhook {
                 problems.push(Problem::new("timeoutMs", text));
             }
         }
-        problems
+        if problems.is_empty() { self.find_ungranted_secrets() } else { problems }
     }
 }
 
 impl Notifier for Webhook {
     fn notify(&self, events: &[Event]) -> Result<()> {
-        let story = Story::of(events)?;
-        let Some(body) = body::of(self, &story) else { return Ok(()) };
-        let url = secrets::get(&self.url_secret)?.reveal();
-        let url = url.trim();
-        if !url.starts_with("https://") && !url.starts_with("http://") {
-            return Err(Error::new(format!("the secret {:?} is not a URL", self.url_secret)));
+        let messages = self.compose(&Story::of(events, change::current())?);
+        if messages.is_empty() {
+            return Ok(());
         }
-        let mut request = http::post(url).json(&body);
-        if let Some(name) = &self.authorization_secret {
-            request = request.header("authorization", secrets::get(name)?.reveal().trim());
+        let url = self.read_url()?;
+        let read_secret = |name: &str| -> Result<String> { Ok(secrets::get(name)?.reveal().trim().to_owned()) };
+        let authorization = self.authorization_secret.as_deref().map(read_secret).transpose()?;
+        let routing_key = (self.format == Format::Pagerduty).then(|| read_secret(&self.routing_key_secret)).transpose()?;
+
+        for Message { path, mut body } in messages {
+            if let Some(key) = &routing_key {
+                body["routing_key"] = key.as_str().into();
+            }
+            let mut request = http::post(locate(&url, path)).json(&body);
+            if let Some(authorization) = &authorization {
+                request = request.header("authorization", authorization);
+            }
+            self.deliver(&request, &url)?;
         }
-        self.post(request, url)
+        Ok(())
     }
 }
 
 impl Webhook {
-    fn post(&self, request: http::Request, url: &str) -> Result<()> {
-        let mut attempt = 1;
-        loop {
-            let sent = request.clone().timeout_ms(self.patience_ms(attempt)).send();
-            let (why, may_pass) = match sent {
-                Ok(response) if response.is_success() => return Ok(()),
-                Ok(response) => (format!("it answered {}", response.status), matches!(response.status, 429 | 500..)),
-                Err(failure) => (discreet(&failure, url), failure.may_pass()),
-            };
-            if !may_pass || attempt >= self.attempts {
-                let tried = if attempt == 1 { String::new() } else { format!(" in {attempt} attempts") };
-                return Err(Error::new(format!("the webhook took no message{tried}: {why}")));
-            }
-            log::info(format!("attempt {attempt} failed: {why}"));
-            attempt += 1;
-        }
+    /// Returns what is to be posted; nothing if there is nothing to report.
+    fn compose(&self, story: &Story) -> Vec<Message> {
+        let (path, body) = match self.format {
+            // These two hear of every success, because it resolves alerts.
+            Format::Pagerduty => return pagerduty::build_events(self, story),
+            Format::Alertmanager => (alertmanager::PATH, alertmanager::build_alerts(self, story)),
+            _ if !self.is_wanted(story) => return Vec::new(),
+            Format::Json => ("", body::json(self, story)),
+            Format::Slack => ("", body::slack(self, story)),
+            Format::Teams => ("", body::teams(self, story)),
+        };
+        body.into_iter().map(|body| Message { path, body }).collect()
     }
 
-    /// Returns the time limit of an attempt: twice that of the one before.
-    fn patience_ms(&self, attempt: u32) -> u32 {
-        self.timeout_ms.saturating_mul(1 << (attempt - 1).min(5))
+    /// Finds the secrets that a delivery would be denied. A notifier that fails stops nothing, so nobody might notice.
+    fn find_ungranted_secrets(&self) -> Vec<Problem> {
+        let needed = [
+            ("urlSecret", (!self.has_default_url()).then_some(&self.url_secret)),
+            ("authorizationSecret", self.authorization_secret.as_ref()),
+            ("routingKeySecret", (self.format == Format::Pagerduty).then_some(&self.routing_key_secret)),
+        ];
+        let find = |(path, name): (&str, Option<&String>)| {
+            let name = name.filter(|name| secrets::get(name).is_err_and(|failure| failure.kind == FailureKind::Denied))?;
+            Some(Problem::new(path, format!("the secret {name:?} is not granted; add it to the plugin's `grants.secrets`")))
+        };
+        needed.into_iter().filter_map(find).collect()
+    }
+
+    fn has_default_url(&self) -> bool {
+        self.format == Format::Pagerduty && self.url_secret == DEFAULT_URL_SECRET
+    }
+
+    fn is_wanted(&self, story: &Story) -> bool {
+        self.when == When::Always || !story.went_well()
+    }
+
+    fn read_url(&self) -> Result<String> {
+        let url = match secrets::get(&self.url_secret) {
+            Err(failure) if self.has_default_url() && failure.kind == FailureKind::Denied => {
+                pagerduty::DEFAULT_URL.to_owned()
+            }
+            secret => secret?.reveal().trim().to_owned(),
+        };
+        if !url.starts_with("https://") && !url.starts_with("http://") {
+            return Err(Error::new(format!("the secret {:?} is not a URL", self.url_secret)));
+        }
+        Ok(url)
     }
 }
 
-/// Returns the failure's text without any secret part of the URL. Everything after the host is secret.
-fn discreet(failure: &Failure, url: &str) -> String {
-    let secret = url.split_once("://").and_then(|(_, rest)| rest.split_once(['/', '?'])).map_or("", |(_, path)| path);
-    let told = secret.split(['/', '?', '&', '=']).any(|part| part.len() > 3 && failure.message.contains(part));
-    if told || failure.message.contains(url) { failure.kind.to_string() } else { failure.to_string() }
+/// Returns the URL for a path of an API. A URL that has a path is the one for alerts, and is used for them as it is: a
+/// replay knows only a stand-in for the secret, and could not repeat a change to it.
+fn locate(url: &str, path: &str) -> String {
+    let (server, query) = url.split_at(url.find('?').unwrap_or(url.len()));
+    let server = server.trim_end_matches('/');
+    let has_path = server.split_once("://").is_some_and(|(_, rest)| rest.contains('/'));
+    if path.is_empty() || (has_path && path != pagerduty::CHANGE_PATH) {
+        return url.to_owned();
+    }
+    format!("{}{path}{query}", server.strip_suffix(pagerduty::ALERT_PATH).unwrap_or(server))
 }
 
 runner_plugin::export!(Webhook: Notifier);

@@ -1,97 +1,209 @@
-//! A run's events, as far as a message reports them.
+//! The news of a call, as far as a message reports it.
 
-use runner_plugin::events::{Details, Found, RunFinished, RunStarted};
+use runner_plugin::change::Change;
+use runner_plugin::events::{Details, Found, RunFinished, RunStarted, VoterNews};
 use runner_plugin::prelude::*;
 use serde_json::Value;
 
-/// The most lines of a message, and the most characters of a line: chat services have limits, and so do readers.
+/// The most lines of a message, and the most characters of a text in it: chat services have limits, and so do readers.
+/// What the operator must do is exempt from both.
 const MOST_LINES: usize = 20;
-const LONGEST_LINE: usize = 500;
+const LONGEST_TEXT: usize = 500;
 
-/// A run, as a message reports it.
+/// The code of runner's own finding about an override.
+const OVERRIDE_CODE: &str = "emergency-override";
+
+/// What a call is about.
+#[derive(Debug)]
+pub(crate) enum News {
+    Started,
+    Waiting {
+        reason: String,
+        left_ms: u64,
+    },
+    Ended(RunFinished),
+    VoterLost(VoterNews),
+    /// A lost voter is back, or was removed.
+    VoterSettled(VoterNews),
+}
+
+/// Which lines a message that is too long loses first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Rank {
+    Detail,
+    Cause,
+    Essential,
+}
+
+/// A run or a voter, as a message reports it.
 #[derive(Debug, Default)]
 pub(crate) struct Story {
     pub(crate) start: Option<RunStarted>,
-    pub(crate) end: Option<RunFinished>,
-    /// The lines of the message after the headline, in order.
-    pub(crate) lines: Vec<String>,
+    pub(crate) change: Option<Change>,
+    /// The news, with the kind of its event.
+    pub(crate) news: Option<(String, News)>,
     /// Every event with its kind.
     pub(crate) events: Vec<(String, Value)>,
+    lines: Vec<(Rank, String)>,
 }
 
 impl Story {
     /// Reads the events. Unknown kinds are kept only in `events`.
-    pub(crate) fn of(events: &[Event]) -> Result<Self> {
-        let mut story = Self::default();
+    pub(crate) fn of(events: &[Event], change: Option<Change>) -> Result<Self> {
+        let lines = change.iter().flat_map(describe_change).map(|line| (Rank::Essential, line)).collect();
+        let mut story = Self { change, lines, ..Self::default() };
         for event in events {
-            story.add(event.details()?);
+            if let Some(news) = story.add(event.details()?) {
+                story.news = Some((event.kind.clone(), news));
+            }
             story.events.push((event.kind.clone(), event.parse()?));
-        }
-        if let Some(end) = &story.end {
-            let hints: Vec<_> = end.hints.iter().map(|hint| format!("hint: {hint}")).collect();
-            hints.into_iter().for_each(|line| story.line(line));
-        }
-        if story.lines.len() > MOST_LINES {
-            let more = story.lines.len() - MOST_LINES;
-            story.lines.truncate(MOST_LINES);
-            story.lines.push(format!("… and {more} more"));
         }
         Ok(story)
     }
 
-    /// Returns the headline, such as `join of cp-4 in prod-1: joined in 4.2 s: cp-4 is a voter`, or `None` if the run
-    /// has not ended.
+    pub(crate) fn news(&self) -> Option<&News> {
+        self.news.as_ref().map(|(_, news)| news)
+    }
+
+    pub(crate) fn end(&self) -> Option<&RunFinished> {
+        match self.news()? {
+            News::Ended(end) => Some(end),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn voter(&self) -> Option<&VoterNews> {
+        match self.news()? {
+            News::VoterLost(voter) | News::VoterSettled(voter) => Some(voter),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn override_reason(&self) -> Option<&str> {
+        self.change.as_ref()?.override_reason.as_deref()
+    }
+
+    /// Returns the name of the voter, or of the member that the run is about.
+    pub(crate) fn member(&self) -> Option<&str> {
+        self.voter().map(|voter| voter.member.as_str()).or(self.start.as_ref().map(|start| start.member.as_str()))
+    }
+
+    /// Returns the cluster's name from the settings, or else its id if the news has that.
+    pub(crate) fn name_cluster<'a>(&'a self, configured: Option<&'a str>) -> Option<&'a str> {
+        configured.or(self.voter().map(|voter| voter.cluster.as_str()))
+    }
+
+    /// Returns the headline, such as `join of cp-4 in prod-1: joined in 4.2 s: cp-4 is a voter`, or `None` if there is
+    /// no news.
     pub(crate) fn headline(&self, cluster: Option<&str>) -> Option<String> {
-        let end = self.end.as_ref()?;
-        let run = self.start.as_ref().map(|start| format!("{} of {}", start.operation, start.member));
-        let run = run.unwrap_or_else(|| "run".to_owned());
-        let place = cluster.map(|name| format!(" in {name}")).unwrap_or_default();
-        let took = format!("{}.{} s", end.duration_ms / 1000, end.duration_ms % 1000 / 100);
-        Some(cut(format!("{run}{place}: {} in {took}: {}", end.outcome, end.message)))
+        let run = self.start.as_ref().map_or_else(|| "run".to_owned(), |start| start.describe(self.change.as_ref()));
+        let place = self.name_cluster(cluster).map(|name| format!(" in {name}")).unwrap_or_default();
+        let text = match self.news()? {
+            News::Started => format!("{run}{place}: started"),
+            News::Waiting { reason, left_ms } => {
+                format!("{run}{place}: waits up to {} s for approval: {reason}", left_ms.div_ceil(1000))
+            }
+            News::Ended(end) => {
+                let took = format!("{}.{} s", end.duration_ms / 1000, end.duration_ms % 1000 / 100);
+                format!("{run}{place}: {} in {took}: {}", end.outcome, end.message)
+            }
+            News::VoterLost(voter) | News::VoterSettled(voter) => format!("etcd{place}: {}", voter.message),
+        };
+        Some(flatten(&cut(&text)))
     }
 
-    /// Whether the run has ended well.
+    /// Returns the lines of the message after the headline, in order.
+    pub(crate) fn list_lines(&self) -> Vec<String> {
+        let mut lines = self.lines.clone();
+        for rank in [Rank::Detail, Rank::Cause] {
+            while lines.len() > MOST_LINES
+                && let Some(last) = lines.iter().rposition(|(other, _)| *other == rank)
+            {
+                lines.remove(last);
+            }
+        }
+        let dropped = self.lines.len() - lines.len();
+        let more = (dropped > 0).then(|| format!("… and {dropped} more"));
+        lines.iter().map(|(_, line)| flatten(line)).chain(more).collect()
+    }
+
+    /// Whether a run has ended well, and obeyed the policy.
     pub(crate) fn went_well(&self) -> bool {
-        self.end.as_ref().is_some_and(|end| end.exit_status == 0)
+        self.end().is_some_and(|end| end.exit_status == 0) && self.override_reason().is_none()
     }
 
-    fn add(&mut self, details: Details) {
+    /// Notes an event, and returns it if it is news.
+    fn add(&mut self, details: Details) -> Option<News> {
         match details {
             Details::RunStarted(start) => self.start = Some(start),
-            Details::RunFinished(end) => self.end = Some(end),
-            Details::Finding(found) => self.finding(found),
-            Details::StepFailed(failed) => self.line(format!("failed: {}: {}", failed.step, failed.error)),
-            Details::Undone(undone) => self.line(format!("undone: {}: {}", undone.step, undone.summary)),
-            Details::UndoFailed(failed) => {
-                self.line(format!("not undone: {}: {}; to do: {}", failed.step, failed.error, failed.remedy));
+            Details::Finding(found) => self.add_finding(found),
+            Details::StepFailed(failed) => {
+                self.lines.push((Rank::Cause, format!("failed: {}: {}", failed.step, cut(&failed.error))));
             }
+            Details::Undone(undone) => {
+                self.lines.push((Rank::Detail, format!("undone: {}: {}", undone.step, cut(&undone.summary))));
+            }
+            Details::UndoFailed(failed) => {
+                let line = format!("not undone: {}: {}; to do: {}", failed.step, cut(&failed.error), failed.remedy);
+                self.lines.push((Rank::Essential, line));
+            }
+            Details::RunFinished(end) => {
+                self.lines.extend(end.hints.iter().map(|hint| (Rank::Essential, format!("hint: {hint}"))));
+                return Some(News::Ended(end));
+            }
+            Details::ChangeStarted(_) => return Some(News::Started),
+            Details::ApprovalAwaited(wait) => return Some(News::Waiting { reason: wait.reason, left_ms: wait.left_ms }),
+            Details::VoterLost(voter) => return Some(News::VoterLost(voter)),
+            Details::VoterBack(voter) | Details::VoterRemoved(voter) => return Some(News::VoterSettled(voter)),
             _ => {}
         }
+        None
     }
 
-    fn finding(&mut self, found: Found) {
-        if found.severity == Severity::Info {
+    fn add_finding(&mut self, found: Found) {
+        let is_told_already = found.source == "runner" && found.code == OVERRIDE_CODE && self.override_reason().is_some();
+        if found.severity == Severity::Info || is_told_already {
             return;
         }
-        let remedy = found.remedy.map(|text| format!(" ({text})")).unwrap_or_default();
+        let remedy = found.remedy.map(|text| format!(" ({})", cut(&text))).unwrap_or_default();
         let aside = match found.waived {
-            Some(reason) => format!(", waived ({reason})"),
+            Some(reason) => format!(", waived ({})", cut(&reason)),
             None if found.monitored => ", only monitored".to_owned(),
             None => String::new(),
         };
-        self.line(format!("{}{aside}: {}: {}{remedy}", found.severity, found.source, found.message));
-    }
-
-    fn line(&mut self, line: String) {
-        self.lines.push(cut(line));
+        let rank = if found.severity == Severity::Error && aside.is_empty() { Rank::Cause } else { Rank::Detail };
+        self.lines.push((rank, format!("{}{aside}: {}: {}{remedy}", found.severity, found.source, cut(&found.message))));
     }
 }
 
-/// Turns the text into one line of at most `LONGEST_LINE` characters.
-fn cut(text: String) -> String {
-    let text = text.replace(['\n', '\r'], " ");
-    match text.char_indices().nth(LONGEST_LINE) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
+/// Returns what the headline does not say about a change.
+fn describe_change(change: &Change) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(reason) = &change.override_reason {
+        lines.push(format!("emergency override of the policy: {reason}"));
     }
+    if let Some(lost) = change.leaving.as_ref().filter(|_| change.leaving_is_lost) {
+        lines.push(format!("leaves because it is down: {}", lost.describe()));
+    }
+    if change.initiator == "watcher" {
+        lines.push("begun by the watcher".to_owned());
+    }
+    if !change.labels.is_empty() {
+        let labels: Vec<_> = change.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        lines.push(format!("labels: {}", cut(&labels.join(", "))));
+    }
+    lines
+}
+
+/// Shortens the text to `LONGEST_TEXT` characters.
+fn cut(text: &str) -> String {
+    match text.char_indices().nth(LONGEST_TEXT) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Turns the text into one line without control characters.
+fn flatten(text: &str) -> String {
+    text.replace(char::is_control, " ")
 }

@@ -1,8 +1,12 @@
+use runner_plugin::change::{Change, Participant};
 use runner_plugin::fake;
 use runner_plugin::settings::{plugin, problems};
 use serde_json::{Value, json};
 
+use super::delivery::discreet;
 use super::*;
+
+mod alerts;
 
 const URL: &str = "https://hooks.example.com/services/T0AA/B0BB/s3cr3t";
 const POST: &str = "POST https://hooks.example.com/services/T0AA/B0BB/s3cr3t";
@@ -25,6 +29,33 @@ fn finding(severity: &str) -> Event {
         "message": "the clock is off", "remedy": "set it", "member": null}))
 }
 
+fn voter(kind: &str) -> Event {
+    event(json!({"kind": kind, "cluster": "c1d", "member": "cp-2", "id": "8e9e", "voters": 3, "alive": 2,
+        "message": format!("cp-2: {kind}")}))
+}
+
+fn begun() -> Event {
+    event(json!({"kind": "change-started", "at": "2027-01-15T08:00:01Z"}))
+}
+
+fn awaited() -> Event {
+    event(json!({"kind": "approval-awaited", "reason": "CHG-7 is open", "leftMs": 600_000}))
+}
+
+/// Makes the run a replacement of the lost cp-2 that overrides the policy.
+fn set_emergency() {
+    let member = |name: &str| Some(Participant { name: name.to_owned(), ..Participant::default() });
+    let mut change = Change::default();
+    change.operation = "replace".to_owned();
+    change.initiator = "operator".to_owned();
+    change.joining = member("cp-4");
+    change.leaving = member("cp-2");
+    change.leaving_is_lost = true;
+    change.labels.insert("ticket".to_owned(), "CHG-7".to_owned());
+    change.override_reason = Some("INC-1".to_owned());
+    fake::set_change(Some(change));
+}
+
 fn notify(settings: &str, events: &[Event]) -> Result<()> {
     fake::secrets::set("url", &format!("{URL}\n"));
     plugin::<Webhook>(settings).unwrap().notify(events)
@@ -43,7 +74,8 @@ fn json_tells_the_run_and_the_chosen_events() {
     let sent = posted(r#"{"cluster": "prod-1"}"#, &[start(), progress.clone(), end("joined", 0)]);
     assert_eq!(sent.len(), 1);
     let expected = json!({"source": "runner", "cluster": "prod-1", "run": "0199", "operation": "join", "member": "cp-4",
-        "outcome": "joined", "exitStatus": 0, "message": "cp-4 <is> a_voter & well",
+        "outcome": "joined", "exitStatus": 0, "message": "cp-4 <is> a_voter & well", "kind": "run-finished", "change": null,
+        "summary": "join of cp-4 in prod-1: joined in 4.2 s: cp-4 <is> a_voter & well",
         "events": [serde_json::from_str::<Value>(&start().json).unwrap(), serde_json::from_str::<Value>(&end("joined", 0).json).unwrap()]});
     assert_eq!(sent[0], expected);
     let sent = posted(r#"{"kinds": ["step-started"]}"#, &[start(), progress, end("joined", 0)]);
@@ -117,15 +149,98 @@ fn a_long_story_is_cut() {
 }
 
 #[test]
-fn what_may_pass_is_tried_again_with_more_patience() {
-    fake::http::respond(POST, Err(Failure::new(FailureKind::Timeout, "no answer within 1000 ms")));
+fn a_long_story_keeps_what_the_operator_must_do() {
+    let failed = event(json!({"kind": "step-failed", "step": "sync", "error": "no leader"}));
+    let remedy = format!("etcdctl {} member remove ff", "--flag ".repeat(100));
+    let stuck = event(json!({"kind": "undo-failed", "step": "add", "error": "x".repeat(9000), "remedy": remedy}));
+    let events: Vec<_> = (0..60).map(|_| finding("warning")).chain([failed, stuck, end("stuck", 16)]).collect();
+    let text = posted(r#"{"format": "slack"}"#, &events)[0]["text"].as_str().unwrap().to_owned();
+    let end = format!("x…; to do: {remedy}\n• hint: look at it\n• … and 43 more");
+    assert!(text.contains("\n• failed: sync: no leader\n• not undone: add: x") && text.ends_with(&end), "{text}");
+}
+
+#[test]
+fn news_other_than_the_end_is_told_whatever_the_settings_select() {
+    for (events, headline) in [
+        (vec![start(), begun()], "join of cp-4: started"),
+        (vec![start(), awaited()], "join of cp-4: waits up to 600 s for approval: CHG-7 is open"),
+        (vec![voter("voter-lost")], "etcd in c1d: cp-2: voter-lost"),
+        (vec![voter("voter-back")], "etcd in c1d: cp-2: voter-back"),
+        (vec![voter("voter-removed")], "etcd in c1d: cp-2: voter-removed"),
+    ] {
+        assert_eq!(posted(r#"{"format": "slack", "when": "trouble"}"#, &events), [json!({ "text": headline })]);
+        assert_eq!(posted(r#"{"format": "teams"}"#, &events)[0]["attachments"][0]["content"]["body"][0]["text"], headline);
+        let sent = posted(r#"{"kinds": []}"#, &events).remove(0);
+        let kind = events.last().unwrap().kind.as_str();
+        assert_eq!([&sent["summary"], &sent["kind"], &sent["events"][0]["kind"]], [headline, kind, kind]);
+    }
+}
+
+#[test]
+fn an_override_is_told_with_the_change_even_if_the_run_went_well() {
+    set_emergency();
+    let warning = event(json!({"kind": "finding", "source": "runner", "severity": "warning", "code": "emergency-override"}));
+    let events = [start(), warning, end("joined", 0)];
+    let text = "\
+replace of cp-2 by cp-4: joined in 4.2 s: cp-4 &lt;is&gt; a_voter &amp; well
+• emergency override of the policy: INC-1
+• leaves because it is down: cp-2
+• labels: ticket=CHG-7
+• hint: look at it";
+    assert_eq!(posted(r#"{"format": "slack", "when": "trouble"}"#, &events), [json!({ "text": text })]);
+    let change = json!({"operation": "replace", "initiator": "operator", "joining": "cp-4", "leaving": "cp-2",
+        "leavingIsLost": true, "labels": {"ticket": "CHG-7"}, "overrideReason": "INC-1"});
+    assert_eq!(posted(r#"{"when": "trouble", "kinds": ["undone"]}"#, &events)[0]["change"], change);
+}
+
+/// Returns the time limit and the delay of each request that was sent.
+fn take_timing() -> Vec<(u32, Option<u32>)> {
+    let read_delay = |request: &http::Request| {
+        request.headers.iter().find(|(name, _)| name == "runner-delay-ms").map(|(_, ms)| ms.parse().unwrap())
+    };
+    fake::http::take_requests().iter().map(|request| (request.timeout_ms.unwrap(), read_delay(request))).collect()
+}
+
+#[test]
+fn what_was_not_taken_is_tried_again_after_a_pause() {
+    fake::http::respond(POST, Err(Failure::new(FailureKind::Unavailable, "connection refused")));
     fake::http::respond(POST, Ok(http::Response::new(503)));
     fake::http::respond(POST, Ok(http::Response::new(202)));
     notify("{}", &[end("joined", 0)]).unwrap();
-    let patience: Vec<_> = fake::http::take_requests().iter().map(|request| request.timeout_ms.unwrap()).collect();
-    assert_eq!(patience, [1000, 2000, 4000]);
-    let said = ["attempt 1 failed: timeout: no answer within 1000 ms", "attempt 2 failed: it answered 503"];
+    assert_eq!(take_timing(), [(7000, None), (7000, Some(200)), (6800, Some(400))]);
+    let said = ["attempt 1 failed: unavailable: connection refused", "attempt 2 failed: it answered 503"];
     assert_eq!(fake::take_log(), said.map(|text| (log::Level::Info, text.to_owned())));
+}
+
+#[test]
+fn retry_after_is_followed_while_there_is_time() {
+    let busy = |until: &str| http::Response::new(429).with_header("Retry-After", until);
+    fake::http::respond(POST, Ok(busy("2")));
+    fake::http::respond(
+        POST,
+        Ok(busy("Fri, 15 Jan 2027 09:00:03 GMT").with_header("Date", "Fri, 15 Jan 2027 09:00:00 GMT")),
+    );
+    fake::http::respond(POST, Ok(busy("30")));
+    let error = notify(r#"{"attempts": 4}"#, &[end("joined", 0)]).unwrap_err();
+    let said =
+        "the webhook took no message in 3 attempts: it answered 429 and asks to wait 30 s, longer than timeoutMs allows";
+    assert_eq!(error.to_string(), said);
+    assert_eq!(take_timing(), [(15_000, None), (15_000, Some(2000)), (13_000, Some(3000))]);
+}
+
+#[test]
+fn a_message_that_got_no_answer_is_not_sent_again() {
+    fake::http::respond_after_ms(8000, POST, Ok(http::Response::new(200)));
+    let error = notify("{}", &[end("joined", 0)]).unwrap_err();
+    assert!(error.to_string().starts_with("the message may have arrived"), "{error}");
+    assert_eq!(take_timing(), [(7000, None)]);
+}
+
+#[test]
+fn a_message_that_a_gateway_has_passed_on_is_not_sent_again() {
+    fake::http::respond(POST, Ok(http::Response::new(504)));
+    notify("{}", &[end("joined", 0)]).unwrap_err();
+    assert_eq!(take_timing(), [(7000, None)]);
 }
 
 #[test]
@@ -170,6 +285,9 @@ fn the_header_comes_from_a_secret() {
 
 #[test]
 fn bad_settings_are_refused_by_path() {
+    assert_eq!(problems::<Webhook>("{}")[0].path, "urlSecret", "it is not granted");
+    assert_eq!(problems::<Webhook>(r#"{"format": "pagerduty"}"#)[0].path, "routingKeySecret");
+    fake::secrets::set("url", "https://hooks.example/s3cr3t");
     assert_eq!(problems::<Webhook>("{}"), []);
     let paths = |json| problems::<Webhook>(json).into_iter().map(|p| p.path).collect::<Vec<_>>();
     assert_eq!(paths(r#"{"url": "https://x"}"#), ["url"]);

@@ -16,12 +16,14 @@ pub use context::HostContext;
 use http::Http;
 pub use http::{Resolve, SystemResolver};
 use kubernetes::Kubernetes;
+pub use offline::OfflineProvider;
 use secrets::Secrets;
 
 mod context;
 mod etcd;
 mod http;
 mod kubernetes;
+mod offline;
 mod probes;
 mod random;
 mod secrets;
@@ -57,13 +59,37 @@ impl SystemProvider {
     }
 
     async fn read_secret(&self, plugin: &str, name: &str, source: &SecretSource) -> Result<String, HostError> {
-        let text = match (secrets::local(source), source) {
+        self.secrets.keep(plugin, name, self.read_source(source).await)
+    }
+
+    async fn read_source(&self, source: &SecretSource) -> Result<String, HostError> {
+        match (secrets::local(source), source) {
             (Some(text), _) => text,
             (None, SecretSource::Kubernetes { namespace, name, key }) => self.kubernetes.secret(namespace, name, key).await,
             (None, _) => Err(HostError::new("failed", "runner cannot read its source")),
-        };
-        self.secrets.keep(plugin, name, text)
+        }
     }
+
+    /// Returns the credentials of the grants' proxies, and reads those that were not read before.
+    async fn load_logins(&self, grants: &Grants) -> Result<Vec<String>, HostError> {
+        let mut logins = Vec::new();
+        for (index, grant) in grants.http.iter().enumerate() {
+            let Some(source) = &grant.proxy_credentials else { continue };
+            if let Some(login) = self.http.logins.find(source) {
+                logins.push(login);
+                continue;
+            }
+            let login = http::check_login(self.read_source(source).await).map_err(|why| refuse_http_grant(index, &why))?;
+            self.http.logins.add(source, &login);
+            logins.push(login);
+        }
+        Ok(logins)
+    }
+}
+
+/// Returns the error for an entry of `http`. `why` begins with the entry's key.
+fn refuse_http_grant(index: usize, why: &str) -> HostError {
+    HostError::new("failed", format!("http[{index}].{why}"))
 }
 
 #[async_trait]
@@ -82,7 +108,10 @@ impl CapabilityProvider for SystemProvider {
             | HostRequest::ClockOffset { .. }
             | HostRequest::Certificates { .. }
             | HostRequest::CertificatesOf { .. } => probes::answer(&self.context, grants, ask).await,
-            HostRequest::Http(request) => self.http.send(grants, request).await,
+            HostRequest::Http(request) => {
+                self.load_logins(grants).await?;
+                self.http.send(grants, request).await
+            }
             HostRequest::EtcdGet { .. } | HostRequest::EtcdList { .. } | HostRequest::EtcdStatus { .. } => {
                 etcd::answer(&self.context, ask).await
             }
@@ -91,7 +120,14 @@ impl CapabilityProvider for SystemProvider {
     }
 
     async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {
-        let mut secrets = Vec::new();
+        for (index, grant) in grants.http.iter().enumerate() {
+            let checked = http::check_public_parts(grant).and_then(|()| http::read_identity(grant));
+            checked.map_err(|why| refuse_http_grant(index, &why))?;
+        }
+
+        // A proxy's error page may repeat the request that it got.
+        let logins = self.load_logins(grants).await?;
+        let mut secrets: Vec<_> = logins.into_iter().map(|login| ("proxyCredentials".to_owned(), login)).collect();
         for (name, source) in &grants.secrets {
             secrets.push((name.clone(), self.read_secret(plugin, name, source).await?));
         }

@@ -51,7 +51,7 @@ pub(super) fn local(source: &SecretSource) -> Option<Result<String, HostError>> 
 }
 
 /// Removes the one newline that editors and `echo` add at the end, and checks that the rest can be a secret.
-fn whole(text: String) -> Result<String, HostError> {
+pub(super) fn whole(text: String) -> Result<String, HostError> {
     let text = text.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(&text);
     match text.len() {
         0 => Err(HostError::new("failed", "it is empty")),
@@ -73,9 +73,9 @@ fn variable(name: &str) -> Result<String, HostError> {
     })
 }
 
-/// Reads a secret from a file. Refuses a file that all users may access, as ssh does with keys: they could read the
-/// secret without a plugin.
-fn file(path: &Path) -> Result<String, HostError> {
+/// Opens the file of a secret or a key. Refuses a file that all users may access, as ssh does with keys: they could read
+/// the secret without a plugin.
+pub(super) fn open_private(path: &Path) -> Result<File, HostError> {
     let shown = path.display();
     let failed = |what: String| HostError::new("failed", what);
     let open = || {
@@ -95,6 +95,14 @@ fn file(path: &Path) -> Result<String, HostError> {
     if mode & 0o007 != 0 {
         return Err(failed(format!("{shown} is open to every user (mode {mode:03o}); run `chmod o= {shown}`")));
     }
+    Ok(file)
+}
+
+/// Reads a secret from a file.
+fn file(path: &Path) -> Result<String, HostError> {
+    let shown = path.display();
+    let failed = |what: String| HostError::new("failed", what);
+    let file = open_private(path)?;
     let mut bytes = Vec::new();
     // Three bytes more than the largest secret: the newline, which may be `\r\n`, and one that shows that the file is
     // too large.

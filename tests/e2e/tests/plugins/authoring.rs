@@ -9,6 +9,8 @@ use std::process::{Command, Output};
 use runner_harness::{compiled_cache, guest, runner_bin, target_dir};
 use tempfile::TempDir;
 
+pub(crate) mod call_facts;
+mod javascript;
 mod manual;
 
 /// A folder for one test's projects.
@@ -86,30 +88,42 @@ fn edit(file: &Path, from: &str, to: &str) {
 }
 
 /// Asserts that a new project with every role builds at once, and that its component has these roles and no capability.
-fn new_and_build(language: &str) {
+/// One that has the probe of [`call_facts`] must pass its scenario too.
+fn new_and_build(language: &str, has_probe: bool) -> Place {
     let place = Place::new();
     place.new_project("many", language, &["promotion", "health-check", "notifier"]);
+    if has_probe {
+        call_facts::add_probe(&place.path("many"), language);
+    }
     let words = done(&place.build("many"));
     for expected in ["digest    sha256:", "promotion: ", "health-check: ", "notifier: ", "This runner can use it."] {
         assert!(words.contains(expected), "{language}: no {expected:?} in\n{words}");
     }
     assert!(!words.contains("runner:plugin/http") && !words.contains("wasi:"), "{words}");
     assert!(place.path("many/build/many.wasm").is_file());
+    if has_probe {
+        assert!(done(&test_call_facts(&place)).contains("1 passed"));
+    }
+    place
+}
+
+fn test_call_facts(place: &Place) -> Output {
+    place.runner(&["test", "many/build/many.wasm", &format!("many/{}", call_facts::SCENARIO_FILE)])
 }
 
 #[test]
 fn a_javascript_project_builds_at_once() {
-    new_and_build("js");
+    new_and_build("js", true);
 }
 
 #[test]
 fn a_typescript_project_builds_at_once() {
-    new_and_build("ts");
+    new_and_build("ts", true);
 }
 
 #[test]
 fn a_python_project_builds_at_once() {
-    new_and_build("python");
+    new_and_build("python", true);
 }
 
 #[test]
@@ -131,12 +145,30 @@ fn a_python_project_has_the_packages_of_its_own_environment() {
 
 #[test]
 fn a_rust_project_builds_at_once() {
-    new_and_build("rust");
+    let place = new_and_build("rust", false);
+
+    // The probe reads `std::time`. A project that does not name the WASI target is told what to do.
+    call_facts::add_probe(&place.path("many"), "rust");
+    let config = place.path("many/.cargo/config.toml");
+    edit(&config, "[target.wasm32-wasip2]", "# no WASI");
+    assert!(done(&place.build("many")).contains("warning: many reads the clock of std::time"));
+    let words = said(&test_call_facts(&place));
+    assert!(words.contains("1 failed") && words.contains("clock::now_ms"), "{words}");
+
+    edit(&config, "# no WASI", "[target.wasm32-wasip2]");
+    let built = place.build("many");
+    // The set-up builds this guest only if it has the target, which is optional.
+    if target_dir().join("guests/rust-wasip2-health-check-plugin.wasm").is_file() {
+        done(&built);
+        assert!(done(&test_call_facts(&place)).contains("1 passed"));
+    } else {
+        assert!(refused(&built).contains("rustup target add wasm32-wasip2"));
+    }
 }
 
 #[test]
 fn a_c_project_builds_at_once() {
-    new_and_build("c");
+    new_and_build("c", true);
 }
 
 #[test]
@@ -274,7 +306,7 @@ fn new_rules_pass_their_scenarios() {
     let (component, policy) = (guest("cel-rules"), dir.join("policy.yaml"));
     let (component, scenarios) = (component.to_str().unwrap(), dir.join("scenarios"));
     let test = ["test", component, scenarios.to_str().unwrap(), "--policy", policy.to_str().unwrap()];
-    assert!(done(&place.runner(&test)).contains("4 scenarios: 4 passed"));
+    assert!(done(&place.runner(&test)).contains("7 scenarios: 7 passed"));
     edit(&policy, "s.lag <= 100", "s.lagg <= 100");
     assert!(!place.runner(&test).status.success());
 }

@@ -64,7 +64,7 @@ async fn a_wrong_name_or_a_missing_grant_is_refused_with_a_way_on() {
 async fn new_rules_pass_their_tests_and_a_profile_needs_no_digest() {
     let scratch = Scratch::new();
     run_in(&scratch, "plugin new reserve --lang cel --role health-check").await.expect_code(0);
-    assert!(run_in(&scratch, "plugin test reserve").await.expect_code(0).stdout.contains("2 passed, 0 failed"));
+    assert!(run_in(&scratch, "plugin test reserve").await.expect_code(0).stdout.contains("5 passed, 0 failed"));
 
     scratch
         .write("p.toml", "apiVersion = 'runner.dev/v1alpha1'\nname = 'p'\n[[plugins]]\nsource = 'builtin:version-window'\n");

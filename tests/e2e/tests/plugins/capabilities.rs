@@ -60,13 +60,34 @@ async fn what_is_not_granted_is_refused_at_load_by_name() {
         grants.as_object_mut().unwrap().remove(capability.name());
         let error = load(curious(&grants, json!({})), SystemProvider::default()).ready().await.unwrap_err();
         let name = capability.name();
-        let expected = format!("plugin `curious` imports what it was not granted: runner:plugin/{name}@0.1.1");
+        let expected = format!("plugin `curious` imports what it was not granted: runner:plugin/{name}@0.1.2");
         assert_eq!(error.message, expected);
         assert!(error.hints[0].contains(&format!("for example: {name}: ")), "{:?}", error.hints);
     }
     let error = load(curious(&json!({}), json!({})), SystemProvider::default()).ready().await.unwrap_err();
     assert_eq!(error.hints.len(), Capability::ALL.len() + 1, "{:?}", error.hints);
     load(curious(&everything(), json!({})), SystemProvider::default()).ready().await.unwrap();
+}
+
+#[tokio::test]
+async fn what_is_optional_is_loaded_without_a_grant_and_denied() {
+    let section = b"\x0frunner:optionalrandom\nhttp\nkubernetes\nprobes\netcd\nsecrets\n";
+    let component = std::fs::read(guest("curious")).unwrap();
+    let scratch = runner_harness::Scratch::new();
+    let path = scratch.write("curious.wasm", [&component[..], &[0, section.len() as u8], section].concat());
+    let (port, requests) = server();
+    let asks = json!([
+        { "http": { "url": format!("http://127.0.0.1:{port}/") } },
+        { "object": { "apiVersion": "v1", "kind": "Node", "name": "cp-1" } },
+        "memory",
+        { "etcdGet": "/granted/key" },
+        { "secret": "token" },
+    ]);
+    let plugins = load(PluginConfig { path, ..curious(&json!({}), json!({ "asks": asks })) }, SystemProvider::default());
+    plugins.ready().await.unwrap();
+    let findings = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap();
+    assert_eq!(findings.iter().filter(|finding| finding.message.starts_with("denied: ")).count(), 5, "{findings:?}");
+    assert!(requests.lock().unwrap().is_empty());
 }
 
 #[tokio::test]

@@ -17,8 +17,10 @@ use runner::pipeline::{Answer, FaultKind, Finding, Newcomer, PluginFault, Policy
 use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect_cached};
 use runner::terms::Step;
 use runner_harness::facts::view_of;
-use runner_harness::{compiled_plugins, guest};
+use runner_harness::{compiled_cache, compiled_plugins, guest, runner_bin};
 use serde_json::{Value, json};
+
+use crate::authoring::call_facts;
 
 /// Longer than anything in this file takes, even on a machine that is busy with other tests.
 const LONG: Duration = Duration::from_secs(300);
@@ -95,12 +97,12 @@ async fn fault(mode: &str, limits: Limits) -> (PluginFault, Vec<String>) {
 async fn a_component_imports_the_contract_and_nothing_else() {
     for (name, imports) in [
         ("go-stress", &["facts", "logging", "clock", "settings", "random"] as &[&str]),
-        ("go-caught-up", &["facts", "logging", "settings"]),
+        ("go-caught-up", &["facts", "logging", "clock", "settings"]),
     ] {
         let described = inspect_cached(guest(name), compiled_plugins().as_deref()).unwrap();
         let mut found = described.imports;
         found.sort();
-        let mut expected: Vec<String> = imports.iter().map(|import| format!("runner:plugin/{import}@0.1.1")).collect();
+        let mut expected: Vec<String> = imports.iter().map(|import| format!("runner:plugin/{import}@0.1.2")).collect();
         expected.sort();
         assert_eq!((found, described.wasi, described.checks_settings), (expected, false, true), "{name}");
         let roles = if name == "go-stress" { 3 } else { 1 };
@@ -228,6 +230,7 @@ fn a_new_project_of_every_role_builds_and_its_own_tests_pass() {
         capabilities: Vec::new(),
     };
     create(&project).unwrap();
+    call_facts::add_probe(&project.dir, "go");
     // Nothing was built yet: editors and `go test` have the SDK from the start.
     for arguments in [["vet", "./..."], ["test", "./..."]] {
         let output = Command::new("go").args(arguments).current_dir(&project.dir).output().unwrap();
@@ -235,6 +238,11 @@ fn a_new_project_of_every_role_builds_and_its_own_tests_pass() {
     }
     let built = build(&project, &project.component(), true, compiled_plugins().as_deref(), &|_| {}).unwrap();
     assert_eq!((built.description.roles.len(), built.description.wasi), (3, false));
+
+    let mut test = Command::new(runner_bin());
+    test.args(["plugin", "test"]).arg(project.component()).arg(project.dir.join(call_facts::SCENARIO_FILE));
+    let output = test.env("RUNNER_CACHE_DIR", compiled_cache()).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]

@@ -24,6 +24,23 @@ const SOON: Duration = Duration::from_secs(300);
 
 const SECRET: &str = "https://hooks.example/s/T0k3n-9f8e7d6c";
 
+/// A policy whose plugin repeats the change in a warning, and refuses every removal.
+const ECHO_POLICY: &str = r#"apiVersion: runner.dev/v1alpha1
+kind: JoinPolicy
+metadata: {name: echo}
+spec:
+  plugins:
+  - source: CEL_RULES
+    operations: [join, remove]
+    settings:
+      checks:
+      - expression: "false"
+        severity: warning
+        messageExpression: >-
+          [change.operation, change.run, change.labels.ticket, change.votersAfter.map(v, v.name).join("+")].join(" ")
+      - {expression: 'change.operation != "remove"', message: nobody leaves}
+"#;
+
 async fn done(command: Command) -> Finished {
     Spawned::start(command).finish(SOON).await.expect_code(0)
 }
@@ -37,6 +54,7 @@ async fn join(scratch: &Scratch, plugins: &[PathBuf]) -> Node {
     for plugin in plugins {
         command.arg("--plugins").arg(plugin);
     }
+    command.args(["--label", "ticket=0042"]);
     done(command).await;
     node
 }
@@ -47,6 +65,13 @@ async fn replay(node: &Node, args: &[&str]) -> Finished {
     command.env("RUNNER_CACHE_DIR", compiled_cache());
     command.args(["plugin", "replay", "--output", "json", "--state-dir"]).arg(&node.state_dir).args(args);
     Spawned::start(command).finish(SOON).await
+}
+
+async fn assert_scenarios_pass(plugin: &str, folder: &Path) {
+    let mut command = Command::new(runner_harness::runner_bin());
+    command.env("RUNNER_CACHE_DIR", compiled_cache());
+    command.args(["plugin", "test"]).arg(guest(plugin)).arg(folder.join(format!("{plugin}.yaml")));
+    done(command).await;
 }
 
 fn json(finished: &Finished) -> Value {
@@ -64,7 +89,10 @@ async fn a_real_join_comes_out_the_same() {
     let scratch = Scratch::new();
     let names = ["version-window", "steady-sync", "run-summary", "js-caught-up", "python-health-check-plugin"];
     // The last plugin imports WASI. Its clock and randomness come from the recording too.
-    let plugins: Vec<PathBuf> = names.iter().chain(&["rust-wasip2-health-check-plugin"]).map(|name| guest(name)).collect();
+    let mut plugins: Vec<PathBuf> =
+        names.iter().chain(&["rust-wasip2-health-check-plugin"]).map(|name| guest(name)).collect();
+    let policy = scratch.write("echo.yaml", ECHO_POLICY.replace("CEL_RULES", &guest("cel-rules").display().to_string()));
+    plugins.push(policy.clone());
     let node = join(&scratch, &plugins).await;
     let mode = fs::metadata(recording_of(&node)).expect("it is there").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
@@ -83,17 +111,29 @@ async fn a_real_join_comes_out_the_same() {
     let scenarios = scratch.join("scenarios");
     let written = ["n2", "--scenarios", scenarios.to_str().expect("a path that is text")];
     replay(&node, &written).await.expect_code(0);
-    for name in names {
-        let mut command = Command::new(runner_harness::runner_bin());
-        command.env("RUNNER_CACHE_DIR", compiled_cache());
-        command.args(["plugin", "test"]).arg(guest(name)).arg(scenarios.join(format!("{name}.yaml")));
-        Spawned::start(command).finish(SOON).await.expect_code(0);
+    for name in names.into_iter().chain(["cel-rules"]) {
+        assert_scenarios_pass(name, &scenarios).await;
     }
+    let exported = fs::read_to_string(scenarios.join("cel-rules.yaml")).expect("it was written");
+    assert!(exported.contains(" 0042 n1+n2"), "{exported}");
     // The run can also be named by the beginning of its id.
     let id = report["run"].as_str().expect("an id");
     replay(&node, &[&id[..8]]).await.expect_code(0);
     let unknown = replay(&node, &["nobody"]).await.expect_code(2);
     assert!(unknown.stderr.contains("there is no recorded run nobody"), "{}", unknown.stderr);
+
+    // A removal has no folder of its own, and is found by its member all the same.
+    let mut removal = node.command("remove");
+    removal.args(["n1", "--yes", "--label", "ticket=43", "--endpoints", &node.client_url()]);
+    removal.arg("--pki-dir").arg(&node.pki_dir).arg("--plugins").arg(&policy);
+    Spawned::start(removal).finish(SOON).await.expect_code(11);
+    assert_eq!(json(&replay(&node, &[]).await.expect_code(0))[1]["member"], "n1");
+    replay(&node, &["n1"]).await.expect_code(0);
+    let scenarios = scratch.join("removal");
+    replay(&node, &["n1", "--scenarios", scenarios.to_str().expect("a path that is text")]).await.expect_code(0);
+    assert_scenarios_pass("cel-rules", &scenarios).await;
+    let exported = fs::read_to_string(scenarios.join("cel-rules.yaml")).expect("it was written");
+    assert!(exported.contains("leaving: n1") && exported.contains(" 43 n2"), "{exported}");
 }
 
 #[tokio::test]

@@ -25,13 +25,14 @@ use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, compiled_plugins, g
 use serde_json::{Value, json};
 
 /// Every reference plugin: its roles, and the capabilities that it imports.
-const PLUGINS: [(&str, &[Role], &[&str]); 11] = [
-    ("cel-rules", &[Role::HealthCheck, Role::Promotion], &[]),
+const PLUGINS: [(&str, &[Role], &[&str]); 12] = [
+    ("cel-rules", &[Role::HealthCheck, Role::Promotion], &["http", "kubernetes", "secrets"]),
     ("certificate-check", &[Role::HealthCheck], &["probes"]),
     ("data-dir-fsync", &[Role::HealthCheck], &["probes"]),
     ("leader-stability", &[Role::HealthCheck, Role::Promotion], &[]),
     ("maintenance-window", &[Role::HealthCheck], &[]),
     ("peer-network", &[Role::HealthCheck], &["probes"]),
+    ("rego", &[Role::HealthCheck, Role::Promotion], &[]),
     ("run-summary", &[Role::Notifier], &[]),
     ("steady-sync", &[Role::Promotion], &[]),
     ("time-offset", &[Role::HealthCheck], &["probes"]),
@@ -40,7 +41,7 @@ const PLUGINS: [(&str, &[Role], &[&str]); 11] = [
 ];
 
 /// The interfaces that every plugin may import without a grant.
-const FREE: [&str; 4] = ["clock", "facts", "logging", "settings"];
+const FREE: [&str; 5] = ["change", "clock", "facts", "logging", "settings"];
 
 fn folder(plugin: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../plugins").join(plugin)
@@ -97,9 +98,14 @@ fn each_imports_what_it_needs_and_nothing_else() {
 #[tokio::test]
 async fn what_is_not_granted_is_refused_by_name_when_they_are_loaded() {
     for (plugin, _, capabilities) in PLUGINS {
-        let settings = if plugin == "maintenance-window" { json!({ "freezes": [] }) } else { json!({}) };
+        let settings = match plugin {
+            "maintenance-window" => json!({ "freezes": [] }),
+            "rego" => json!({ "modules": ["package main\ndeny := false"] }),
+            _ => json!({}),
+        };
         let loaded = load(config(plugin, settings, json!({})), &nothing()).await;
-        match (capabilities.first(), loaded) {
+        // Those of cel-rules are optional.
+        match (capabilities.first().filter(|_| plugin != "cel-rules"), loaded) {
             (None, loaded) => assert!(loaded.is_ok(), "{plugin}"),
             (Some(_), Ok(_)) => panic!("{plugin} was loaded without its grants"),
             (Some(capability), Err(e)) => assert!(e.message.contains(capability), "{plugin}: {}", e.message),

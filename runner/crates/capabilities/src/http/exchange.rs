@@ -8,22 +8,29 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::Hop;
 use super::connect::Stream;
+use super::proxy::Route;
 use runner_config::capabilities::{Header, HostError, HttpResponse};
 use runner_config::grants::http::origin;
 
 /// The largest head of an answer, in bytes: four times what servers send at most by default.
-const MAX_HEAD: usize = 64 << 10;
+pub(super) const MAX_HEAD: usize = 64 << 10;
 
 /// The `User-Agent` of requests in which the plugin sets none.
 const AGENT: &str = concat!("runner/", env!("CARGO_PKG_VERSION"));
 
-/// Sends the request and reads an answer of at most `response_limit` bytes.
-pub(super) async fn exchange(stream: Box<dyn Stream>, hop: &Hop, response_limit: usize) -> Result<HttpResponse, HostError> {
+/// Sends the request and reads an answer of at most `response_limit` bytes. `forwarder` is the proxy that is to pass the
+/// request on, if the stream leads to one and is no tunnel.
+pub(super) async fn exchange(
+    stream: Box<dyn Stream>,
+    hop: &Hop,
+    forwarder: Option<&Route<'_>>,
+    response_limit: usize,
+) -> Result<HttpResponse, HostError> {
     let broken = |error: hyper::Error| {
         let why = if error.is_parse_too_large() { "too many or too large headers".to_owned() } else { chain(&error) };
         HostError::new("failed", format!("{} did not send a valid HTTP response: {why}", origin(&hop.url)))
     };
-    let request = request(hop)?;
+    let request = request(hop, forwarder)?;
     let mut builder = http1::Builder::new();
     builder.max_buf_size(MAX_HEAD);
     let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(broken)?;
@@ -32,6 +39,9 @@ pub(super) async fn exchange(stream: Box<dyn Stream>, hop: &Hop, response_limit:
     let response = sender.send_request(request).await.map_err(broken)?;
 
     let status = response.status().as_u16();
+    if let Some(route) = forwarder {
+        route.check_admission(status)?;
+    }
     let headers: Vec<Header> = response.headers().iter().filter_map(header).collect();
     let mut left = response_limit.checked_sub(headers.iter().map(|h| h.name.len() + h.value.len()).sum());
     let too_large = || {
@@ -58,7 +68,7 @@ pub(super) async fn exchange(stream: Box<dyn Stream>, hop: &Hop, response_limit:
     Ok(HttpResponse { status, headers, body: bytes })
 }
 
-fn request(hop: &Hop) -> Result<hyper::Request<Full<Bytes>>, HostError> {
+fn request(hop: &Hop, forwarder: Option<&Route<'_>>) -> Result<hyper::Request<Full<Bytes>>, HostError> {
     let url = &hop.url;
     let target = match url.query() {
         Some(query) => format!("{}?{query}", url.path()),
@@ -68,8 +78,12 @@ fn request(hop: &Hop) -> Result<hyper::Request<Full<Bytes>>, HostError> {
         (host, Some(port)) => format!("{host}:{port}"),
         (host, None) => host.to_owned(),
     };
+    let target = if forwarder.is_some() { format!("http://{host}{target}") } else { target };
     let mut builder = hyper::Request::builder().method(hop.method.as_str()).uri(target);
     builder = builder.header("host", host).header("connection", "close");
+    if let Some(authorization) = forwarder.and_then(|route| route.authorization.as_ref()) {
+        builder = builder.header("proxy-authorization", authorization);
+    }
     if !hop.headers.iter().any(|header| header.name.eq_ignore_ascii_case("user-agent")) {
         builder = builder.header("user-agent", AGENT);
     }
@@ -86,7 +100,7 @@ fn header((name, value): (&hyper::header::HeaderName, &hyper::header::HeaderValu
     Some(Header { name: name.as_str().to_owned(), value: value.to_owned() })
 }
 
-fn chain(error: &hyper::Error) -> String {
+pub(super) fn chain(error: &hyper::Error) -> String {
     match std::error::Error::source(error) {
         Some(source) => format!("{error}: {source}"),
         None => error.to_string(),

@@ -3,17 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use url::Url;
 
 use connect::Connector;
 pub use connect::{Resolve, SystemResolver};
+pub(super) use files::{check_public_parts, read_identity};
+use proxy::Logins;
+pub(super) use proxy::check_login;
 use runner_config::capabilities::{Header, HostError, HostResponse, HttpRequest, HttpResponse, response_limit};
 use runner_config::grants::Grants;
-use runner_config::grants::http::{allowing, origin, read_url};
+use runner_config::grants::http::{DELAY_HEADER, allowing, origin, read_delay, read_url};
 
 mod connect;
 mod exchange;
+mod files;
+mod proxy;
 #[cfg(test)]
 mod tests;
 mod trust;
@@ -32,6 +37,7 @@ const OF_BODY: [&str; 4] = ["content-encoding", "content-language", "content-loc
 #[derive(Clone)]
 pub(super) struct Http {
     connector: Connector,
+    pub(super) logins: Logins,
 }
 
 /// One request: the plugin's own, or the one after a redirect.
@@ -50,7 +56,7 @@ impl Default for Http {
 
 impl Http {
     pub(super) fn new(resolver: Arc<dyn Resolve>) -> Self {
-        Self { connector: Connector::new(resolver) }
+        Self { connector: Connector::new(resolver), logins: Logins::default() }
     }
 
     /// Sends a request that the grants permit, within its own time limit.
@@ -67,7 +73,13 @@ impl Http {
     }
 
     async fn follow(&self, grants: &Grants, request: &HttpRequest) -> Result<HttpResponse, HostError> {
-        let HttpRequest { method, url, headers, body, .. } = request.clone();
+        let HttpRequest { method, url, mut headers, body, .. } = request.clone();
+        headers.retain(|header| !header.name.eq_ignore_ascii_case(DELAY_HEADER));
+        let delay = read_delay(request)?;
+        if !delay.is_zero() {
+            sleep(delay).await;
+        }
+
         let mut hop = Hop { method, url: read_url(&url)?, headers, body };
         for followed in 0.. {
             let response = self.exchange(grants, &hop).await.map_err(|refused| match followed {
@@ -88,8 +100,14 @@ impl Http {
     /// Sends one request if the grants allow it, and returns its answer.
     async fn exchange(&self, grants: &Grants, hop: &Hop) -> Result<HttpResponse, HostError> {
         let allowing = allowing(&grants.http, &hop.method, &hop.url)?;
-        let stream = self.connector.connect(&hop.url, &allowing).await?;
-        exchange::exchange(stream, hop, response_limit()).await
+        let route = allowing.first().and_then(|grant| self.logins.find_route(grant));
+        let stream = match &route {
+            Some(route) => self.connector.connect_through(route, &hop.url, &allowing).await?,
+            None => self.connector.connect(&hop.url, &allowing).await?,
+        };
+        // What is sent through a tunnel reaches the server, which must not see the proxy's credentials.
+        let forwarder = route.as_ref().filter(|_| hop.url.scheme() == "http");
+        exchange::exchange(stream, hop, forwarder, response_limit()).await
     }
 }
 

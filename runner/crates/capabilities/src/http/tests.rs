@@ -18,6 +18,9 @@ use super::*;
 use runner_config::capabilities::with_response_limit;
 use runner_config::grants::HttpGrant;
 
+mod grant_files;
+mod proxies;
+
 /// A server that answers every request with the same bytes, and records the requests.
 struct Server {
     port: u16,
@@ -469,4 +472,20 @@ async fn a_redirect_never_leaves_tls() {
     let refused = send(&http, &grants, &asked).await.unwrap_err();
     assert!(refused.kind == "denied" && refused.message.contains("from https:// to http://"), "{refused}");
     assert!(plain.seen().is_empty());
+}
+
+#[tokio::test]
+async fn a_delayed_request_waits_within_its_time_limit_and_loses_the_header() {
+    let server = Server::plain(ok("")).await;
+    let grants = local(&["127.0.0.1"], &[server.port]);
+    let delayed = |ms: &str, timeout_ms: u32| HttpRequest {
+        headers: vec![Header { name: "Runner-Delay-Ms".into(), value: ms.into() }],
+        timeout_ms: Some(timeout_ms),
+        ..request("POST", &server.url("/"))
+    };
+    assert_eq!(send(&Http::default(), &grants, &delayed("60000", 100)).await.unwrap_err().kind, "timeout");
+    assert!(server.seen().is_empty());
+
+    send(&Http::default(), &grants, &delayed("10", 20_000)).await.unwrap();
+    assert!(!server.seen()[0].to_lowercase().contains("delay"), "{:?}", server.seen());
 }

@@ -6,11 +6,28 @@ use std::path::Path;
 use wit_parser::{Resolve, SourceMap, UnresolvedPackageGroup, WorldId};
 
 use super::Project;
-use super::files;
+use super::files::{self, Carried};
 use runner_core::Problem;
 
 /// The contract's version.
-pub const VERSION: &str = "0.1.1";
+pub const VERSION: &str = "0.1.2";
+
+/// The versions that a plugin's sources may name, oldest first.
+pub const VERSIONS: [&str; 2] = [DEFAULT_EXPORT_VERSION, VERSION];
+
+/// The version that is handed to other tools unless they ask for another. It never changes: their worlds name a version,
+/// and two versions side by side would change the names in their generated bindings.
+pub const DEFAULT_EXPORT_VERSION: &str = "0.1.1";
+
+const FILES_0_1_1: &[Carried] = &[
+    ("etcd.wit", include_str!("../../../../../wit/released/0.1.1/etcd.wit")),
+    ("http.wit", include_str!("../../../../../wit/released/0.1.1/http.wit")),
+    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.1/kubernetes.wit")),
+    ("plugin.wit", include_str!("../../../../../wit/released/0.1.1/plugin.wit")),
+    ("probes.wit", include_str!("../../../../../wit/released/0.1.1/probes.wit")),
+    ("random.wit", include_str!("../../../../../wit/released/0.1.1/random.wit")),
+    ("secrets.wit", include_str!("../../../../../wit/released/0.1.1/secrets.wit")),
+];
 
 /// The name of every project's world, in the package [`PACKAGE`].
 pub const WORLD: &str = "plugin";
@@ -23,24 +40,57 @@ pub fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
     files::CONTRACT.iter().copied()
 }
 
-/// Returns the whole contract as one WIT text, for tools that take a single file.
+/// Returns version [`DEFAULT_EXPORT_VERSION`] as [`print_text`] does.
 pub fn text() -> String {
-    // A package's name is written once, at the top of its first file.
-    let mut texts: Vec<&str> = files().map(|(_, text)| text.trim_end()).collect();
-    texts.sort_by_key(|text| !text.lines().any(|line| line.starts_with("package ")));
-    texts.join("\n\n") + "\n"
+    join_files(FILES_0_1_1)
 }
 
-/// Returns the contract as a binary WIT package: the form in which registries keep packages, and which `wkg` and
-/// `wasm-tools` read.
+/// Returns version [`DEFAULT_EXPORT_VERSION`] as [`encode_package`] does.
 ///
 /// # Errors
 ///
 /// An error is a bug in runner, and says so.
 pub fn package() -> Result<Vec<u8>, Problem> {
+    encode_package(DEFAULT_EXPORT_VERSION)
+}
+
+/// Returns a version of the whole contract as one WIT text, for tools that take a single file.
+///
+/// # Errors
+///
+/// Fails if the version is not one of [`VERSIONS`].
+pub fn print_text(version: &str) -> Result<String, Problem> {
+    find_files(version).map(join_files)
+}
+
+/// Returns a version of the contract as a binary WIT package: the form in which registries keep packages, and which
+/// `wkg` and `wasm-tools` read.
+///
+/// # Errors
+///
+/// Fails if the version is not one of [`VERSIONS`].
+pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
     let mut resolve = Resolve::default();
-    let package = resolve.push_group(parse(files())?).map_err(|e| bug(&e))?;
+    let package = resolve.push_group(parse(find_files(version)?.iter().copied())?).map_err(|e| bug(&e))?;
     wit_component::encode(&resolve, package).map_err(|e| bug(&e))
+}
+
+fn find_files(version: &str) -> Result<&'static [Carried], Problem> {
+    match version {
+        VERSION => Ok(files::CONTRACT),
+        DEFAULT_EXPORT_VERSION => Ok(FILES_0_1_1),
+        _ => {
+            Err(Problem::new(format!("this runner has no contract {version}"))
+                .hint(format!("use {}", VERSIONS.join(" or "))))
+        }
+    }
+}
+
+fn join_files(files: &[Carried]) -> String {
+    // A package's name is written once, at the top of its first file.
+    let mut texts: Vec<&str> = files.iter().map(|(_, text)| text.trim_end()).collect();
+    texts.sort_by_key(|text| !text.lines().any(|line| line.starts_with("package ")));
+    texts.join("\n\n") + "\n"
 }
 
 /// Returns a project's world as WIT: the world of each of its roles, and an import for each capability that it
@@ -116,8 +166,8 @@ mod tests {
     #[test]
     fn a_world_has_the_roles_and_capabilities_that_are_declared() {
         let text = world(&project(&[Role::Promotion], &[Capability::Http]));
-        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.1;\n  import \
-                        runner:plugin/http@0.1.1;\n}\n";
+        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.2;\n  import \
+                        runner:plugin/http@0.1.2;\n}\n";
         assert_eq!(text, expected);
     }
 
@@ -133,13 +183,17 @@ mod tests {
 
     #[test]
     fn the_text_and_the_package_are_the_whole_contract() {
-        let mut of_files = Resolve::default();
-        of_files.push_group(parse(files()).unwrap()).unwrap();
-        let mut of_text = Resolve::default();
-        of_text.push_str("contract.wit", &text()).unwrap();
-        assert_eq!(printed(&of_text), printed(&of_files));
-        let of_package = wit_component::decode(&package().unwrap()).unwrap();
-        assert_eq!(printed(of_package.resolve()), printed(&of_files));
+        let wit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit");
+        for (version, folder) in [("0.1.1", wit.join("released/0.1.1")), (VERSION, wit)] {
+            let mut of_files = Resolve::default();
+            of_files.push_path(folder).unwrap();
+            let mut of_text = Resolve::default();
+            of_text.push_str("contract.wit", &print_text(version).unwrap()).unwrap();
+            assert_eq!(printed(&of_text), printed(&of_files));
+            let of_package = wit_component::decode(&encode_package(version).unwrap()).unwrap();
+            assert_eq!(printed(of_package.resolve()), printed(&of_files));
+        }
+        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use 0.1.1 or 0.1.2"]);
     }
 
     #[test]
@@ -153,10 +207,10 @@ mod tests {
         assert_eq!(exports.len(), Role::ALL.len() + 1, "{exports:?}");
         let imports = names(&mut world.imports.keys());
         for capability in Capability::ALL {
-            assert!(imports.contains(&format!("runner:plugin/{}@0.1.1", capability.name())), "{imports:?}");
+            assert!(imports.contains(&format!("runner:plugin/{}@0.1.2", capability.name())), "{imports:?}");
         }
         let released =
             include_str!("../../../../../wit/plugin.wit").lines().find_map(|l| l.strip_prefix("package runner:plugin@"));
-        assert_eq!(released, Some("0.1.1;"), "contract::VERSION is the contract's");
+        assert_eq!(released, Some("0.1.2;"), "contract::VERSION is the contract's");
     }
 }

@@ -23,7 +23,10 @@ spec:
 ";
 
 const CHECKS: &str = r#"      checks:
-      - expression: cluster.members.filter(m, m.role == "voter" && m.reachable).size() > cluster.quorum
+      # One or two voters have no reserve even if all is well, and replacing a lost voter brings it back.
+      - expression: >-
+          cluster.faultTolerance > 0 || change.leavingIsLost ||
+          cluster.members.all(m, m.role != "voter" || m.reachable)
         code: no-reserve
         message: one more loss would stop the cluster
         remedy: bring the silent voters back first
@@ -36,6 +39,14 @@ const PROMOTION: &str = "      promotion:
 
 const CHECK_SCENARIOS: &str = "\
 # runner plugin test .
+name: a new cluster gets its second member
+cluster: 3.6.1 x 1
+expect: { findings: [] }
+---
+name: and its third
+cluster: 3.6.1 x 2
+expect: { findings: [] }
+---
 name: a whole cluster has a reserve
 cluster: 3.6.1 x 3
 expect: { findings: [] }
@@ -45,6 +56,13 @@ cluster:
   healthy: 3.6.1 x 2
   members: [{ name: cp-3, reachable: false }]
 expect: { findings: [{ severity: error, code: no-reserve }] }
+---
+name: but the lost one may be replaced
+cluster:
+  healthy: 3.6.1 x 2
+  members: [{ name: cp-3, reachable: false }]
+change: { operation: replace, leaving: cp-3, leavingIsLost: true }
+expect: { findings: [] }
 ";
 
 const PROMOTION_SCENARIOS: &str = "\

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use runner_config::grants::Grants;
+use runner_core::change::Change;
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
 use runner_core::pipeline::{Newcomer, PluginFault, Sample};
@@ -26,6 +27,7 @@ pub(super) enum Line {
     Run(Run),
     Plugin(Box<PluginLine>),
     View { id: u64, view: View },
+    Change { id: u64, change: Box<Change> },
     Window(WindowLine),
     Call(Box<CallLine>),
     Left(Left),
@@ -85,7 +87,7 @@ pub(super) struct WindowLine {
     pub(super) samples: Vec<Sample>,
 }
 
-/// A call. `view`, `window` and `plugin` are the ids of earlier lines.
+/// A call. `view`, `window`, `change` and `plugin` are the ids of earlier lines.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct CallLine {
@@ -93,6 +95,8 @@ pub(super) struct CallLine {
     /// `None` for a question about the settings.
     pub(super) role: Option<Role>,
     pub(super) now: Timestamp,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) change: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) view: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -6,6 +6,7 @@ pub use replay::{ReplayProvider, Replayed, replay};
 pub use scenarios::scenarios;
 pub use write::FileRecorder;
 
+mod change;
 mod format;
 mod read;
 mod replay;

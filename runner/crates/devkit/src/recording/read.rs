@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::format::{CallLine, FORMAT, Left, Limited, Line, PluginLine};
 use runner_config::grants::Grants;
+use runner_core::change::Change;
 use runner_core::cluster::View;
 use runner_core::pipeline::{PluginFault, Sample};
 use runner_host::{Answered, Exchange, Question, Role};
@@ -56,6 +57,8 @@ pub struct Recorded {
     pub question: Question,
     /// The time that the plugin saw.
     pub now: Timestamp,
+    /// The change that the call was about, if any.
+    pub change: Option<Arc<Change>>,
     /// What the plugin asked, and the answers.
     pub asked: Vec<Exchange>,
     /// What WASI's clocks showed, in nanoseconds since the call began.
@@ -98,6 +101,7 @@ struct Reader {
     recording: Recording,
     plugins: HashMap<u64, Arc<RecordedPlugin>>,
     views: HashMap<u64, Arc<View>>,
+    changes: HashMap<u64, Arc<Change>>,
     windows: HashMap<u64, Arc<[Sample]>>,
 }
 
@@ -109,6 +113,7 @@ impl Reader {
                 // A resumed run continues in the same file, with its own ids.
                 self.plugins.clear();
                 self.views.clear();
+                self.changes.clear();
                 self.windows.clear();
                 self.recording.run = run.run;
                 self.recording.started.get_or_insert(run.at);
@@ -120,6 +125,9 @@ impl Reader {
             }
             Line::View { id, view } => {
                 self.views.insert(id, Arc::new(view));
+            }
+            Line::Change { id, change } => {
+                self.changes.insert(id, change.into());
             }
             Line::Window(window) => {
                 let base = match window.base {
@@ -152,7 +160,11 @@ impl Reader {
             Some(Role::Notifier) => Question::Notifier { events: line.events?.into() },
         };
         let plugin = self.plugins.get(&line.plugin)?.clone();
+        let change = match line.change {
+            Some(id) => Some(self.changes.get(&id)?.clone()),
+            None => None,
+        };
         let CallLine { now, asked, wasi_clock, result, .. } = line;
-        Some(Recorded { plugin, question, now, asked, wasi_clock, result })
+        Some(Recorded { plugin, question, now, change, asked, wasi_clock, result })
     }
 }

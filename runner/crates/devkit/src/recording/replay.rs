@@ -101,7 +101,7 @@ pub async fn replay(component: &StandalonePlugin, recorded: &Recorded) -> Result
         provider: Arc::new(ReplayProvider::new(&recorded.asked)),
         sink: Arc::new(NullSink),
     };
-    let call = component.ask(context, recorded.question.clone()).await?;
+    let call = component.ask_about(recorded.change.clone(), context, recorded.question.clone()).await?;
     let mut differences = asked_otherwise(&recorded.asked, &call.asked_redacted());
     if let Some(difference) = ended_otherwise(&recorded.result, &call.result) {
         differences.push(difference);

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Map, Value, json};
 
+use super::change::add_change;
 use super::read::Recorded;
 use runner_core::cluster::{AlarmKind, MemberView, View};
 use runner_core::pipeline::{FaultKind, Newcomer, Sample, Verdict};
@@ -11,6 +12,9 @@ use runner_host::{Answered, Exchange, Question};
 
 /// Most scenarios that are written for one plugin. More would not be read.
 const MOST: usize = 20;
+
+/// The keys of a scenario's facts, in the order in which they are written.
+const FACT_KEYS: [&str; 7] = ["role", "change", "cluster", "newcomer", "candidate", "samples", "events"];
 
 /// Returns a scenario file with at most 20 calls of one plugin. Of the calls that ended in a wait, only the first and
 /// the last are included. Returns `None` if there is nothing to write.
@@ -33,21 +37,24 @@ fn scenario(number: usize, call: &Recorded) -> Option<String> {
     if call.plugin.settings.as_object().is_some_and(|settings| !settings.is_empty()) {
         parts.push(("settings", call.plugin.settings.clone()));
     }
-    match &call.question {
-        Question::Settings => {}
+    let mut facts = match &call.question {
+        Question::Settings => json!({}),
         Question::HealthCheck { view, newcomer } => {
-            parts.extend([("role", json!("health-check")), ("cluster", cluster(view)), ("newcomer", planned(newcomer))]);
+            json!({ "role": "health-check", "cluster": cluster(view), "newcomer": planned(newcomer) })
         }
         Question::Promotion { view, candidate, window } => {
-            parts.extend([("role", json!("promotion")), ("cluster", cluster(view))]);
-            parts.push(("candidate", candidate.to_string().into()));
-            parts.push(("samples", window.iter().map(sample).collect()));
+            let samples: Value = window.iter().map(sample).collect();
+            json!({ "role": "promotion", "cluster": cluster(view), "candidate": candidate.to_string(), "samples": samples })
         }
         Question::Notifier { events } => {
             let events = events.iter().map(|event| serde_json::from_str::<Value>(&event.json).unwrap_or_default());
-            parts.extend([("role", json!("notifier")), ("events", events.collect())]);
+            json!({ "role": "notifier", "events": events.collect::<Value>() })
         }
+    };
+    if let Some(change) = &call.change {
+        add_change(&mut facts, change);
     }
+    parts.extend(FACT_KEYS.into_iter().map(|key| (key, facts[key].take())).filter(|(_, value)| !value.is_null()));
     if !call.asked.is_empty() {
         parts.push(("hostCalls", call.asked.iter().map(host_call).collect()));
         parts.push(("hostCallsInOrder", true.into()));

@@ -14,6 +14,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::format::{CallLine, FORMAT, Left, Limited, PluginLine, Run, WindowLine};
+use runner_core::change::Change;
 use runner_core::clock;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Sample, Verdict};
@@ -99,6 +100,7 @@ struct Writer {
     plugins: Vec<Arc<Identity>>,
     ids: u64,
     view: Option<(u64, Arc<View>)>,
+    change: Option<(u64, Arc<Change>)>,
     window: Option<(u64, Arc<[Sample]>)>,
     left: u64,
     lost: Arc<AtomicU64>,
@@ -114,6 +116,7 @@ impl Writer {
             plugins: Vec::new(),
             ids: 0,
             view: None,
+            change: None,
             window: None,
             left: 0,
             lost,
@@ -146,6 +149,7 @@ impl Writer {
             plugin,
             role: call.question.role(),
             now: call.now,
+            change: call.change.as_ref().map(|change| self.write_change(change)).transpose()?,
             view: None,
             newcomer: None,
             candidate: None,
@@ -203,6 +207,19 @@ impl Writer {
         let id = self.next_id();
         self.line("view", &json!({ "id": id, "view": &**view }))?;
         self.view = Some((id, view.clone()));
+        Ok(id)
+    }
+
+    /// Writes a change unless it is the same as the last one, and returns its id. A run describes it anew in each round.
+    fn write_change(&mut self, change: &Arc<Change>) -> io::Result<u64> {
+        if let Some((id, last)) = &self.change
+            && last == change
+        {
+            return Ok(*id);
+        }
+        let id = self.next_id();
+        self.line("change", &json!({ "id": id, "change": &**change }))?;
+        self.change = Some((id, change.clone()));
         Ok(id)
     }
 
@@ -319,6 +336,23 @@ mod tests {
         });
         assert_eq!(lens.collect::<Vec<_>>(), [100, 101, 102, 102, 50]);
         assert_eq!(recording.missing, Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_change_is_written_only_when_it_differs_from_the_last() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("d.jsonl");
+        let recorder = FileRecorder::start(&path, "r").unwrap();
+        let changes = [Some("a"), Some("a"), None, Some("a"), Some("b")]
+            .map(|run| run.map(|run| Arc::new(Change { run: run.to_owned(), ..Change::default() })));
+        for change in &changes {
+            let mut call = call(&identity(), &samples(1), wait());
+            call.change.clone_from(change);
+            recorder.call(call);
+        }
+        assert_eq!(recorder.finish(Duration::from_secs(10)), None);
+        assert_eq!(std::fs::read_to_string(&path).unwrap().matches("votersAfter").count(), 2);
+        assert_eq!(read(&path).unwrap().calls.into_iter().map(|call| call.change).collect::<Vec<_>>(), changes);
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! A made-up cluster, and the view of it that a plugin gets.
 
 use std::str::FromStr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::shorthand::{Size, Time};
+use runner_core::change::Labels;
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, MemberStatus, MemberView, Reason, View};
 
 /// The id of the first made-up member. The next members have the following ids.
@@ -83,6 +83,8 @@ pub struct MemberFacts {
     pub round_trip: Time,
     /// Errors that it reports about itself, and alarms: `NOSPACE`, `CORRUPT`.
     pub problems: Vec<String>,
+    /// The labels of its Node.
+    pub labels: Labels,
 }
 
 /// A member's role.
@@ -115,6 +117,7 @@ impl Default for MemberFacts {
             raft_term: TERM,
             round_trip: Time(Duration::from_micros(300)),
             problems: Vec::new(),
+            labels: Labels::new(),
         }
     }
 }
@@ -153,11 +156,12 @@ impl ClusterFacts {
         Self { healthy: Some(Healthy { version: VERSION.to_owned(), count: 3 }), ..Self::default() }
     }
 
-    /// Adds a learner.
-    pub(super) fn add_learner(&mut self, name: &str, applied: u64) {
-        let raft_applied_index = Some(applied);
-        let role = MemberRole::Learner;
-        self.members.push(MemberFacts { name: name.to_owned(), role, raft_applied_index, ..MemberFacts::default() });
+    /// Returns the healthy voters, and then the named members.
+    pub(super) fn list_members(&self) -> Vec<MemberFacts> {
+        let healthy = self.healthy.iter().flat_map(|Healthy { version, count }| {
+            (1..=*count).map(|n| MemberFacts { name: format!("cp-{n}"), version: version.clone(), ..MemberFacts::default() })
+        });
+        healthy.chain(self.members.iter().cloned()).collect()
     }
 
     /// Returns the view that an observation at `now` would give.
@@ -167,10 +171,7 @@ impl ClusterFacts {
     /// Fails if an id is not valid or is used twice, if the leader is not a member, or if a member that does not answer
     /// has a problem that only the member itself could report.
     pub(crate) fn view(&self, now: Timestamp) -> Result<View, String> {
-        let healthy = self.healthy.iter().flat_map(|Healthy { version, count }| {
-            (1..=*count).map(|n| MemberFacts { name: format!("cp-{n}"), version: version.clone(), ..MemberFacts::default() })
-        });
-        let facts: Vec<MemberFacts> = healthy.chain(self.members.iter().cloned()).collect();
+        let facts = self.list_members();
         let cluster_id = self.id.as_deref().map_or(Ok(CLUSTER_ID), |id| hex("cluster.id", id))?;
         let ids = facts.iter().enumerate().map(|(n, facts)| match &facts.id {
             Some(id) => hex("a member's id", id).map(MemberId),
@@ -262,7 +263,7 @@ impl MemberFacts {
 }
 
 /// Returns the id of the member with this name or id.
-pub(super) fn find(view: &Arc<View>, named: &str) -> Option<MemberId> {
+pub(super) fn find(view: &View, named: &str) -> Option<MemberId> {
     view.members.iter().map(|m| &m.member).find(|m| m.name == named || m.id.to_string() == named).map(|m| m.id)
 }
 

@@ -39,6 +39,12 @@ pub(super) fn answer(
     }]
 }
 
+/// Returns a difference for each expected text that is not in the log.
+pub(super) fn find_unlogged(expect: &Expect, log: &[String]) -> Vec<Difference> {
+    let missing = expect.log.iter().filter(|expected| !log.iter().any(|line| expected.is_in(line)));
+    missing.map(|expected| Difference::said(format!("it did not log {:?}", expected.0))).collect()
+}
+
 /// Formats an answer, with one line for each finding or problem.
 pub(super) fn lines(result: &Result<Answered, PluginFault>) -> Vec<String> {
     match result {

@@ -1,5 +1,6 @@
 //! What a scenario expects of a plugin.
 
+use std::fmt;
 use std::str::FromStr;
 
 use serde::Deserialize;
@@ -9,7 +10,7 @@ use super::shorthand::text_or_map;
 use runner_core::pipeline::{FaultKind, Severity};
 
 /// The expected result. Exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems` and `refused` says
-/// how the call ends.
+/// how a plugin's call ends, or `decision` says what a policy decides.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Expect {
@@ -31,6 +32,26 @@ pub struct Expect {
     pub refused: Option<Pattern>,
     /// Texts that the plugin logs, each within one line.
     pub log: Vec<Pattern>,
+    /// What the policy decides about the change.
+    pub decision: Option<Decision>,
+    /// The plugin that gives a reason for the decision.
+    pub plugin: Option<Pattern>,
+    /// The code of that reason: a finding's, or `plugin-failed`.
+    pub code: Option<Pattern>,
+    /// The text of that reason.
+    pub message: Option<Pattern>,
+}
+
+/// What a policy decides about a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Decision {
+    /// No plugin stops or delays it.
+    Allowed,
+    /// A plugin refuses it, or fails to answer.
+    Refused,
+    /// The checks pass, and a promotion plugin does not approve yet.
+    Waiting,
 }
 
 /// An expected verdict.
@@ -89,6 +110,16 @@ pub struct ProblemFields {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(transparent)]
 pub struct ExpectedProblem(#[serde(deserialize_with = "text_or_map")] pub ProblemFields);
+
+impl fmt::Display for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Allowed => "allowed",
+            Self::Refused => "refused",
+            Self::Waiting => "waiting",
+        })
+    }
+}
 
 impl FromStr for ExpectedVerdict {
     type Err = String;

@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 
 use super::cluster::{RAFT_INDEX, TERM, VERSION, hex};
 use super::shorthand::Time;
+use runner_core::change::Labels;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Newcomer, Sample};
 
@@ -26,6 +27,8 @@ pub struct NewcomerFacts {
     pub client_urls: Option<Vec<String>>,
     /// The etcd version that it will run, or `unknown`.
     pub version: String,
+    /// The labels of its Node.
+    pub labels: Labels,
 }
 
 /// A window of samples: only the lags in the short form, or else a list.
@@ -76,7 +79,13 @@ pub struct SampleFacts {
 
 impl Default for NewcomerFacts {
     fn default() -> Self {
-        Self { name: "newcomer".to_owned(), peer_urls: None, client_urls: None, version: VERSION.to_owned() }
+        Self {
+            name: "newcomer".to_owned(),
+            peer_urls: None,
+            client_urls: None,
+            version: VERSION.to_owned(),
+            labels: Labels::new(),
+        }
     }
 }
 

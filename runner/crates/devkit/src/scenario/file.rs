@@ -28,14 +28,19 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::change::ChangeFacts;
 use super::cluster::ClusterFacts;
 use super::expect::Expect;
 use super::facts::{NewcomerFacts, SamplesFacts};
 use super::host_calls::HostCall;
 use super::shorthand::text_or_map;
+use super::situation::{Mistake, Situation};
 use runner_config::document::Diagnostic;
 use runner_config::grants::Grants;
 use runner_host::Role;
+
+/// Creates the diagnostic for the value under these keys.
+pub(super) type At<'a> = &'a dyn Fn(&[&str], String) -> Diagnostic;
 
 /// One scenario: the facts that a plugin gets, and what is expected of it.
 #[derive(Clone, Debug, Deserialize)]
@@ -62,6 +67,9 @@ pub struct Scenario {
     /// The member that wants to join.
     #[serde(default)]
     pub newcomer: NewcomerFacts,
+    /// The change that the plugin is asked or told about. By default a join, and none for the news of a voter.
+    #[serde(default)]
+    pub change: Option<ChangeFacts>,
     /// The candidate for a promotion, by name or id; the cluster's learner by default. A cluster without a learner gets
     /// one, with the name of the newcomer.
     #[serde(default)]
@@ -86,9 +94,47 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// Checks what the types cannot express. `at` creates the diagnostic for the value under these keys.
-    pub(super) fn check(&self, at: &dyn Fn(&[&str], String) -> Diagnostic) -> Result<(), Diagnostic> {
-        let Expect { verdict, findings, told, error, fault, problems, refused, log: _ } = &self.expect;
+    /// Returns the role that the scenario names, or that follows from `expect` or from the facts.
+    pub(super) fn find_role(&self) -> Option<Role> {
+        self.role
+            .or_else(|| self.expect.verdict.is_some().then_some(Role::Promotion))
+            .or_else(|| self.expect.findings.is_some().then_some(Role::HealthCheck))
+            .or_else(|| self.expect.told.is_some().then_some(Role::Notifier))
+            .or_else(|| self.events.is_some().then_some(Role::Notifier))
+            .or_else(|| self.samples.is_some().then_some(Role::Promotion))
+    }
+
+    /// Checks what the types cannot express.
+    pub(super) fn check(&self, at: At<'_>) -> Result<(), Diagnostic> {
+        self.check_expectation(at)?;
+        self.check_host_calls(at)?;
+        let place = |Mistake { keys, what }| at(keys, what);
+        if let Some(change) = &self.change {
+            change.check(self, at)?;
+            Situation::new(self, Role::HealthCheck).map_err(place)?;
+        }
+        if self.expect.decision.is_none() {
+            return Ok(());
+        }
+
+        let given = [
+            ("role", self.role.is_some(), "every health check and promotion plugin is asked"),
+            ("settings", !self.settings.is_empty(), "the policy has the settings"),
+            ("grants", self.grants.is_some(), "the policy has the grants"),
+            ("events", self.events.is_some(), "notifiers have no say in a decision"),
+        ];
+        if let Some((key, _, why)) = given.into_iter().find(|(_, is_given, _)| *is_given) {
+            return Err(at(&[key], format!("a policy's scenario cannot have this: {why}")).hint(format!("omit `{key}`")));
+        }
+        if !Situation::new(self, Role::Promotion).map_err(place)?.has_samples() {
+            return Err(at(&["samples"], "a run has at least one sample".to_owned()).hint("omit `samples`, or give a lag"));
+        }
+        Ok(())
+    }
+
+    fn check_expectation(&self, at: At<'_>) -> Result<(), Diagnostic> {
+        let Expect { verdict, findings, told, error, fault, problems, refused, log: _, decision, plugin, code, message } =
+            &self.expect;
         let ends = [
             verdict.is_some(),
             findings.is_some(),
@@ -97,15 +143,24 @@ impl Scenario {
             fault.is_some(),
             problems.is_some(),
             refused.is_some(),
+            decision.is_some(),
         ];
         if ends.iter().filter(|end| **end).count() != 1 {
-            let all = "`verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`";
+            let all = "`verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`, `decision`";
             return Err(at(&["expect"], format!("it must have exactly one of {all}")));
         }
         if *told == Some(false) {
             let what = "it cannot be false; expect an `error` or a `fault` instead".to_owned();
             return Err(at(&["expect", "told"], what));
         }
+        let reason = [("plugin", plugin), ("code", code), ("message", message)];
+        if let Some((key, _)) = reason.into_iter().find(|(_, pattern)| pattern.is_some() && decision.is_none()) {
+            return Err(at(&["expect", key], "it names the reason for a `decision`, but none is expected".to_owned()));
+        }
+        Ok(())
+    }
+
+    fn check_host_calls(&self, at: At<'_>) -> Result<(), Diagnostic> {
         for (n, call) in self.host_calls.iter().enumerate() {
             let at = |key: &[&str], what| at(&[&["hostCalls", &n.to_string()], key].concat(), what);
             match (&call.reply, &call.refused) {

@@ -7,6 +7,15 @@ use runner_config::document::{Diagnostic, Format};
 
 const FORMAT: Format = Format { noun: "scenario file", max_size: 4 << 20 };
 
+/// What scenarios are run against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// One plugin, whose answer they expect.
+    Plugin,
+    /// A whole policy, whose decision they expect.
+    Policy,
+}
+
 /// Reads the scenarios of a file, in its order.
 ///
 /// # Errors
@@ -16,16 +25,25 @@ pub fn read(path: &Path) -> Result<Vec<Scenario>, Diagnostic> {
     of_bytes(path, &FORMAT.read(path)?)
 }
 
+/// Like [`read`], for a file that must have only scenarios of this subject.
+///
+/// # Errors
+///
+/// The same as [`read`].
+pub fn read_for(subject: Subject, path: &Path) -> Result<Vec<Scenario>, Diagnostic> {
+    FORMAT.parse_with(&FORMAT.read(path)?, |bytes| decode(path, bytes, Some(subject)))
+}
+
 /// Like [`read`], for content that the caller has already read from `path`.
 ///
 /// # Errors
 ///
 /// The same as [`read`].
 pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
-    FORMAT.parse_with(bytes, |bytes| decode(path, bytes))
+    FORMAT.parse_with(bytes, |bytes| decode(path, bytes, None))
 }
 
-fn decode(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
+fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Scenario>, Diagnostic> {
     let documents = FORMAT.yaml(path, bytes)?;
     if documents.is_empty() {
         return Err(Diagnostic::of_file(path, "contains no scenario"));
@@ -37,6 +55,18 @@ fn decode(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
         if let Some(first) = scenarios.iter().position(|other| other.name == scenario.name) {
             let line = documents[first].location.line;
             return Err(at(&["name"], format!("the scenario on line {line} has the same name, {:?}", scenario.name)));
+        }
+        match (subject, scenario.expect.decision) {
+            (Some(Subject::Policy), None) => {
+                return Err(at(&["expect"], "a policy's scenario must expect a `decision`".to_owned()).hint(
+                    "write `decision: allowed`, `refused` or `waiting`; `runner plugin test` checks one plugin's answer",
+                ));
+            }
+            (Some(Subject::Plugin), Some(_)) => {
+                return Err(at(&["expect", "decision"], "only a whole policy makes a decision".to_owned())
+                    .hint("run this scenario with `runner policy test`"));
+            }
+            _ => {}
         }
         scenario.check(&at)?;
         scenarios.push(scenario);
@@ -89,11 +119,11 @@ mod tests {
     fn mistakes_are_named_with_their_place() {
         insta::assert_snapshot!(wrong("name: a\nexpects: {}\n"), @r"
         s.yaml:2:1: expects: unknown key `expects`
-        hint: did you mean `expect`? expected one of name, role, now, settings, grants, cluster, newcomer, candidate, samples, events, hostCalls, hostCallsInOrder, expect
+        hint: did you mean `expect`? expected one of name, role, now, settings, grants, cluster, newcomer, change, candidate, samples, events, hostCalls, hostCallsInOrder, expect
         ");
         insta::assert_snapshot!(wrong("name: a\ncluster:\n  members:\n    - nam: x\nexpect: {}\n"), @r"
         s.yaml:4:7: cluster.members[0].nam: unknown key `nam`
-        hint: did you mean `name`? expected one of name, id, role, leader, reachable, seesLeader, version, peerUrls, clientUrls, dbSize, dbSizeInUse, raftIndex, raftAppliedIndex, raftTerm, roundTrip, problems
+        hint: did you mean `name`? expected one of name, id, role, leader, reachable, seesLeader, version, peerUrls, clientUrls, dbSize, dbSizeInUse, raftIndex, raftAppliedIndex, raftTerm, roundTrip, problems, labels
         ");
         insta::assert_snapshot!(wrong("name: a\ncluster: three\nexpect: {}\n"), @"s.yaml:2:10: cluster: `three` is not of the form `3.5.16 x 3`: a version and how many members run it");
         insta::assert_snapshot!(wrong("name: a\nexpect: {verdict: aprove}\n"), @"s.yaml:2:19: expect.verdict: `aprove` is not a verdict; write `approve`, `wait: REASON` or `reject: REASON`");
@@ -124,11 +154,39 @@ mod tests {
     }
 
     #[test]
+    fn a_change_that_no_run_can_be_is_refused_with_its_place() {
+        let removal = "change: {operation: remove, leaving: cp-1}";
+        for (facts, expected) in [
+            ("change: {operation: remove}", "2:21: change.operation: `remove` needs the member that leaves"),
+            ("change: {leaving: cp-1}", "2:19: change.leaving: no member leaves in a `join`"),
+            ("change: {leavingIsLost: true}", "2:25: change.leavingIsLost: no member leaves"),
+            (
+                "change: {operation: replace, leaving: cp-9}",
+                "2:39: change.leaving: there is no member cp-9; the cluster has cp-1,",
+            ),
+            ("change: {operation: promote, standby: true}", "2:39: change.standby: a `promote` adds no standby"),
+            (
+                "candidate: cp-1\nchange: {operation: replace, leaving: cp-1}",
+                "2:12: candidate: cp-1 is the member that leaves",
+            ),
+            (&format!("newcomer: {{name: x}}\n{removal}"), "2:11: newcomer: no member joins in a removal"),
+            (&format!("{removal}\nsamples: {{lag: [0]}}"), "2:21: change.operation: no member is promoted"),
+            ("change: {}\nevents: [{kind: voter-lost}]", "2:9: change: the news of a voter is about no change"),
+            ("settings: {a: 1}", "2:11: settings: a policy's scenario cannot have this"),
+            ("samples: {lag: []}", "2:10: samples: a run has at least one sample"),
+        ] {
+            let said = wrong(&format!("name: a\n{facts}\nexpect: {{decision: allowed}}\n"));
+            assert!(said.starts_with(&format!("s.yaml:{expected}")), "{said}");
+        }
+        assert!(wrong("name: a\nexpect: {findings: [], code: x}\n").starts_with("s.yaml:2:30: expect.code: "));
+    }
+
+    #[test]
     fn what_cannot_be_meant_is_refused() {
         let two = "name: a\nexpect: {told: true}\n---\nname: a\nexpect: {told: true}\n";
         insta::assert_snapshot!(wrong(two), @r#"s.yaml:4:7: name: the scenario on line 1 has the same name, "a""#);
-        insta::assert_snapshot!(wrong("name: a\nexpect: {log: [x]}\n"), @"s.yaml:2:9: expect: it must have exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`");
-        insta::assert_snapshot!(wrong("name: a\nexpect: {told: true, error: x}\n"), @"s.yaml:2:9: expect: it must have exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`");
+        insta::assert_snapshot!(wrong("name: a\nexpect: {log: [x]}\n"), @"s.yaml:2:9: expect: it must have exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`, `decision`");
+        insta::assert_snapshot!(wrong("name: a\nexpect: {told: true, error: x}\n"), @"s.yaml:2:9: expect: it must have exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems`, `refused`, `decision`");
         let call = |call: &str| wrong(&format!("name: a\nhostCalls: [{{{call}}}]\nexpect: {{told: true}}\n"));
         insta::assert_snapshot!(call("ask: memory"), @"s.yaml:2:13: hostCalls[0]: it needs either a `reply` or a `refused`");
         insta::assert_snapshot!(call("ask: memory, reply: {mtu: 5}"), @"s.yaml:2:34: hostCalls[0].reply: `mtu` is not a reply to memory {}; use `space`");

@@ -5,15 +5,15 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use super::cluster::{RAFT_INDEX, find};
 use super::compare;
 use super::file::Scenario;
 use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
+use super::situation::{Mistake, Situation};
 use runner_core::Problem;
+use runner_core::change::Change;
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::Sample;
 use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, StandalonePlugin, ToldEvent};
 
 /// The seed of WASI's randomness when a question is asked a second time.
@@ -26,14 +26,12 @@ const OTHER_SEED: [u8; 32] = [0xa5; 32];
 pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) -> Report {
     let started = Instant::now();
     let heard = Arc::new(Heard::default());
-    let mut play = Play { scenario, plugin, heard: heard.clone(), differences: Vec::new(), usage: None };
+    let mut play = Play { scenario, plugin, heard: heard.clone(), change: None, differences: Vec::new(), usage: None };
     if let Err(what) = play.play().await {
         play.differences.push(Difference::said(what));
     }
     let log = heard.lines();
-    for expected in scenario.expect.log.iter().filter(|e| !log.iter().any(|line| e.is_in(line))) {
-        play.differences.push(Difference::said(format!("it did not log {:?}", expected.0)));
-    }
+    play.differences.extend(compare::find_unlogged(&scenario.expect, &log));
     let Play { differences, usage, .. } = play;
     let (file, name) = (file.to_owned(), scenario.name.clone());
     Report { file, name, passed: differences.is_empty(), differences, log, usage, took: started.elapsed() }
@@ -43,12 +41,11 @@ struct Play<'a> {
     scenario: &'a Scenario,
     plugin: &'a StandalonePlugin,
     heard: Arc<Heard>,
+    /// The change that the scenario's question is about.
+    change: Option<Arc<Change>>,
     differences: Vec<Difference>,
     usage: Option<runner_core::event::Usage>,
 }
-
-/// What a promotion criterion is asked about: the cluster, the learner, and the samples of how far it was behind.
-type Candidacy = (Arc<View>, MemberId, Arc<[Sample]>);
 
 impl Play<'_> {
     /// Asks the plugin and collects the differences. Fails with the reason if it is pointless to go on.
@@ -97,7 +94,7 @@ impl Play<'_> {
             provider: calls,
             sink,
         };
-        self.plugin.ask(context, question).await
+        self.plugin.ask_about(self.change.clone(), context, question).await
     }
 
     /// Whether the plugin accepts the scenario's settings. In a run, a plugin that does not is asked nothing else.
@@ -144,69 +141,37 @@ impl Play<'_> {
         }
     }
 
-    /// Returns the question that the scenario asks, and the cluster that it is about, if any.
-    fn question(&self) -> Result<(Question, Option<Arc<View>>), String> {
+    /// Returns the question that the scenario asks, and the cluster that it is about, if any. Notes its change.
+    fn question(&mut self) -> Result<(Question, Option<Arc<View>>), String> {
         let scenario = self.scenario;
+        if scenario.expect.decision.is_some() {
+            return Err("only a whole policy makes a decision".to_owned());
+        }
         if scenario.expect.problems.is_some() {
             return Ok((Question::Settings, None));
         }
-        match self.role()? {
-            Role::HealthCheck => {
-                let view = Arc::new(scenario.cluster.view(scenario.now)?);
-                let newcomer = Arc::new(scenario.newcomer.newcomer());
-                Ok((Question::HealthCheck { view: view.clone(), newcomer }, Some(view)))
-            }
-            Role::Promotion => {
-                let (view, candidate, window) = self.promotion()?;
-                Ok((Question::Promotion { view: view.clone(), candidate, window }, Some(view)))
-            }
+        let role = self.role()?;
+        let situation = Situation::new(scenario, role).map_err(Mistake::describe)?;
+        if role != Role::Notifier || !scenario.is_voter_news() {
+            self.change = Some(Arc::clone(&situation.change));
+        }
+        let question = match role {
+            Role::HealthCheck => situation.to_health_check(),
+            Role::Promotion => situation.to_promotion().ok_or("no member is promoted in a removal")?,
             Role::Notifier => {
                 let events = scenario.events.iter().flatten().map(|fields| {
                     let (kind, at, json) = super::facts::event(fields, scenario.now)?;
                     Ok(ToldEvent { kind, at_ms: u64::try_from(at.as_millisecond()).unwrap_or(0), json })
                 });
-                Ok((Question::Notifier { events: events.collect::<Result<_, String>>()? }, None))
+                Question::Notifier { events: events.collect::<Result<_, String>>()? }
             }
-        }
+        };
+        Ok((question, Some(situation.view)))
     }
 
-    fn promotion(&self) -> Result<Candidacy, String> {
-        let scenario = self.scenario;
-        let window = |view: &Arc<View>| match &scenario.samples {
-            Some(samples) => samples.window(scenario.now, view.leader, &|named| find(view, named)),
-            None => Ok(Vec::new()),
-        };
-        let mut facts = scenario.cluster.clone();
-        let mut view = Arc::new(facts.view(scenario.now)?);
-        let samples = window(&view)?;
-        let learner = |view: &Arc<View>| view.members.iter().map(|m| &m.member).find(|m| m.learner).map(|m| m.id);
-        let candidate = match &scenario.candidate {
-            Some(named) => find(&view, named).ok_or_else(|| format!("candidate: there is no member {named}"))?,
-            None => match learner(&view) {
-                Some(id) => id,
-                None => {
-                    let applied = samples.last().map_or(RAFT_INDEX, |sample| sample.applied_index);
-                    facts.add_learner(&scenario.newcomer.name, applied);
-                    view = Arc::new(facts.view(scenario.now)?);
-                    learner(&view).ok_or("candidate: the cluster has no learner")?
-                }
-            },
-        };
-        Ok((view, candidate, samples.into()))
-    }
-
-    /// Returns the role that is asked: the one that the scenario names, the one that follows from `expect` or from the
-    /// facts, or the plugin's only role.
+    /// Returns the role that is asked: the scenario's, or else the plugin's only role.
     fn role(&self) -> Result<Role, String> {
-        let Scenario { role, expect, events, samples, .. } = self.scenario;
-        let has = self.plugin.roles();
-        let said = role
-            .or_else(|| expect.verdict.is_some().then_some(Role::Promotion))
-            .or_else(|| expect.findings.is_some().then_some(Role::HealthCheck))
-            .or_else(|| expect.told.is_some().then_some(Role::Notifier))
-            .or_else(|| events.is_some().then_some(Role::Notifier))
-            .or_else(|| samples.is_some().then_some(Role::Promotion));
-        match (said, has) {
+        match (self.scenario.find_role(), self.plugin.roles()) {
             (Some(role), _) => Ok(role),
             (None, [only]) => Ok(*only),
             (None, roles) => {
@@ -219,10 +184,10 @@ impl Play<'_> {
 
 /// Keeps what a plugin logs.
 #[derive(Default)]
-struct Heard(Mutex<Vec<String>>);
+pub(super) struct Heard(Mutex<Vec<String>>);
 
 impl Heard {
-    fn lines(&self) -> Vec<String> {
+    pub(super) fn lines(&self) -> Vec<String> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

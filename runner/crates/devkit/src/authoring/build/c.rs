@@ -34,7 +34,9 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     for role in &project.roles {
         compiler.arg(format!("-DRUNNER_{}", role.name().replace('-', "_").to_ascii_uppercase()));
     }
-    compiler.args(&sources).arg(work.join("sdk/runner_plugin.c")).arg(work.join("bindings/plugin.c"));
+    let sdk_sources = files::SDK_C.iter().filter(|(path, _)| path.ends_with(".c"));
+    compiler.args(&sources).args(sdk_sources.map(|(path, _)| work.join("sdk").join(path)));
+    compiler.arg(work.join("bindings/plugin.c"));
     tools::run(&mut compiler).map_err(|trouble| explained(project, trouble))?;
     let bytes = std::fs::read(&core).map_err(|e| files::problem("read", &core, &e))?;
     let component = componentize(project, bytes)?;

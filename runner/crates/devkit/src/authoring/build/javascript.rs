@@ -10,11 +10,13 @@ use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_host::Role;
 
+mod imports;
+
 /// The tools, with the releases that runner is tested with. Each package has the same name as its command.
 const PACKAGES: [(&str, &str); 2] = [("componentize-qjs", "0.4.5"), ("esbuild", "0.28.2")];
 
 /// The interfaces of the contract that every plugin may import.
-const ALWAYS: [&str; 4] = ["facts", "logging", "clock", "settings"];
+const ALWAYS: [&str; 5] = ["facts", "change", "logging", "clock", "settings"];
 
 /// Builds the project into `job.output`.
 pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
@@ -26,22 +28,33 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let work = project.work();
     contract::write(project, &work.join("wit"))?;
     files::renew(&work.join("sdk"), files::SDK_JS)?;
+    // The source map's paths are relative to the bundle, and esbuild resolves links only in those of the sources.
+    let work = absolute(&work);
     let (entry, bundle) = (work.join("entry.js"), work.join("bundle.mjs"));
     files::write(&entry, &entry_text(project))?;
 
     let mut esbuild = tool(&tools[1]);
+    // esbuild renames functions whose names collide, and stacks would show that.
+    esbuild.arg("--keep-names");
     esbuild.arg(&entry).args(["--bundle", "--format=esm", "--target=es2023", "--external:runner:*", "--log-level=warning"]);
-    esbuild.arg(format!("--alias:runner-plugin={}", absolute(&work.join("sdk")).display()));
-    esbuild.arg(format!("--outfile={}", bundle.display())).arg("--sources-content=false");
+    esbuild.arg(format!("--alias:runner-plugin={}", work.join("sdk").display())).args(imports::write(project, &work)?);
+    esbuild.arg(format!("--outfile={}", bundle.display())).args(["--sourcemap=external", "--sources-content=false"]);
     tools::run(&mut esbuild)?;
     let script = std::fs::read_to_string(&bundle).map_err(|e| files::problem("read", &bundle, &e))?;
     declared(project, &script)?;
+    files::write(&bundle, &append_source_map(&script, &work.join("bundle.mjs.map"))?)?;
 
     let mut componentize = tool(&tools[0]);
     componentize.arg("-w").arg(work.join("wit")).args(["-n", contract::WORLD]).arg("-j").arg(&bundle);
     // Without `--sync` the component needs the asynchronous ABI, which runner's host does not offer.
     componentize.args(["--sync", "--stub-wasi"]).arg("-o").arg(&job.output);
     tools::run(&mut componentize).map(drop)
+}
+
+/// Returns the bundle with a last line that hands its source map to the SDK's `stack.js`.
+fn append_source_map(script: &str, map_file: &Path) -> Result<String, Problem> {
+    let map = std::fs::read_to_string(map_file).map_err(|e| files::problem("read", map_file, &e))?;
+    Ok(format!("{script}\nglobalThis[Symbol.for('runner.useSourceMap')]({map});\n"))
 }
 
 /// Returns the command for a tool that runs in Node.js, without the options that people set for their own programs.

@@ -1,7 +1,7 @@
 //! Builds Rust plugins: cargo compiles for `wasm32-unknown-unknown`, and the linker that is part of every toolchain
-//! writes a finished component.
+//! writes a finished component. That target has no clock, so a plugin that reads `std::time` is built for WASI.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::Job;
@@ -10,6 +10,12 @@ use runner_core::Problem;
 
 /// The guest's target. It has no WASI, and is part of every release of Rust.
 const TARGET: &str = "wasm32-unknown-unknown";
+
+/// The target on which `std::time` works, through the clock of the host's empty WASI.
+const WASI_TARGET: &str = "wasm32-wasip2";
+
+/// What `SystemTime::now` and `Instant::now` panic with on [`TARGET`]. The linker drops it if neither can be called.
+const CLOCK_PANIC: &[u8] = b"time not implemented on this platform";
 
 /// The SDK's manifest for use inside a project. In runner's own sources, the SDK is part of a workspace.
 const SDK_MANIFEST: &str = include_str!("sdk.toml");
@@ -32,10 +38,35 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     super::source_of(project, "Cargo.toml")?;
     let get = ["install Rust: https://rustup.rs", "rustup target add wasm32-unknown-unknown"];
     let cargo = tools::need("cargo", "it is needed to build Rust plugins", &get)?;
-    target_is_there()?;
+    require_target(TARGET)?;
     put_sdk(project)?;
+    let mut component = compile(job, &cargo, TARGET)?;
+    if component.windows(CLOCK_PANIC.len()).any(|bytes| bytes == CLOCK_PANIC) {
+        let cause = format!("{} reads the clock of std::time, which panics on {TARGET}", project.name);
+        if allows_wasi(project) {
+            (job.say)(&format!("{cause}: building for {WASI_TARGET} ..."));
+            require_target(WASI_TARGET).map_err(|problem| problem.hint("or use runner_plugin::clock::now()"))?;
+            component = compile(job, &cargo, WASI_TARGET)?;
+        } else {
+            (job.say)(&format!(
+                "warning: {cause}; use runner_plugin::clock::now(), or add the line [target.{WASI_TARGET}] to .cargo/config.toml"
+            ));
+        }
+    }
+    std::fs::write(&job.output, component).map_err(|e| files::problem("write", &job.output, &e))
+}
+
+/// Whether the project's configuration has a table for [`WASI_TARGET`]. Without one, its flags and dependencies may fit
+/// only [`TARGET`].
+fn allows_wasi(project: &Project) -> bool {
+    let config = std::fs::read_to_string(project.dir.join(".cargo/config.toml")).unwrap_or_default();
+    config.lines().any(|line| line.trim_start().starts_with(&format!("[target.{WASI_TARGET}]")))
+}
+
+/// Runs cargo, and returns the component.
+fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem> {
     let mut command = Command::new(cargo);
-    command.args(["build", "--release", "--target", TARGET, "--message-format=json-render-diagnostics"]);
+    command.args(["build", "--release", "--target", target, "--message-format=json-render-diagnostics"]);
     if job.offline {
         command.arg("--offline");
     }
@@ -44,26 +75,26 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     for host in ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS", "CARGO_BUILD_RUSTFLAGS", "CARGO_BUILD_TARGET"] {
         command.env_remove(host);
     }
-    const OF_TARGET: &str = "CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUSTFLAGS";
-    command.env(OF_TARGET, format!("{} --cfg=runner_plugin", std::env::var(OF_TARGET).unwrap_or_default()));
-    let said = tools::run(command.current_dir(&project.dir))?;
+    let of_target = format!("CARGO_TARGET_{}_RUSTFLAGS", target.replace('-', "_").to_ascii_uppercase());
+    command.env(&of_target, format!("{} --cfg=runner_plugin", std::env::var(&of_target).unwrap_or_default()));
+    let said = tools::run(command.current_dir(&job.project.dir))?;
     let built = component_of(&said).ok_or_else(|| {
         Problem::new("cargo built no component: the crate has no `cdylib` library")
             .hint("add `crate-type = [\"cdylib\"]` below `[lib]` in Cargo.toml")
     })?;
-    std::fs::copy(&built, &job.output).map(drop).map_err(|e| files::problem("copy", &built, &e))
+    std::fs::read(&built).map_err(|e| files::problem("read", &built, &e))
 }
 
-/// Checks that the standard library for the guest's target is installed.
-fn target_is_there() -> Result<(), Problem> {
-    let add = "rustup target add wasm32-unknown-unknown";
-    let rustc = tools::need("rustc", "it is needed to build Rust plugins", &["install Rust: https://rustup.rs", add])?;
-    let folder = tools::run(Command::new(rustc).args(["--print", "target-libdir", "--target", TARGET]))?;
+/// Checks that the standard library for a target is installed.
+fn require_target(target: &str) -> Result<(), Problem> {
+    let add = format!("rustup target add {target}");
+    let rustc = tools::need("rustc", "it is needed to build Rust plugins", &["install Rust: https://rustup.rs", &add])?;
+    let folder = tools::run(Command::new(rustc).args(["--print", "target-libdir", "--target", target]))?;
     let has_std = std::fs::read_dir(folder.trim()).into_iter().flatten().flatten().any(|entry| {
         let name = entry.file_name();
         name.to_string_lossy().starts_with("libstd-")
     });
-    if has_std { Ok(()) } else { Err(Problem::new(format!("the Rust target {TARGET} is not installed")).hint(add)) }
+    if has_std { Ok(()) } else { Err(Problem::new(format!("the Rust target {target} is not installed")).hint(add)) }
 }
 
 /// Returns the last component among the files that cargo reports.

@@ -1,14 +1,17 @@
 ;; What a Go program finds where it expects WASI (preview 1): nothing. No files, no arguments, no environment, no sockets. Its
-;; clock is a virtual one that starts at the same moment in each instance, moves a microsecond with each reading and jumps over
+;; clock is a virtual one that starts at the time of the call, moves a microsecond with each reading and jumps over
 ;; sleeps. What it prints becomes lines of the plugin's log. Random bytes are refused, or those of the contract's `random`.
 ;;
 ;; `cargo xtask bindings` makes `deny.wasm` and `deny-random.wasm` of it: the same text, with `random_get` as the one or the other.
 ;; wit-component keeps of it what the program calls.
 (module
   (import "env" "memory" (memory 0))
-  (import "runner:plugin/logging@0.1.1" "log" (func $log (param i32 i32 i32)))
-  (import "runner:plugin/random@0.1.1" "bytes" (func $bytes (param i32 i32)))
+  (import "runner:plugin/logging@0.1.2" "log" (func $log (param i32 i32 i32)))
+  (import "runner:plugin/clock@0.1.2" "now-ms" (func $now_ms (result i64)))
+  (import "runner:plugin/random@0.1.2" "bytes" (func $bytes (param i32 i32)))
 
+  ;; The time of the call in nanoseconds since 1970, or -1 before it has been read; and the nanoseconds since then.
+  (global $start (mut i64) (i64.const -1))
   (global $now (mut i64) (i64.const 0))
   ;; What the SDK lends, once it has started; 0 before. At 0: not 0 while nothing may be called but the program itself (during a
   ;; call to the host, and between the calls to the plugin). At 8: a list's address and length. At 16: 1024 random bytes. Then:
@@ -135,11 +138,14 @@
   (func (export "environ_get") (param i32 i32) (result i32) (i32.const 0))
   (func (export "sched_yield") (result i32) (i32.const 0))
 
-  ;; The wall clock (0) begins at 2026-01-01T00:00:00Z, all others at 0.
+  ;; The wall clock (0) begins at the time of the call, all others at 0. Go reads a clock while it starts, and the host is
+  ;; asked only then: later the collector reads it at moments when the host may not be called. An instance serves one call.
   (func (export "clock_time_get") (param $clock i32) (param $precision i64) (param $time i32) (result i32)
+    (if (i64.eq (global.get $start) (i64.const -1))
+      (then (global.set $start (i64.mul (call $now_ms) (i64.const 1000000)))))
     (global.set $now (i64.add (global.get $now) (i64.const 1000)))
     (i64.store (local.get $time) (i64.add (global.get $now)
-      (select (i64.const 0) (i64.const 1767225600000000000) (local.get $clock))))
+      (select (i64.const 0) (global.get $start) (local.get $clock))))
     (i32.const 0))
   (func (export "clock_res_get") (param $clock i32) (param $resolution i32) (result i32)
     (i64.store (local.get $resolution) (i64.const 1000))

@@ -39,7 +39,8 @@ pub(super) fn link(project: &Project, module: &[u8]) -> Result<Vec<u8>, Problem>
 fn adapter_world(random: bool) -> String {
     let version = contract::VERSION;
     let random = if random { format!("import runner:plugin/random@{version};") } else { String::new() };
-    format!("package local:adapter; world {} {{ import runner:plugin/logging@{version}; {random} }}", contract::WORLD)
+    let always = format!("import runner:plugin/logging@{version}; import runner:plugin/clock@{version};");
+    format!("package local:adapter; world {} {{ {always} {random} }}", contract::WORLD)
 }
 
 /// Returns the imports of a core module, each as the module's name and the import's name.

@@ -3,6 +3,8 @@ use runner_plugin::settings::{plugin, problems};
 
 use super::*;
 
+mod definitions;
+
 fn wrong(expression: &str) -> String {
     let settings = serde_json::json!({ "promotion": [{ "expression": expression }] });
     match problems::<Cel>(&settings.to_string()).as_slice() {
@@ -28,6 +30,7 @@ fn usual_rules_are_accepted() {
         "cluster.members.all(m, !has(m.version) || m.version != '3.5.0')",
         "candidate.name in ['cp-4', 'cp-5']",
         "cluster.members.filter(m, m.name == 'nobody')[0].leader",
+        "change.operation in ['join', 'remove'] && 'watcher' != change.initiator",
         "now > 0 ? true : false",
         "type(candidate.name) == string",
         "candidate.name.split('-')[0] == 'cp'",
@@ -39,6 +42,11 @@ fn usual_rules_are_accepted() {
         "cluster.members.exists(m, m.peerUrls.exists(u, u.contains(':2380')))",
         "[1, 2] + [3] == [1, 2, 3]",
         "window.all(s, s.lag < 10.5)",
+        "time < timestamp('2027-01-04T00:00:00Z') - duration('1h30m') && time.getDayOfWeek('Europe/Berlin') != 0",
+        "time - timestamp(change.labels.since) > duration('1h')",
+        "change.votersAfter.all(v, v.labels['topology.kubernetes.io/zone'] != candidate.labels.zone)",
+        "'ticket' in change.labels && change.labels.all(key, change.labels[key] != '')",
+        "change.?leaving.name.orValue('') != 'cp-1'",
     ] {
         assert_eq!(wrong(expression), "nothing", "{expression}");
     }
@@ -49,8 +57,10 @@ fn mistakes_are_found_where_no_evaluation_comes() {
     let found =
         |expression: &str, text: &str| assert!(wrong(expression).contains(text), "{expression}: {}", wrong(expression));
     found("true || window.all(s, s.lagg <= 10)", "at character 24: there is no field `lagg`, only appliedIndex, at, lag");
-    found("true || windw.size() > 1", "there is no `windw` here, only candidate, cluster, now, window");
+    found("true || windw.size() > 1", "there is no `windw` here, only candidate, change, cluster, now, time, window");
     found("true || newcomer.name == 'x'", "there is no `newcomer` here");
+    found("change.operation != 'leave'", "is never \"leave\", only join, replace, promote, remove");
+    found("change.initiator in ['operator', 'watch']", "is never \"watch\"");
     found("true || candidate.name == 3", "a text is compared with a number");
     found("true || cluster.members.filter(m, m.leader)[0].nam == 'x'", "there is no field `nam`");
     found("true || cluster.quorum", "a number is not true or false");
@@ -64,6 +74,13 @@ fn mistakes_are_found_where_no_evaluation_comes() {
     found("candidate.version.matches('^3[')", "regex");
     found("cluster.members.size( > 1", "");
     found("window.foo()", "foo");
+    found("true || change.leavng.name == 'x'", "there is no field `leavng`");
+    found("true || change.?leavng.hasValue()", "there is no field `leavng`");
+    found("true || change.labels.count > 3", "a text is compared with a number");
+    found("true || time > '2027-01-04'", "a timestamp is compared with a text");
+    found("true || time + 5 > time", "a timestamp and a number cannot be combined");
+    found("true || time > timestamp('2027-01-04')", "'timestamp'");
+    found("true || time.getHours('Europe/Berlim') > 8", "unknown time zone Europe/Berlim");
 }
 
 #[test]

@@ -1,0 +1,230 @@
+//! The facts of a call as one document, for rules in CEL and in Rego. What is not known is absent, so that no rule
+//! judges a made-up value.
+
+use runner_plugin::change::{self, Change, Labels, Participant};
+use runner_plugin::prelude::*;
+use serde::Serialize;
+
+mod example;
+
+/// The most samples that rules see: ten seconds at the usual interval. Rules that compare each sample with all others
+/// stay quick with that.
+const MAX_SAMPLES: u32 = 200;
+
+/// Everything that a rule can name.
+#[derive(Debug, Serialize)]
+pub struct Facts {
+    cluster: ClusterFacts,
+    /// The time, in milliseconds since 1970 (UTC).
+    pub now: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    change: Option<ChangeFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    newcomer: Option<NewcomerFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    candidate: Option<MemberFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    window: Option<Vec<SampleFacts>>,
+}
+
+/// The cluster that is joined.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ClusterFacts {
+    id: String,
+    members: Vec<MemberFacts>,
+    /// How many voters must agree.
+    quorum: i64,
+    /// How many more voters may be lost before the cluster stops.
+    fault_tolerance: i64,
+}
+
+/// A member of the cluster.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct MemberFacts {
+    id: String,
+    name: String,
+    /// `voter` or `learner`.
+    role: String,
+    started: bool,
+    leader: bool,
+    reachable: bool,
+    peer_urls: Vec<String>,
+    client_urls: Vec<String>,
+    labels: Labels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<String>,
+    /// In bytes, like the next one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    db_size: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    db_size_in_use: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    raft_index: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    raft_applied_index: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    raft_term: Option<i64>,
+    /// How long its status request took, in microseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    round_trip_us: Option<i64>,
+    /// Its errors and alarms.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problems: Option<Vec<String>>,
+}
+
+/// The member that wants to join.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct NewcomerFacts {
+    name: String,
+    peer_urls: Vec<String>,
+    client_urls: Vec<String>,
+    labels: Labels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<String>,
+}
+
+/// A sample of the learner's progress.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct SampleFacts {
+    /// When it was taken, in milliseconds since 1970 (UTC).
+    at: i64,
+    leader_index: i64,
+    applied_index: i64,
+    /// How many entries the learner was behind.
+    lag: i64,
+    /// The leader's member id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leader: Option<String>,
+    term: i64,
+    reachable: bool,
+}
+
+/// The change of the members.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ChangeFacts {
+    operation: String,
+    run: String,
+    initiator: String,
+    labels: Labels,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    joining: Option<ParticipantFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    leaving: Option<ParticipantFacts>,
+    leaving_is_lost: bool,
+    voters_after: Vec<ParticipantFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    override_reason: Option<String>,
+}
+
+/// A member that is in the cluster before or after the change.
+#[derive(Debug, Serialize)]
+struct ParticipantFacts {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
+    name: String,
+    labels: Labels,
+}
+
+impl Facts {
+    /// Reads the facts for a check.
+    pub fn for_check(cluster: &Cluster, newcomer: &Newcomer) -> Self {
+        let facts = Self::read_common(cluster);
+        let joining = facts.change.as_ref().map(|change| change.joining.as_ref());
+        // The contract passes a newcomer even in a removal.
+        let is_removal = matches!(joining, Some(None));
+        let newcomer = (!is_removal).then(|| NewcomerFacts {
+            name: newcomer.name(),
+            peer_urls: newcomer.peer_urls(),
+            client_urls: newcomer.client_urls(),
+            labels: joining.flatten().map(|joining| joining.labels.clone()).unwrap_or_default(),
+            version: newcomer.version(),
+        });
+        Self { newcomer, ..facts }
+    }
+
+    /// Reads the facts for a promotion.
+    pub fn for_promotion(cluster: &Cluster, candidate: &Member, window: &Samples) -> Self {
+        let read_sample = |sample: Sample<'_>| SampleFacts {
+            at: to_int(sample.at_ms()),
+            leader_index: to_int(sample.leader_index()),
+            applied_index: to_int(sample.applied_index()),
+            lag: to_int(sample.lag()),
+            leader: sample.leader(),
+            term: to_int(sample.term()),
+            reachable: sample.is_reachable(),
+        };
+        let oldest = window.len().saturating_sub(MAX_SAMPLES);
+        let window = Some(window.iter().skip(oldest as usize).map(read_sample).collect());
+        Self { candidate: Some(read_member(candidate)), window, ..Self::read_common(cluster) }
+    }
+
+    fn read_common(cluster: &Cluster) -> Self {
+        let cluster = ClusterFacts {
+            id: cluster.id(),
+            members: cluster.members().iter().map(read_member).collect(),
+            quorum: cluster.quorum().into(),
+            fault_tolerance: cluster.fault_tolerance().into(),
+        };
+        let change = change::current().map(ChangeFacts::from);
+        Self { cluster, now: to_int(clock::now_ms()), change, newcomer: None, candidate: None, window: None }
+    }
+}
+
+impl From<Change> for ChangeFacts {
+    fn from(change: Change) -> Self {
+        Self {
+            operation: change.operation,
+            run: change.run,
+            initiator: change.initiator,
+            labels: change.labels,
+            joining: change.joining.map(Into::into),
+            leaving: change.leaving.map(Into::into),
+            leaving_is_lost: change.leaving_is_lost,
+            voters_after: change.voters_after.into_iter().map(Into::into).collect(),
+            override_reason: change.override_reason,
+        }
+    }
+}
+
+impl From<Participant> for ParticipantFacts {
+    fn from(Participant { id, name, labels }: Participant) -> Self {
+        Self { id, name, labels }
+    }
+}
+
+fn read_member(member: &Member) -> MemberFacts {
+    let role = match member.role() {
+        Role::Voter => "voter",
+        Role::Learner => "learner",
+        _ => "other",
+    };
+    MemberFacts {
+        id: member.id(),
+        name: member.name(),
+        role: role.to_owned(),
+        started: member.is_started(),
+        leader: member.is_leader(),
+        reachable: member.is_reachable(),
+        peer_urls: member.peer_urls(),
+        client_urls: member.client_urls(),
+        labels: member.labels(),
+        version: member.version(),
+        db_size: member.db_size().map(to_int),
+        db_size_in_use: member.db_size_in_use().map(to_int),
+        raft_index: member.raft_index().map(to_int),
+        raft_applied_index: member.raft_applied_index().map(to_int),
+        raft_term: member.raft_term().map(to_int),
+        round_trip_us: member.round_trip_us().map(i64::from),
+        problems: Some(member.problems()).filter(|problems| member.is_reachable() || !problems.is_empty()),
+    }
+}
+
+/// Numbers of etcd are unsigned, and CEL does not add those to plain ones.
+fn to_int(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,168 @@
+# runner plugin test builtin:rego plugins/rego/scenarios
+name: voters in different zones are allowed
+settings:
+  data: { zoneLabel: zone }
+  modules:
+  - |
+    package etcd
+    import data.lib.labels
+
+    deny_zones contains {"msg": msg, "code": "same-zone", "remedy": "choose another node"} if {
+      some zone in labels.values(input.change.votersAfter, data.zoneLabel)
+      count([v | some v in input.change.votersAfter; v.labels[data.zoneLabel] == zone]) > 1
+      msg := sprintf("two voters in %s", [zone])
+    }
+
+    warn contains "no ticket" if not input.change.labels.ticket
+  - |
+    package lib.labels
+    values(members, key) := {m.labels[key] | some m in members}
+change: { labels: { ticket: CHG1 } }
+cluster: { members: [{ name: cp-1, labels: { zone: a } }, { name: cp-2, labels: { zone: b } }] }
+newcomer: { name: cp-3, labels: { zone: c } }
+expect: { findings: [] }
+---
+name: two voters in one zone are refused
+settings:
+  data: { zoneLabel: zone }
+  modules:
+  - |
+    package etcd
+    import data.lib.labels
+
+    deny_zones contains {"msg": msg, "code": "same-zone", "remedy": "choose another node"} if {
+      some zone in labels.values(input.change.votersAfter, data.zoneLabel)
+      count([v | some v in input.change.votersAfter; v.labels[data.zoneLabel] == zone]) > 1
+      msg := sprintf("two voters in %s", [zone])
+    }
+
+    warn contains "no ticket" if not input.change.labels.ticket
+  - |
+    package lib.labels
+    values(members, key) := {m.labels[key] | some m in members}
+cluster: { members: [{ name: cp-1, labels: { zone: a } }, { name: cp-2, labels: { zone: b } }] }
+newcomer: { name: cp-3, labels: { zone: b } }
+expect:
+  findings:
+  - { severity: error, code: same-zone, message: two voters in b, remedy: choose another node }
+  - { severity: warning, code: rego, message: no ticket }
+---
+name: rules in the old syntax run as they are
+settings:
+  regoVersion: v0
+  modules:
+  - |
+    package main
+    violation[{"msg": msg, "details": {}}] {
+      m := input.cluster.members[_]
+      semver.compare(m.version, "3.6.0") < 0
+      regex.match("^cp-[0-9]$", m.name)
+      print("too old:", m.name)
+      msg := sprintf("%v runs %v", [m.name, m.version])
+    }
+cluster: { healthy: 3.6.1 x 2, members: [{ name: cp-3, version: 3.5.16 }] }
+expect: { findings: [{ severity: error, message: cp-3 runs 3.5.16 }], log: ["too old: cp-3"] }
+---
+name: every form of a result counts
+settings:
+  modules:
+  - |
+    package main
+    default deny_never := false
+    deny_removal if not input.newcomer
+    deny_key[msg] if msg := "as a key"
+    deny_odd contains 7
+change: { operation: remove, leaving: cp-3 }
+expect:
+  findings: [{ message: "deny_removal: true" }, { message: as a key }, { message: "deny_odd: 7" }]
+---
+name: the time is that of the call
+now: 2027-01-31T23:30:00Z
+settings:
+  modules:
+  - |
+    package main
+    berlin := [time.now_ns(), "Europe/Berlin"]
+    warn contains concat(" ", [input.time, time.weekday(berlin), json.marshal([time.date(berlin), time.clock(berlin)])])
+    warn contains json.marshal(time.date(time.add_date(time.now_ns(), 0, 1, 0)))
+    deny contains "frozen" if {
+      time.now_ns() + time.parse_duration_ns("1h30m") == time.parse_rfc3339_ns("2027-02-01T02:00:00+01:00")
+    }
+expect:
+  findings:
+  - { message: "2027-01-31T23:30:00Z Monday [[2027,2,1],[0,30,0]]" }
+  - { message: "[2027,3,3]" }
+  - { message: frozen }
+---
+name: an error in a function fails the check
+role: health-check
+settings:
+  modules: ["package main\ndeny contains \"late\" if time.clock([0, \"Mars\"])[0] > 17"]
+expect: { error: "modules[0]: line 2, column *`Mars` is not a time zone*" }
+---
+name: a learner that is behind waits
+settings:
+  modules:
+  - |
+    package main
+    wait contains {"msg": "behind", "retryAfterMs": 2000} if input.window[count(input.window) - 1].lag > 10
+    reject contains "hopeless" if input.window[_].lag > 1000
+samples: { lag: [0, 11] }
+expect: { verdict: { wait: behind } }
+---
+name: one that is close is approved
+settings:
+  modules:
+  - |
+    package main
+    wait contains {"msg": "behind", "retryAfterMs": 2000} if input.window[count(input.window) - 1].lag > 10
+    reject contains "hopeless" if input.window[_].lag > 1000
+samples: { lag: [11, 10] }
+expect: { verdict: approve }
+---
+name: a rejection comes before a wait
+settings:
+  modules:
+  - |
+    package main
+    wait contains {"msg": "behind", "retryAfterMs": 2000} if input.window[count(input.window) - 1].lag > 10
+    reject contains "hopeless" if input.window[_].lag > 1000
+samples: { lag: [2000] }
+expect: { verdict: { reject: hopeless } }
+---
+name: the old syntax is refused with a way on
+settings:
+  modules: ["package lib", "package main\n\ndeny[msg] { msg := 1 }"]
+expect: { problems: [{ path: "modules[1]", message: "line 3, column *set `regoVersion: v0`" }] }
+---
+name: an unknown function is found where no evaluation comes
+settings:
+  modules: ["package main\ndeny contains 1 if {\n  false\n  http.send({})\n}"]
+expect: { problems: [{ path: "modules[0]", message: "line 4, column *: there is no function `http.send`" }] }
+---
+name: an unsafe variable is refused
+settings:
+  modules: ["package main\ndeny contains 1 if inptu.now > 0"]
+expect: { problems: [{ path: "modules[0]", message: "line 2, column 20: *inptu*" }] }
+---
+name: a misspelt rule does not allow everything
+settings:
+  modules: ["package main\ndney contains 1"]
+expect: { problems: [{ path: modules, message: "the package `main` has none of the rules deny, *" }] }
+---
+name: nor does a misspelt package
+settings:
+  package: mian
+  modules: ["package main\ndeny contains 1"]
+expect: { problems: [{ path: package, message: "no module has this package, only main" }] }
+---
+name: rules of a second package are not left out in silence
+settings:
+  modules: ["package a\nwarn contains 1", "package b\ndeny contains 1"]
+expect: { problems: [{ path: "modules[1]", message: "*only `a` is asked*" }] }
+---
+name: data cannot hide a rule
+settings:
+  data: { main: { deny: [] } }
+  modules: ["package main\ndeny contains 1"]
+expect: { problems: [{ path: data.main.deny, message: "is also a rule of modules[0]" }] }

@@ -1,0 +1,75 @@
+#![doc = include_str!("../README.md")]
+#![cfg(target_family = "wasm")]
+
+use rule_facts::Facts;
+use runner_plugin::prelude::*;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use policy::{Policy, RuleKind};
+
+mod objection;
+mod policy;
+mod syntax;
+mod time;
+
+/// The rules.
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Rego {
+    modules: Vec<String>,
+    package: Option<String>,
+    rego_version: RegoVersion,
+    data: Map<String, Value>,
+}
+
+/// The syntax of the modules.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+enum RegoVersion {
+    V0,
+    #[default]
+    V1,
+}
+
+impl Plugin for Rego {
+    fn validate(&self) -> Vec<Problem> {
+        Policy::load(self).and_then(Policy::check).err().into_iter().collect()
+    }
+}
+
+impl HealthCheck for Rego {
+    fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
+        let mut policy = self.prepare(&Facts::for_check(cluster, newcomer))?;
+        let mut findings = Vec::new();
+        for (kind, severity) in
+            [(RuleKind::Deny, Severity::Error), (RuleKind::Violation, Severity::Error), (RuleKind::Warn, Severity::Warning)]
+        {
+            findings.extend(policy.evaluate(kind)?.into_iter().map(|objection| objection.into_finding(severity)));
+        }
+        Ok(findings)
+    }
+}
+
+impl Promotion for Rego {
+    fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
+        let mut policy = self.prepare(&Facts::for_promotion(cluster, candidate, window))?;
+        if let Some(reason) = objection::join_messages(&policy.evaluate(RuleKind::Reject)?) {
+            return Ok(Verdict::reject(reason));
+        }
+        let waits = policy.evaluate(RuleKind::Wait)?;
+        let retry_after_ms = waits.iter().filter_map(|objection| objection.retry_after_ms).max();
+        Ok(objection::join_messages(&waits).map_or(Verdict::Approve, |reason| Verdict::Wait { reason, retry_after_ms }))
+    }
+}
+
+impl Rego {
+    fn prepare(&self, facts: &Facts) -> Result<Policy> {
+        let mut policy =
+            Policy::load(self).map_err(|problem| Error::new(format!("{}: {}", problem.path, problem.message)))?;
+        policy.set_input(facts)?;
+        Ok(policy)
+    }
+}
+
+runner_plugin::export!(Rego: HealthCheck, Promotion);

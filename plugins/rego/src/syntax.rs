@@ -1,0 +1,103 @@
+//! What is read from the modules' syntax trees: the names of rules, and the functions that are called.
+
+use std::collections::BTreeSet;
+
+use regorus::unstable::{BUILTINS, Expr, Literal, Module, Query, Ref, Rule, RuleHead};
+
+use crate::time;
+
+/// Lists the names of a module's rules, without its functions.
+pub(crate) fn list_rules(module: &Module) -> impl Iterator<Item = String> {
+    let rules = module.policy.iter().map(|rule| read_head(rule)).filter(|(_, is_function)| !is_function);
+    rules.filter_map(|(path, _)| path.first().map(|name| (*name).to_owned()))
+}
+
+/// Fails at a call of a function that does not exist. The interpreter would notice it only when it comes to it.
+pub(crate) fn check_calls(modules: &[Ref<Module>]) -> anyhow::Result<()> {
+    let rules = || modules.iter().flat_map(|module| &module.policy);
+    // Imports give a function many paths, so only the last part is compared.
+    let mut defined: BTreeSet<&str> = rules().filter_map(|rule| read_head(rule).0.pop()).collect();
+    defined.extend(modules.iter().flat_map(|module| &module.imports).filter_map(|it| Some(it.r#as.as_ref()?.text())));
+    let mut pending: Vec<&Ref<Expr>> = rules().flat_map(|rule| list_rule_parts(rule)).collect();
+    while let Some(expression) = pending.pop() {
+        if let Expr::Call { fcn, span, .. } = expression.as_ref() {
+            let path = read_path(fcn);
+            let name = path.join(".");
+            let is_built_in = name == "print" || BUILTINS.contains_key(name.as_str()) || time::is_function(&name);
+            if !is_built_in && !path.last().is_some_and(|last| defined.contains(last)) {
+                return Err(span.error(&format!("there is no function `{name}`")));
+            }
+        }
+        pending.extend(list_parts(expression));
+    }
+    Ok(())
+}
+
+/// Returns a rule's path, and whether it is a function.
+fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
+    match rule {
+        Rule::Spec { head: RuleHead::Func { refr, .. }, .. } => (read_path(refr), true),
+        Rule::Spec { head: RuleHead::Compr { refr, .. } | RuleHead::Set { refr, .. }, .. } => (read_path(refr), false),
+        Rule::Default { refr, args, .. } => (read_path(refr), !args.is_empty()),
+    }
+}
+
+/// Returns the parts of `a.b["c"]`, without an index that is not a text.
+fn read_path(expression: &Expr) -> Vec<&str> {
+    match expression {
+        Expr::Var { span, .. } => vec![span.text()],
+        Expr::RefDot { refr, field, .. } => [read_path(refr), vec![field.0.text()]].concat(),
+        Expr::RefBrack { refr, index, .. } => match index.as_ref() {
+            Expr::String { span, .. } => [read_path(refr), vec![span.text()]].concat(),
+            _ => read_path(refr),
+        },
+        _ => Vec::new(),
+    }
+}
+
+fn list_rule_parts(rule: &Rule) -> Vec<&Ref<Expr>> {
+    let Rule::Spec { head, bodies, .. } = rule else { return Vec::new() };
+    let mut parts: Vec<&Ref<Expr>> = match head {
+        RuleHead::Set { refr, key, .. } => key.iter().chain([refr]).collect(),
+        RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {
+            assign.iter().map(|assign| &assign.value).chain([refr]).collect()
+        }
+    };
+    for body in bodies {
+        parts.extend(body.assign.iter().map(|assign| &assign.value));
+        parts.extend(list_query_parts(&body.query));
+    }
+    parts
+}
+
+fn list_query_parts(query: &Query) -> Vec<&Ref<Expr>> {
+    let parts = query.stmts.iter().flat_map(|statement| match &statement.literal {
+        Literal::SomeVars { .. } => Vec::new(),
+        Literal::SomeIn { collection: part, .. }
+        | Literal::Expr { expr: part, .. }
+        | Literal::NotExpr { expr: part, .. } => {
+            vec![part]
+        }
+        Literal::Every { domain, query, .. } => [vec![domain], list_query_parts(query)].concat(),
+    });
+    parts.collect()
+}
+
+fn list_parts(expression: &Expr) -> Vec<&Ref<Expr>> {
+    match expression {
+        Expr::Array { items, .. } | Expr::Set { items, .. } | Expr::Call { params: items, .. } => items.iter().collect(),
+        Expr::Object { fields, .. } => fields.iter().flat_map(|(_, key, value)| [key, value]).collect(),
+        Expr::ArrayCompr { term, query, .. } | Expr::SetCompr { term, query, .. } => {
+            [vec![term], list_query_parts(query)].concat()
+        }
+        Expr::ObjectCompr { key, value, query, .. } => [vec![key, value], list_query_parts(query)].concat(),
+        Expr::UnaryExpr { expr: part, .. } | Expr::RefDot { refr: part, .. } => vec![part],
+        Expr::RefBrack { refr: lhs, index: rhs, .. }
+        | Expr::BinExpr { lhs, rhs, .. }
+        | Expr::BoolExpr { lhs, rhs, .. }
+        | Expr::ArithExpr { lhs, rhs, .. }
+        | Expr::AssignExpr { lhs, rhs, .. } => vec![lhs, rhs],
+        Expr::Membership { key, value, collection, .. } => key.iter().chain([value, collection]).collect(),
+        _ => Vec::new(),
+    }
+}

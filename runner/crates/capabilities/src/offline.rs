@@ -1,0 +1,90 @@
+//! Checks what grants name on a machine that may not be the node, and so may lack its secrets.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::sync::{Mutex, PoisonError};
+
+use async_trait::async_trait;
+
+use crate::secrets::{self, Secrets};
+use crate::{http, refuse_http_grant};
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
+use runner_config::grants::{Grants, HttpGrant, SecretSource};
+
+/// A provider that answers no request, but checks the files of grants as a run does. What only the node needs to have
+/// is no error if it cannot be read, but a note.
+#[derive(Debug, Default)]
+pub struct OfflineProvider {
+    notes: Mutex<BTreeMap<String, Vec<String>>>,
+}
+
+impl OfflineProvider {
+    /// Returns what could not be verified when this plugin was loaded, one sentence each.
+    pub fn list_notes(&self, plugin: &str) -> Vec<String> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner).get(plugin).cloned().unwrap_or_default()
+    }
+}
+
+#[async_trait]
+impl CapabilityProvider for OfflineProvider {
+    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+        NoCapabilities.answer(plugin, grants, ask).await
+    }
+
+    async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {
+        let mut notes = Vec::new();
+        for (index, grant) in grants.http.iter().enumerate() {
+            http::check_public_parts(grant).map_err(|why| refuse_http_grant(index, &why))?;
+            match find_unreadable_identity(grant) {
+                Some(why) => notes.push(note_refusal(&refuse_http_grant(index, &why))),
+                None => drop(http::read_identity(grant).map_err(|why| refuse_http_grant(index, &why))?),
+            }
+            if let Some(source) = &grant.proxy_credentials {
+                let check = |text| http::check_login(text).map_err(|why| refuse_http_grant(index, &why));
+                notes.extend(note_secret(&format!("http[{index}].proxyCredentials"), source, check));
+            }
+        }
+        for (name, source) in &grants.secrets {
+            let check = |text| Secrets::default().keep(plugin, name, text);
+            notes.extend(note_secret(&format!("the secret {name:?}"), source, check));
+        }
+
+        // A run does not require these either: the join itself may create them.
+        if let Some(probes) = &grants.probes {
+            let keys = [("fsync", &probes.fsync), ("diskSpace", &probes.disk_space), ("certificates", &probes.certificates)];
+            for (key, paths) in keys {
+                let missing = paths.iter().filter(|path| !path.exists());
+                notes
+                    .extend(missing.map(|path| format!("not verified: probes.{key}: {} is not found here", path.display())));
+            }
+        }
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner).insert(plugin.to_owned(), notes);
+        Ok(Vec::new())
+    }
+}
+
+/// Says why the grant's client certificate or its key cannot be opened, if so.
+fn find_unreadable_identity(grant: &HttpGrant) -> Option<String> {
+    let (cert_file, key_file) = grant.cert_file.as_ref().zip(grant.key_file.as_ref())?;
+    if let Err(refused) = secrets::open_private(key_file) {
+        return Some(format!("keyFile cannot be used: {}", refused.message));
+    }
+    let is_readable = cert_file.is_file() && File::open(cert_file).is_ok();
+    (!is_readable).then(|| format!("certFile cannot be used: {} is not a file that can be read", cert_file.display()))
+}
+
+/// Returns the note about a secret, or `None` if it is here and `check` accepts it.
+fn note_secret(
+    subject: &str,
+    source: &SecretSource,
+    check: impl FnOnce(Result<String, HostError>) -> Result<String, HostError>,
+) -> Option<String> {
+    match secrets::local(source) {
+        Some(text) => check(text).err().as_ref().map(note_refusal),
+        None => Some(format!("not verified: {subject} is in Kubernetes, which is not asked")),
+    }
+}
+
+fn note_refusal(refused: &HostError) -> String {
+    format!("not verified, and a join on this machine would be refused: {}", refused.message)
+}

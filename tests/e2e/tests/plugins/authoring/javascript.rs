@@ -1,0 +1,23 @@
+//! Tests what the JavaScript SDK adds to the engine: globals, HTTP, checked arguments and stacks.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use super::{Place, done};
+
+/// Builds `tests/guests/js/sdk`. Its web APIs must give the answers that Node.js gives.
+#[test]
+fn the_sdk_behaves_as_javascript_users_expect() {
+    let guest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../guests/js/sdk");
+    let place = Place::new();
+    done(&place.runner(&["new", "sdk", "--lang", "js", "--role", "health-check", "--capability", "http"]));
+    for file in ["src/health-check.js", "src/web.js", "scenarios/health-check.yaml"] {
+        fs::copy(guest.join(file), place.path("sdk").join(file)).unwrap();
+    }
+    let script = "import { observe } from './src/web.js'; console.log(JSON.stringify(observe()));";
+    let node = Command::new("node").args(["--input-type=module", "-e", script]).current_dir(place.path("sdk")).output();
+    fs::write(place.path("sdk/src/expected.json"), done(&node.unwrap())).unwrap();
+
+    assert!(done(&place.runner(&["test", "sdk"])).contains(" 0 failed"));
+}

@@ -1,0 +1,12 @@
+//! Tests that run the policies of `docs/cookbook.md`, as they are printed, against real etcd.
+
+mod alert;
+mod commands;
+mod freeze;
+mod mistakes;
+mod page;
+mod prometheus;
+mod rego;
+mod slack;
+mod ticket;
+mod zones;
