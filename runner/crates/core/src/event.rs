@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::clock;
 use crate::cluster::MemberId;
 use crate::cluster::oracle::Forecast;
+use crate::summary::RunSummary;
 use crate::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind};
 
 /// An event. Serialised flat: `{"at": "…", "kind": "…", …}`.
@@ -256,6 +257,16 @@ pub trait EventSink: Send + Sync {
     /// Called right before [`EventKind::RunFinished`] if the run leaves the members, or this node's
     /// etcd, different from how it found them.
     fn mark_changed(&self) {}
+
+    /// Whether this receiver wants [`summarize`](Self::summarize) to be called. A summary costs requests.
+    #[doc(hidden)]
+    fn keeps_summary(&self) -> bool {
+        false
+    }
+
+    /// Receives the summary of a run, before [`EventKind::RunFinished`].
+    #[doc(hidden)]
+    fn summarize(&self, _summary: &RunSummary) {}
 }
 
 /// A receiver that discards every event.
@@ -285,6 +296,14 @@ impl<T: EventSink + ?Sized> EventSink for std::sync::Arc<T> {
 
     fn mark_changed(&self) {
         (**self).mark_changed();
+    }
+
+    fn keeps_summary(&self) -> bool {
+        (**self).keeps_summary()
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        (**self).summarize(summary);
     }
 }
 

@@ -6,9 +6,12 @@
 //! line: other crates implement the traits for those. `runner-simulated` provides a simulated world, in which only the
 //! pipeline is real.
 
+pub mod change;
 pub mod clock;
 pub mod close;
 pub mod cluster;
+pub mod decision;
+pub mod diagnosis;
 pub mod event;
 pub mod human;
 pub mod invisible;
@@ -16,6 +19,8 @@ pub mod lockable_file;
 pub mod owned;
 pub mod pipeline;
 mod problem;
+pub mod serving;
+pub mod summary;
 pub mod terms;
 pub mod text;
 pub mod user_file;
@@ -24,8 +29,9 @@ pub mod watch;
 /// Reads and makes the plans of runs. It is apart from [`pipeline`], all of which the crate
 /// `runner` exports and keeps stable.
 pub mod workflow {
+    pub use crate::pipeline::plan::continuation::{RepeatedReplacement, check_continuation, continue_replacement};
     pub use crate::pipeline::plan::workflow::{
-        Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal,
+        Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal, plan_standby,
     };
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
 }

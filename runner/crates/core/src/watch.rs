@@ -3,6 +3,7 @@
 //! [`Watcher`] says who is ready and who is lost. Each change is a run like any other, which a
 //! [`WatchHost`] executes.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::future::pending;
 use std::sync::Arc;
@@ -10,19 +11,28 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::{Cluster, Member, MemberView};
+pub use self::news::LoadNotifiers;
+pub use self::probes::{ClusterHealth, MemberHealth};
+use self::voters::Sighting;
+use crate::cluster::{Cluster, Member, MemberList, MemberView};
 use crate::human;
 use crate::pipeline::{
     Absent, Consent, Failure, Interrupt, JoinLock, JoinPlan, Look, NodeSource, Outcome, Selector, Wanted, Watcher,
 };
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
+mod news;
+mod probes;
+mod voters;
+
 /// How often the host connects anew. Connections outlive their certificates, and a new learner
 /// needs a new connection.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
-/// The same while the cluster cannot be read.
-const UNREACHABLE_RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
+/// The same while the cluster cannot be read. It doubles up to its limit: each time loads the keys, and a list may have
+/// hundreds of clusters that are away.
+const MIN_UNREACHABLE_RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
+const MAX_UNREACHABLE_RECONNECT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// How often to ask for lost voters during a promotion.
 const LOST_VOTER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -46,6 +56,8 @@ pub enum WatchEvent {
         /// Whether the cluster answered.
         is_reachable: bool,
     },
+    /// It has probed the members, which it does every few seconds, also during a run.
+    Probed(ClusterHealth),
     /// A promotion has failed, and its hints may name commands.
     PromotionFailed {
         /// Where those commands find the cluster.
@@ -78,6 +90,9 @@ pub trait WatchHost {
     /// Returns the Nodes, or `None` without Kubernetes.
     fn nodes(&self) -> Option<Arc<dyn NodeSource>>;
 
+    /// Returns the way to the notifiers that want to hear of lost voters, or `None` if none does.
+    fn voter_notifiers(&self) -> Option<LoadNotifiers>;
+
     /// Reads the certificates again. If that fails, the present client stays.
     fn reconnect(&mut self);
 
@@ -102,6 +117,9 @@ struct Controller<'a, H> {
     lost: Option<Absent>,
     /// Whether it was reported that the leader does not tell who is down.
     is_liveness_unknown: bool,
+    /// How the last promotion ended.
+    last_outcome: Option<Outcome>,
+    sighting: tokio::sync::watch::Sender<Sighting>,
 }
 
 /// Watches the cluster at these endpoints until the first signal of `stop`.
@@ -116,17 +134,37 @@ pub async fn watch<H: WatchHost>(
     stop: &Interrupt,
     report: &(dyn Fn(WatchEvent) + Sync),
 ) -> Result<(), Failure> {
+    let nothing_seen = Sighting { cluster: host.cluster(), list: MemberList::default(), obstacles: BTreeMap::new() };
+    let (sighting, sightings) = tokio::sync::watch::channel(nothing_seen);
+    let (news, untold) = tokio::sync::mpsc::unbounded_channel();
+    let follow_voters = voters::follow(sightings, endpoints.clone(), news, report);
+    let notifiers = host.voter_notifiers();
+    let notify = async move {
+        match notifiers {
+            Some(load) => Box::pin(news::deliver_all(untold, load, &say_to(report))).await,
+            None => drop(untold),
+        }
+        pending().await
+    };
+
     let mut controller = Controller {
         max_voters: settings.wanted.voters,
         watcher: Watcher::new(settings.wanted, endpoints).with_nodes(host.nodes()),
         unstarted: settings.remove_unstarted.map(Absent::new),
         lost: settings.replace_lost.map(Absent::new),
         is_liveness_unknown: false,
+        last_outcome: None,
+        sighting,
         host,
         report,
         stop,
     };
-    controller.run().await
+    tokio::select! {
+        biased;
+        ended = controller.run() => ended,
+        never = follow_voters => match never {},
+        never = notify => never,
+    }
 }
 
 impl<H: WatchHost> Controller<'_, H> {
@@ -134,6 +172,7 @@ impl<H: WatchHost> Controller<'_, H> {
         let stopped = &self.stop.undo;
         let say = say_to(self.report);
         let mut connected_at = Instant::now();
+        let mut unreachable_interval = MIN_UNREACHABLE_RECONNECT_INTERVAL;
         loop {
             let cluster = self.host.cluster();
             let lock = self.host.lock();
@@ -142,6 +181,7 @@ impl<H: WatchHost> Controller<'_, H> {
             };
             let is_reachable = !matches!(look, Look::Unreachable);
             (self.report)(WatchEvent::Looked { is_reachable });
+            self.share_sighting(cluster, &look);
 
             // The large futures are boxed, so that a cluster takes their memory only while they run.
             match look {
@@ -157,12 +197,25 @@ impl<H: WatchHost> Controller<'_, H> {
                 Look::Unreachable => {}
             }
 
-            if connected_at.elapsed() >= if is_reachable { RECONNECT_INTERVAL } else { UNREACHABLE_RECONNECT_INTERVAL } {
+            if connected_at.elapsed() >= if is_reachable { RECONNECT_INTERVAL } else { unreachable_interval } {
                 self.host.reconnect();
                 connected_at = Instant::now();
+                unreachable_interval = MAX_UNREACHABLE_RECONNECT_INTERVAL.min(2 * unreachable_interval);
+            }
+            if is_reachable {
+                unreachable_interval = MIN_UNREACHABLE_RECONNECT_INTERVAL;
             }
             stopped.run_until_cancelled(sleep(self.watcher.pause())).await;
         }
+    }
+
+    /// Tells the task that follows the voters what this look has found.
+    fn share_sighting(&self, cluster: Arc<dyn Cluster>, look: &Look) {
+        let list = self.watcher.list().clone();
+        let find =
+            |voter: &Member| (voter.id, self.watcher.find_obstacle(voter, look, self.lost.as_ref(), self.last_outcome));
+        let obstacles = list.voters().map(find).collect();
+        self.sighting.send_replace(Sighting { cluster, list, obstacles });
     }
 
     /// Tries one promotion. It is interrupted if a Node no longer allows it.
@@ -205,6 +258,7 @@ impl<H: WatchHost> Controller<'_, H> {
 
         // Whether that voter is still lost is looked at before the next try.
         self.watcher.doubt_lost();
+        self.last_outcome = Some(outcome);
         if outcome != Outcome::Joined && !interrupt.undo.is_cancelled() {
             (self.report)(WatchEvent::PromotionFailed { endpoints: self.watcher.endpoints().to_vec() });
             let delay = self.watcher.failed(learner.member.id);

@@ -3,12 +3,14 @@
 use std::fmt;
 use std::io;
 use std::net::IpAddr;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
 use futures::future::BoxFuture;
 use hyper_util::rt::TokioIo;
+use jiff::Timestamp;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -21,7 +23,7 @@ use tonic::transport::Endpoint;
 
 use super::{CONNECT_TIMEOUT, proxy};
 use runner_core::cluster::{ClusterError, Reason, Result};
-use runner_tls::{Explainer, LoadedTls};
+use runner_tls::{Explainer, LoadedTls, pem};
 
 /// Where an endpoint is and how it is reached.
 #[derive(Clone)]
@@ -29,7 +31,7 @@ pub(super) struct Target {
     host: String,
     port: u16,
     tls: Option<Tls>,
-    /// Why the last established connection ended, until a failed call reports it.
+    /// Why the last established connection ended.
     fault: Arc<Mutex<Option<Fault>>>,
 }
 
@@ -89,6 +91,10 @@ impl Target {
         Ok(Self { host, port, tls, fault: Arc::default() })
     }
 
+    pub(super) fn uses_tls(&self) -> bool {
+        self.tls.is_some()
+    }
+
     /// Returns the host and the port, as a URL has them.
     pub(super) fn authority(&self) -> String {
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
@@ -106,9 +112,10 @@ impl Target {
         Ok(Endpoint::from(uri).origin(origin).connect_with_connector_lazy(self.clone()))
     }
 
-    /// Takes the reason why the last connection ended, if it is known.
-    pub(super) fn take_fault(&self) -> Option<Fault> {
-        self.fault.lock().unwrap_or_else(PoisonError::into_inner).take()
+    /// Returns the reason why the last connection ended, if it is known. It stays, because several calls may share the
+    /// connection; a call that fails for it drops the whole target.
+    pub(super) fn find_fault(&self) -> Option<Fault> {
+        self.fault.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn set_fault(&self, fault: Fault) {
@@ -119,7 +126,7 @@ impl Target {
     pub(super) async fn connect(self) -> std::result::Result<TokioIo<Stream>, Fault> {
         // In TLS 1.3 a client learns only after the handshake that its certificate was refused. tonic would connect again and
         // again; so the refusal of the last connection ends the attempt.
-        if let Some(fault) = self.take_fault() {
+        if let Some(fault) = self.find_fault() {
             return Err(fault);
         }
         let unreachable = |message: String| Fault {
@@ -172,6 +179,14 @@ impl Stream {
             Io::Tls(stream) => stream.get_ref().0,
         };
         tcp.local_addr().ok().map(|address| address.ip())
+    }
+
+    /// Returns when the other side's own certificate expires.
+    pub(super) fn find_certificate_end(&self) -> Option<Timestamp> {
+        let Io::Tls(stream) = &self.io else { return None };
+        let certificate = stream.get_ref().1.peer_certificates()?.first()?;
+        let parsed = pem::parse(certificate, Path::new(&self.target.host)).ok()?;
+        Timestamp::from_second(parsed.validity().not_after.timestamp()).ok()
     }
 
     /// Checks the first byte that a plain-text endpoint sends: an HTTP/2 server starts with a SETTINGS frame, whose

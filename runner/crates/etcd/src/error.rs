@@ -51,11 +51,9 @@ fn from_status(status: &tonic::Status, target: &Target, endpoint: &str) -> Clust
 /// Classifies an error below gRPC: the connection failed or broke.
 fn from_transport(error: &(dyn StdError + 'static), target: &Target, endpoint: &str) -> ClusterError {
     if let Some(fault) = find::<Fault>(error) {
-        // The same fault may be stored to end the next attempt, too. It is reported now, so it is removed.
-        target.take_fault();
         return ClusterError::new(fault.reason, fault.message.clone(), endpoint);
     }
-    if let Some(fault) = target.take_fault() {
+    if let Some(fault) = target.find_fault() {
         return ClusterError::new(fault.reason, fault.message, endpoint);
     }
     ClusterError::new(Reason::ConnectionLost, format!("the connection was lost: {}", chain(error)), endpoint)

@@ -29,8 +29,10 @@ pub use snapshot::{Piece, Snapshot};
 mod connect;
 mod error;
 mod hash;
+mod kept_entries;
 mod links;
 mod lock;
+mod members;
 mod metrics;
 mod peer_port;
 mod peers;
@@ -210,19 +212,18 @@ fn late(deadline: Duration, endpoint: &str) -> ClusterError {
 
 #[async_trait]
 impl Cluster for EtcdCluster {
-    /// etcd-client asks for a list that is *not* linearizable (and 3.4 knows no other), so a linearizable read goes first: when
-    /// it returns, the endpoint has applied every membership change that was committed when we asked.
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.call(endpoint, READ_TIMEOUT, |client| async move {
-            client.kv_client().get(READ_KEY, Some(GetOptions::new().with_count_only())).await?;
-            let answer = client.cluster_client().member_list().await?;
-            Ok(MemberList {
-                cluster_id: answer.header().map_or(0, |h| h.cluster_id()),
-                members: answer.members().iter().map(member).collect(),
-            })
-        })
-        .await
-        .and_then(|list| proxy::refuse_grpc_proxy(list, endpoint))
+        self.read_confirmed_members(endpoint).await
+    }
+
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.read_local_members(endpoint).await
+    }
+
+    /// Makes a handshake of its own: a kept connection would show the certificate from before a renewal.
+    async fn certificate_end(&self, url: &str) -> Option<Timestamp> {
+        let target = Target::parse(url, self.tls.as_ref()).ok().filter(Target::uses_tls)?;
+        target.connect().await.ok()?.inner().find_certificate_end()
     }
 
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {

@@ -32,6 +32,11 @@ pub(super) fn connection(page: &str, other: MemberId) -> Option<bool> {
 pub(super) async fn page(http: &reqwest::Client, url: &str) -> Result<String> {
     let base = url.trim_end_matches('/');
     let page = if base.ends_with("/metrics") { base.to_owned() } else { format!("{base}/metrics") };
+    read_page(http, &page, url).await
+}
+
+/// Fetches a page of the listener at `url`.
+pub(super) async fn read_page(http: &reqwest::Client, page: &str, url: &str) -> Result<String> {
     let failed = |error: reqwest::Error| {
         let (reason, text) = match () {
             () if error.is_connect() => (Reason::Unreachable, "cannot connect to the metrics listener"),
@@ -41,7 +46,7 @@ pub(super) async fn page(http: &reqwest::Client, url: &str) -> Result<String> {
         };
         ClusterError::new(reason, text, url)
     };
-    let mut answer = http.get(&page).send().await.map_err(failed)?;
+    let mut answer = http.get(page).send().await.map_err(failed)?;
     if !answer.status().is_success() {
         return Err(ClusterError::new(Reason::Other, format!("the metrics listener answers {}", answer.status()), url));
     }

@@ -60,7 +60,7 @@ impl Newcomer {
         match timeout(READ_TIMEOUT, answer).await {
             Ok(Ok(answer)) => Ok(date(&answer)),
             Ok(Err(_)) if self.lacks_certificate() => Ok(None),
-            Ok(Err(_)) => Err(target.take_fault().map_or_else(|| self.closed(source, peer_url), failed)),
+            Ok(Err(_)) => Err(target.find_fault().map_or_else(|| self.closed(source, peer_url), failed)),
             Err(_) => Err(ClusterError::new(Reason::DeadlineExceeded, "the peer port does not answer", peer_url)),
         }
     }

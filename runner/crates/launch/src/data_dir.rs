@@ -10,7 +10,8 @@ use crate::wal::{self, WalError};
 use runner_core::Problem;
 use runner_core::pipeline::{DataDir, Identity};
 
-pub(super) use archive::archive;
+pub use archive::format_archive_time;
+pub(super) use archive::{archive, archive_at, find_archives};
 pub(super) use claim::{Claim, claimed};
 pub(super) use discard::discard_its;
 pub use path::resolved;
@@ -55,9 +56,13 @@ pub const MEMBER: &str = "member";
 /// renamed to [`MEMBER`]. etcd warns about a folder of this name and otherwise ignores it.
 pub const UNFINISHED: &str = "member.copy";
 
+/// The file with which a starting etcd tests its data directory (`IsDirWriteable`, client/pkg/fileutil/fileutil.go).
+#[doc(hidden)]
+pub const WRITE_TEST_FILE: &str = ".touch";
+
 /// Entries of a data directory that counts as empty in spite of them: the folder that mkfs leaves in the root of a
-/// disk, if etcd has a disk of its own, and a copy that was given up.
-const NOT_COUNTED: &[&str] = &["lost+found", UNFINISHED];
+/// disk, if etcd has a disk of its own, and what a copy that was given up has left.
+const NOT_COUNTED: &[&str] = &["lost+found", UNFINISHED, WRITE_TEST_FILE];
 
 /// Runs [`inspect`] outside the async runtime's threads.
 pub(super) async fn inspected(dirs: Directories) -> Result<DataDir, Problem> {

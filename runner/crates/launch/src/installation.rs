@@ -110,7 +110,7 @@ impl Installation {
         blocking(move || data_dir::archive(&directories)).await
     }
 
-    fn member(&self) -> &MemberConfig {
+    pub(crate) fn member(&self) -> &MemberConfig {
         match self {
             Self::Process(launcher) => &launcher.config().member,
             Self::StaticPod(launcher) => &launcher.config().member,

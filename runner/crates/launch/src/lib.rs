@@ -13,7 +13,7 @@ pub use config::{
     ExternalConfig, KUBELET_CONFIG, MANIFESTS_DIR, MemberConfig, MemberTls, ProcessConfig, StaticPodConfig, SystemdConfig,
     UNIT_DIR,
 };
-pub use data_dir::{MEMBER, UNFINISHED, ensure, free_space, resolved};
+pub use data_dir::{MEMBER, UNFINISHED, WRITE_TEST_FILE, ensure, free_space, resolved};
 pub use external::{Announce, ExternalLauncher};
 pub use flags::{has_flag, has_gate};
 pub use ignored_settings::etcd_file_hint;
@@ -30,6 +30,8 @@ pub use url::{listens_here, source_toward};
 pub use version::EtcdVersion;
 
 pub mod kubeadm;
+#[doc(hidden)]
+pub mod recovery;
 pub mod wal;
 
 mod config;

@@ -21,6 +21,8 @@ const TAIL: u64 = 64 * 1024;
 /// The number of characters to which a line is shortened.
 const WIDTH: usize = 400;
 
+const REMOVED: &str = "the member was removed from the cluster";
+
 /// What etcd logs when it cannot continue, and what it means. Each text is a part of a line, from the sources of etcd
 /// 3.4 to 3.7.
 const MEANINGS: &[(&str, &str)] = &[
@@ -40,8 +42,8 @@ const MEANINGS: &[(&str, &str)] = &[
         "has already been bootstrapped",
         "this member has run before, according to the cluster, but its data directory was empty",
     ),
-    ("permanently removed from the cluster", "the member was removed from the cluster"),
-    ("membership: ID removed", "the member was removed from the cluster"),
+    ("permanently removed from the cluster", REMOVED),
+    ("membership: ID removed", REMOVED),
     (
         "too many learner members in cluster",
         "the cluster has as many learners as this etcd allows (--max-learners, one by default)",
@@ -124,6 +126,12 @@ pub(super) fn meaning(lines: &[String]) -> Option<&'static str> {
     let grave = |line: &&String| ["fatal", "panic", "error"].iter().any(|level| line.starts_with(level));
     // Errors are searched first: a warning may be about a problem that has gone away.
     lines.iter().rev().filter(grave).find_map(told).or_else(|| lines.iter().rev().find_map(told))
+}
+
+/// Returns the meaning of a removal, if a line tells of one. etcd logs several lines for each other member after it.
+pub(super) fn find_removal(lines: &[String]) -> Option<&'static str> {
+    let is_logged = |part: &str| lines.iter().any(|line| line.contains(part));
+    MEANINGS.iter().find(|(part, meaning)| *meaning == REMOVED && is_logged(part)).map(|_| REMOVED)
 }
 
 /// Returns the end of the file, at most 64 KiB.

@@ -19,6 +19,11 @@ pub(super) fn line(name: &str, identity: Option<&Identity>) -> String {
     }
 }
 
+/// Returns the text of a file that runner has written, marked as this member's.
+pub(super) fn replace(text: &str, name: &str, identity: Option<&Identity>) -> String {
+    format!("{}\n{}", line(name, identity), text.split_once('\n').map_or("", |(_, rest)| rest))
+}
+
 /// Returns the member for which a file with this text was written. `None` if the first line has no ids: the file is
 /// then the first member's, one of runner 0.1.0, or not runner's.
 pub(super) fn identity(text: &str) -> Option<Identity> {

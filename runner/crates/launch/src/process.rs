@@ -168,7 +168,8 @@ impl ProcessLauncher {
     /// signal ended the process.
     fn last_words(&self) -> Vec<String> {
         let mut words = log::tail(&self.config.log_file, LAST_WORDS);
-        if let Some(meaning) = log::meaning(&words) {
+        let removal = || log::find_removal(&log::tail(&self.config.log_file, usize::MAX));
+        if let Some(meaning) = log::meaning(&words).or_else(removal) {
             words.push(format!("{meaning} (its log: {})", self.config.log_file.display()));
         } else if let Some(signal) = self.reap().and_then(|status| status.signal()) {
             let why = if signal == 9 { "; the kernel does that when memory runs out" } else { "" };

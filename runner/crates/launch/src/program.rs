@@ -25,6 +25,9 @@ impl EtcdProgram {
             let folders = env::var_os("PATH").unwrap_or_default();
             let found = env::split_paths(&folders).map(|folder| folder.join(etcd)).find(|path| path.is_file());
             found.unwrap_or_else(|| etcd.to_owned())
+        } else if etcd.starts_with("/proc") {
+            // The link to a container's root reads as `/`: resolved, it would lead to the node's own files.
+            etcd.to_owned()
         } else {
             data_dir::normal(etcd)
         };
@@ -80,4 +83,15 @@ fn probe(path: &Path, known: Option<&KnownVersion>) -> Result<EtcdVersion, Probl
         known.write(path, &before, &version);
     }
     Ok(version)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_in_a_container_keeps_its_path() {
+        let path = Path::new("/proc/self/root/bin/sh");
+        assert_eq!(EtcdProgram::new(path).path(), path);
+    }
 }

@@ -3,9 +3,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use runner_core::change::Occasion;
 use runner_core::cluster::Cluster;
 use runner_core::pipeline::{Conclusion, Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Operation, Outcome};
-use runner_core::watch::{WatchEvent, WatchHost, WatchSettings, WatchedPromotion, watch};
+use runner_core::watch::{LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, watch};
 use tokio::time::sleep;
 
 use crate::world::World;
@@ -90,6 +91,11 @@ impl WatchHost for Host<'_> {
 
     fn nodes(&self) -> Option<Arc<dyn NodeSource>> {
         self.nodes.clone()
+    }
+
+    fn voter_notifiers(&self) -> Option<LoadNotifiers> {
+        let policy = self.world.policy();
+        policy.is_told(Occasion::Voters).then(|| Box::new(move || Ok(Arc::clone(&policy))) as LoadNotifiers)
     }
 
     /// A simulated cluster has no certificates.

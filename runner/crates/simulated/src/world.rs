@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use async_trait::async_trait;
 use runner_core::Problem;
+use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
@@ -81,6 +82,16 @@ pub struct Verdicts {
     pub takes: Mutex<Duration>,
     /// How often the promotion criterion was asked.
     pub asked: AtomicUsize,
+    /// When the plugins are asked and told.
+    pub triggers: Mutex<Triggers>,
+    /// What they are given besides the cluster.
+    pub input: Mutex<PolicyInput>,
+    /// The change as it was last described.
+    pub change: Mutex<Change>,
+    /// The notices that the notifier has begun to deliver.
+    pub notices: Mutex<Vec<Notice>>,
+    /// How long each such delivery takes.
+    pub delivery_time: Mutex<Duration>,
 }
 
 /// The finding of a health check after the maintenance window has closed.
@@ -175,6 +186,11 @@ impl World {
     /// The answers of the plugins.
     pub fn verdicts(&self) -> &Verdicts {
         &self.verdicts
+    }
+
+    /// Returns the same as a run gets them.
+    pub fn policy(&self) -> Arc<dyn PolicyEngine> {
+        self.verdicts.clone()
     }
 
     /// The answers of additional plugins in monitor mode.
@@ -485,6 +501,29 @@ impl PolicyEngine for Verdicts {
 
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
         assert!(matches!(events.last().map(|e| &e.kind), Some(EventKind::RunFinished { .. })));
+        vec![self.answer(())]
+    }
+
+    fn input(&self) -> PolicyInput {
+        self.input.lock().unwrap().clone()
+    }
+
+    fn set_change(&self, change: &Arc<Change>) {
+        self.change.lock().unwrap().clone_from(change);
+    }
+
+    fn is_asked_about(&self, change: ChangeKind) -> bool {
+        self.triggers.lock().unwrap().is_asked_about(change)
+    }
+
+    fn is_told(&self, occasion: Occasion) -> bool {
+        self.triggers.lock().unwrap().is_told(occasion, None)
+    }
+
+    async fn send_notice(&self, _events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
+        self.notices.lock().unwrap().push(notice.clone());
+        let delivery_time = *self.delivery_time.lock().unwrap();
+        tokio::time::sleep(delivery_time).await;
         vec![self.answer(())]
     }
 }

@@ -147,7 +147,10 @@ impl TlsError {
             Self::BadCertificate { .. } => "look at it with `openssl x509 -noout -text -in <file>`",
             Self::BadKey { .. } => "RSA, ECDSA (P-256, P-384) and Ed25519 keys in PKCS#1, SEC 1 or PKCS#8 are supported",
             Self::KeyMismatch { .. } => "give the certificate and the key that were made together",
-            Self::Expired { .. } => "renew it; on a kubeadm node: `kubeadm certs renew all` (this does not renew CAs)",
+            Self::Expired { .. } => {
+                "renew it: `runner certs renew` if runner issued it, `kubeadm certs renew all` if kubeadm did (neither \
+                 renews a CA)"
+            }
             Self::NotYetValid { .. } => "check this machine's clock",
             Self::Half { .. } => "give both --cert and --key",
             Self::BadServerName { .. } => "give a host name or an address that the endpoint's certificate names",

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::sign::CertifiedKey;
 
+use client_certificate::ClientCertificate;
 use diagnosis::DiagnosingVerifier;
 pub use error::TlsError;
 pub use explain::Explainer;
@@ -21,6 +22,7 @@ pub use verifier::build_verifier;
 pub mod pem;
 pub mod pki;
 
+mod client_certificate;
 mod diagnosis;
 mod error;
 mod explain;
@@ -124,7 +126,8 @@ impl ClientTls {
                 explainer =
                     explainer.with_client_certificate(cert_path, pem::trusted(&chain, &ca)).with_flaws_of(&chain, &ca);
                 // Not `with_client_auth_cert`: it refuses certificates of version 1, which etcd accepts.
-                builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key))))
+                let certificate = ClientCertificate::new(cert_path, key_path, CertifiedKey::new(chain, key));
+                builder.with_client_cert_resolver(Arc::new(certificate))
             }
         };
         // gRPC servers written in Go refuse connections that did not agree on HTTP/2 in the TLS handshake.

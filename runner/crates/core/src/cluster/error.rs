@@ -170,7 +170,8 @@ impl Reason {
 pub fn advice(reason: Reason) -> Option<&'static str> {
     Some(match reason {
         Reason::Unreachable | Reason::DeadlineExceeded | Reason::ConnectionLost => {
-            "check that the endpoint is correct, that etcd runs there and that no firewall blocks it"
+            "check that the endpoint is correct, that etcd runs there and that no firewall blocks it; an etcd that was started \
+             without a quorum answers no client either"
         }
         Reason::Tls => {
             "check --cacert, --cert and --key: the CA must be the one that signed the members' server certificates"
@@ -180,8 +181,8 @@ pub fn advice(reason: Reason) -> Option<&'static str> {
              certificate whose common name is one"
         }
         Reason::NoLeader | Reason::RequestTimedOut => {
-            "the cluster may have lost its quorum: bring voters back first (`runner start` on their nodes); if a majority is permanently \
-             lost, see `runner start --help`"
+            "the cluster may have lost its quorum: bring voters back first (`runner start` on their nodes); `runner status` \
+             shows which are missing, and what to do if they are gone for good"
         }
         Reason::NoSpace => "compact and defragment the database, then disarm the alarm: `etcdctl alarm disarm`",
         Reason::Corrupt => {

@@ -17,7 +17,7 @@ mod error;
 mod member;
 mod progress;
 pub mod remedy;
-mod split;
+pub(crate) mod split;
 mod status;
 mod version;
 mod view;
@@ -32,6 +32,17 @@ pub trait Cluster: Send + Sync {
     /// Returns the linearizable member list. A learner refuses the call. (etcd 3.4 returns the endpoint's own view; the
     /// real implementation makes it linearizable with a read first.)
     async fn member_list(&self, endpoint: &str) -> Result<MemberList>;
+
+    /// Returns the member list as the endpoint knows it. Needs no quorum, so the list may be outdated. A learner refuses
+    /// the call. By default this is the linearizable list.
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.member_list(endpoint).await
+    }
+
+    /// Returns when the certificate that is served at this client or peer URL expires, if that is known.
+    async fn certificate_end(&self, _url: &str) -> Option<Timestamp> {
+        None
+    }
 
     /// Returns the endpoint's own status. Needs no quorum, and learners answer too.
     async fn status(&self, endpoint: &str) -> Result<MemberStatus>;

@@ -8,17 +8,17 @@ use std::collections::BTreeSet;
 use super::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason};
 
 /// A member list, and where it was read.
-pub(super) struct Reference {
-    pub(super) list: MemberList,
-    pub(super) endpoint: String,
+pub(crate) struct Reference {
+    pub(crate) list: MemberList,
+    pub(crate) endpoint: String,
     /// The leader that this endpoint named.
-    pub(super) leader: Option<MemberId>,
+    pub(crate) leader: Option<MemberId>,
 }
 
 impl Reference {
     /// Returns an error if the member with this status belongs to another cluster that works.
     /// Sends no request if it is listed and follows the same leader.
-    pub(super) async fn detect_split(
+    pub(crate) async fn detect_split(
         &self,
         cluster: &dyn Cluster,
         endpoint: &str,

@@ -37,7 +37,7 @@ pub(super) enum Presence {
 
 /// The members that nobody runs, and for how long.
 pub struct Absent {
-    after: Duration,
+    pub(super) after: Duration,
     looked: Option<(Instant, Moment)>,
     silent: BTreeMap<MemberId, Duration>,
     /// What the last look found.
@@ -114,7 +114,7 @@ impl Absent {
                 "has stopped answering, and is not replaced, as this machine does not reach most other peer ports either"
             }
             Presence::Absent => {
-                return format!("has stopped answering, and counts as lost after {}", crate::human::duration(self.after));
+                return format!("has stopped answering, and may be replaced after {}", crate::human::duration(self.after));
             }
         };
         text.to_owned()
@@ -249,7 +249,7 @@ async fn reaches_most(cluster: &dyn Cluster, list: &MemberList, except: MemberId
 }
 
 /// Returns the member's status, if it answers clients.
-async fn ask_status(cluster: &dyn Cluster, member: &Member) -> Option<MemberStatus> {
+pub(crate) async fn ask_status(cluster: &dyn Cluster, member: &Member) -> Option<MemberStatus> {
     let asked = join_all(member.client_urls.iter().map(|url| cluster.status(url))).await;
     asked.into_iter().flatten().find(|status| status.member_id == member.id)
 }

@@ -10,6 +10,7 @@ use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{AlarmKind, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum};
+use crate::diagnosis::is_local;
 use crate::human;
 use crate::terms::{Severity, StaleLearner};
 
@@ -147,7 +148,7 @@ fn silent_voters(view: &View) -> String {
     // On a cluster of one machine, such a URL is right.
     let elsewhere = view.voters().any(|m| m.member.peer_urls.iter().any(|url| !leads_here(url)));
     let why = |m: &MemberView| match &m.status {
-        Err(error) if elsewhere && leads_here(&error.endpoint) => {
+        Err(error) if elsewhere && is_local(&error.endpoint) => {
             format!("{error}, which is this machine; the member advertises no other URL (--advertise-client-urls)")
         }
         _ => m.describe_fault(),
@@ -172,10 +173,15 @@ fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
             view.quorum(),
             silent_voters(view)
         );
-        findings.push(with_remedy(
-            finding(Severity::Error, "no-quorum", text),
-            "bring voters back first: a cluster without quorum accepts no change",
-        ));
+        // The member list was read with a quorum, so voters that do not answer may well work.
+        let remedy = match view.voters().any(|m| m.status.is_err()) {
+            true => {
+                "if they run, and only this machine cannot reach them, add a URL that leads to each to --endpoints; otherwise bring \
+                 voters back first; `runner status` tells which it is"
+            }
+            false => "bring voters back first: a cluster without quorum accepts no change",
+        };
+        findings.push(with_remedy(finding(Severity::Error, "no-quorum", text), remedy));
     } else if healthy < voters {
         let text = format!("{healthy} of {voters} voters are healthy; not healthy: {}", silent_voters(view));
         findings.push(finding(Severity::Warning, "voter-silent", text));
@@ -294,7 +300,7 @@ fn can_defragment(view: &View) -> bool {
 }
 
 /// `replaced` is a member that is still in the cluster, although the view may lack it.
-fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) {
+pub(crate) fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) {
     for alarm in &view.alarms {
         let label = match view.get(alarm.member) {
             Some(member) => member.member.label(),

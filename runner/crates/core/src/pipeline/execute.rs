@@ -1,12 +1,13 @@
 //! Begins a run, lets its workflow do the work, and closes it.
 
+use super::describe::describe_plan;
 use super::journal::{Journal, Record};
 use super::outcome::Conclusion;
 use super::plan::workflow::Workflow;
 use super::run::{Interrupt, Run, journal_failure};
 use super::step::{begin, finish};
 use super::workflows::{Ending, describe_end, join, promote, remove};
-use super::{JoinPlan, Services, steps};
+use super::{JoinPlan, Services, steps, summary};
 use crate::event::{Event, EventKind};
 use crate::terms::{RunKind, Step};
 
@@ -53,6 +54,7 @@ pub async fn execute(
         (Operation::Rollback, _) => RunKind::Rollback,
     };
     run.emit(EventKind::RunStarted { run: run.plan.run.clone(), operation: kind, member: run.plan.name.clone() });
+    describe_plan(&mut run);
 
     let ending = match (begun, workflow, operation) {
         (Err(error), ..) => Ending::without_change(journal_failure(&error)),
@@ -63,11 +65,11 @@ pub async fn execute(
         (Ok(()), Workflow::Promote { initiator, .. }, _) => promote::run(&mut run, initiator, &interrupt).await,
         (Ok(()), Workflow::Remove { member, condition }, _) => remove::run(&mut run, &member, condition, &interrupt).await,
     };
-    close(run, ending).await
+    close(run, ending, &interrupt).await
 }
 
 /// Writes the end to the journal, and tells everybody.
-async fn close(mut run: Run, ending: Ending) -> Conclusion {
+async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusion {
     let Ending { conclusion, is_changed, stays_open } = ending;
     if !stays_open && let Err(failure) = run.record(Record::Finished { outcome: conclusion.outcome }) {
         tracing::warn!("{}", failure.message);
@@ -79,6 +81,7 @@ async fn close(mut run: Run, ending: Ending) -> Conclusion {
         steps::announce(&mut run, &finished).await;
     }
     finish(&mut run, Step::Announce, began, String::new());
+    summary::report(&mut run, interrupt).await;
 
     if is_changed && !run.checks.is_redundant {
         run.services.sink.mark_changed();

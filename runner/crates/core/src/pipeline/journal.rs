@@ -356,6 +356,18 @@ impl JournalState {
         Some(Identity { cluster_id: before.cluster_id, member_id: self.member()? })
     }
 
+    /// Returns the members before the run's first change, or `None` if no add was intended.
+    #[doc(hidden)]
+    pub fn members_at_start(&self) -> Option<MemberList> {
+        let mut list = self.before.as_ref()?.0.clone();
+        let replaced = self.begun.as_ref().and_then(|(plan, _)| plan.replaces.as_ref());
+        // A member that leaves first is gone by the time of the add.
+        if let Some(old) = replaced.filter(|old| list.get(old.member.id).is_none()) {
+            list.members.push(old.member.clone());
+        }
+        Some(list)
+    }
+
     /// Returns the member that this run works on, whether it was added or taken over.
     pub fn member(&self) -> Option<MemberId> {
         self.added.or(self.adopted)

@@ -59,7 +59,9 @@ pub async fn read_membership(
                         "{url} belongs to cluster {:x}, but this node's member to cluster {:x}",
                         list.cluster_id, member.cluster_id
                     );
-                    return Err(Failure::new(Outcome::CheckRefused, text).hint("correct --endpoints"));
+                    return Err(Failure::new(Outcome::CheckRefused, text).hint(
+                        "correct --endpoints; if that cluster was recovered from a snapshot of this one, add --after-recovery",
+                    ));
                 }
                 Err(error) if is_sufficient(url) => errors.push(error),
                 Ok(_) | Err(_) => {}
@@ -89,7 +91,8 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     if let (Some((with, _)), Some((without, _))) = (find(true), find(false)) {
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
         return Err(Failure::new(Outcome::CheckRefused, text)
-            .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first"));
+            .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first")
+            .hint("if `runner recover` has made one of them, give that one alone as --endpoints, with --after-recovery"));
     }
     let (endpoints, mut lists): (Vec<_>, Vec<_>) = lists.into_iter().unzip();
     Ok(Membership { list: lists.swap_remove(0), endpoints })

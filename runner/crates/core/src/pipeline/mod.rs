@@ -28,6 +28,7 @@ pub use replacement::plan_replacement;
 pub use run::Interrupt;
 pub use start::{FromData, start_from_data};
 pub use waiver::Waiver;
+pub(crate) use watcher::Obstacle;
 pub use watcher::{Consent, Look, NodeMetadata, NodeSource, Selector, Wanted, Watcher};
 pub use workflows::{check_for_worker, check_only};
 
@@ -38,13 +39,14 @@ pub use crate::terms::{
 pub mod adoption;
 pub mod checks;
 
+pub(crate) mod absent;
 pub(crate) mod plan;
 pub(crate) mod replacement;
 
-mod absent;
 mod backoff;
 mod backup;
 mod claim;
+mod describe;
 mod execute;
 mod findings;
 mod forecast;
@@ -53,6 +55,7 @@ mod journal;
 mod leave;
 mod liveness;
 mod monitor;
+mod notices;
 mod outcome;
 mod own_status;
 mod peer_ports;
@@ -66,6 +69,7 @@ mod seed;
 mod start;
 mod step;
 mod steps;
+mod summary;
 mod versions;
 mod waiver;
 mod watcher;

@@ -16,6 +16,8 @@ use crate::cluster::{MemberId, View};
 pub(super) struct Monitored {
     checks: Option<(Arc<View>, Call<Vec<Finding>>)>,
     promotion: Option<Call<Verdict>>,
+    /// Until when a promotion plugin does not want to be asked.
+    due: Option<Instant>,
 }
 
 /// The plugins' answers to one question.
@@ -50,7 +52,7 @@ impl Monitored {
         candidate: MemberId,
         window: &Arc<[Sample]>,
     ) -> Duration {
-        if self.promotion.is_some() {
+        if self.promotion.is_some() || self.due.is_some_and(|due| Instant::now() < due) {
             return Duration::ZERO;
         }
         let (monitors, view, window) = (Arc::clone(monitors), Arc::clone(view), Arc::clone(window));
@@ -69,8 +71,13 @@ impl Monitored {
             self.checks = None;
             return Some(Answers::Checks(view, answers.unwrap_or_default()));
         }
-        let answers = timeout_at(until, self.promotion.as_mut()?).await.ok()?;
+        let answers = timeout_at(until, self.promotion.as_mut()?).await.ok()?.unwrap_or_default();
         self.promotion = None;
-        Some(Answers::Promotion(answers.unwrap_or_default()))
+        let pauses = answers.iter().filter_map(|answer| match &answer.result {
+            Ok(Verdict::Wait { retry_after, .. }) => *retry_after,
+            _ => None,
+        });
+        self.due = pauses.max().map(|pause| Instant::now() + pause);
+        Some(Answers::Promotion(answers))
     }
 }

@@ -79,7 +79,7 @@ impl Failure {
     }
 
     /// Creates the failure for a plugin that did not answer.
-    pub(super) fn plugin(plugin: &str, fault: &PluginFault) -> Self {
+    pub(crate) fn plugin(plugin: &str, fault: &PluginFault) -> Self {
         let mut failure = Self::new(Outcome::PluginFailed, format!("{plugin}: {}", fault.message));
         failure.hints.extend(fault.log.iter().rev().take(5).rev().map(|line| format!("{plugin} logged: {line}")));
         failure

@@ -9,6 +9,7 @@ use tokio::time::sleep;
 
 use super::Finding;
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, Result, View};
+use crate::diagnosis::find_local_peer_url;
 use crate::terms::Severity;
 use crate::{clock, human};
 
@@ -61,6 +62,12 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
         }
         _ => "check both members' peer certificates: who signed them, until when, and for which hosts",
     };
+    let wrong_urls = errors.iter().filter_map(|(voter, _)| find_local_peer_url(voter));
+    let mut remedies: Vec<_> =
+        wrong_urls.map(|cause| format!("{}: {}", cause.message, cause.next_steps.join("; "))).collect();
+    if remedies.len() < errors.len() {
+        remedies.push(remedy.to_owned());
+    }
     let each: Vec<_> = errors.iter().map(|(voter, error)| format!("{}: {error}", voter.member.label())).collect();
     let (severity, who) = match errors.len() == answers.len() {
         true => {
@@ -75,7 +82,7 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
         severity,
         code: "peer-port-refuses".to_owned(),
         message: format!("{who}: {}", each.join("; ")),
-        remedy: Some(remedy.to_owned()),
+        remedy: Some(remedies.join("; ")),
         member: None,
     })
 }

@@ -8,6 +8,7 @@ use super::Newcomer;
 use crate::cluster::Member;
 use crate::terms::{OnApprovalTimeout, Seed, SilentLearner, StaleLearner};
 
+pub(crate) mod continuation;
 pub(crate) mod workflow;
 
 /// The plan of one join, as it was requested. It is kept in the journal, so that `resume` and `rollback` need no

@@ -12,7 +12,7 @@ use super::adoption::{self, Adoption};
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Services};
+use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::terms::Outcome;
@@ -80,6 +80,7 @@ impl Run {
         let settles_at = unanswered.then(|| Instant::now() + settle(&*services.launcher));
         let promotion_sent = state.promote_intended;
         let cluster = state.before.as_ref().map(|(before, _)| before.cluster_id);
+        let members_before = state.members_at_start();
 
         Self {
             endpoints: plan.endpoints.clone(),
@@ -96,7 +97,7 @@ impl Run {
             seed: SeedState::default(),
             add: AddState { settles_at, ..AddState::default() },
             member: MemberState { promotion_sent, ..MemberState::default() },
-            reports: Reports::default(),
+            reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
         }
     }
@@ -117,6 +118,11 @@ impl Run {
             Workflow::Join { .. } => failure.hint(hint),
             Workflow::Promote { .. } | Workflow::Remove { .. } => failure,
         }
+    }
+
+    /// Returns the enforced plugins, and those in monitor mode if there are any.
+    pub(super) fn engines(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
+        std::iter::once(&self.services.policy).chain(&self.services.monitors)
     }
 
     /// Notes that an add had no answer, so that it may still take effect for some time.
@@ -171,12 +177,13 @@ impl Run {
         self.endpoints = view.endpoints();
         self.view = Some(Arc::clone(&view));
         self.remember(&view.list());
+        self.reports.members_before.get_or_insert_with(|| view.list());
         Ok(view)
     }
 
     /// Returns every endpoint that may lead to the cluster: those at which it last answered, those that were given, and
     /// the client URLs of the voters in the journal.
-    fn known(&self) -> Vec<String> {
+    pub(super) fn known(&self) -> Vec<String> {
         let mut known = self.endpoints.clone();
         for url in self.plan.endpoints.iter().chain(self.journal.state().endpoints()) {
             if !known.contains(url) {

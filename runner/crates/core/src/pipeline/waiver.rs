@@ -25,7 +25,7 @@ pub struct Waiver {
 
 impl Waiver {
     /// Whether the waiver is about this finding, expired or not.
-    pub(super) fn covers(&self, finding: &Finding, list: &MemberList) -> bool {
+    pub(crate) fn covers(&self, finding: &Finding, list: &MemberList) -> bool {
         let about = |wanted: &String| {
             finding.member.as_ref().is_some_and(|member| {
                 let named = list.members.iter().find(|m| m.id.to_string() == *member).map(|m| m.name.as_str());
@@ -36,13 +36,13 @@ impl Waiver {
     }
 
     /// Whether the waiver has expired.
-    pub(super) fn expired(&self, now: Timestamp) -> bool {
+    pub(crate) fn expired(&self, now: Timestamp) -> bool {
         self.until.is_some_and(|until| now >= until)
     }
 
     /// Returns the event for an expired waiver: a warning if the waiver is still `needed`, because there is a finding
     /// that it would cover.
-    pub(super) fn expiry(&self, plugin: &str, needed: bool) -> EventKind {
+    pub(crate) fn expiry(&self, plugin: &str, needed: bool) -> EventKind {
         let until = self.until.map(|until| until.to_string()).unwrap_or_default();
         EventKind::Finding {
             source: "runner".to_owned(),

@@ -86,7 +86,7 @@ macro_rules! words {
         }
     )+ };
 }
-use words;
+pub(crate) use words;
 
 #[cfg(test)]
 mod tests {

@@ -6,6 +6,8 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use jiff::Timestamp;
+
 use super::{Directories, MEMBER, guard, look, names};
 use runner_core::Problem;
 
@@ -16,9 +18,28 @@ pub(super) const INNER_PREFIX: &str = "member.left-";
 /// it cannot leave that, as on a disk of its own. A separate log is renamed in the same way. The
 /// data directory itself stays, with its owner and the links to it. Returns the new places.
 pub(crate) fn archive(dirs: &Directories) -> Result<Vec<PathBuf>, Problem> {
+    archive_at(dirs, &format_archive_time(runner_core::clock::now()))
+}
+
+/// Returns a time as it is in the names of archives.
+pub fn format_archive_time(time: Timestamp) -> String {
+    time.strftime("%Y%m%dT%H%M%S%3fZ").to_string()
+}
+
+/// Returns the places that [`archive_at`] has filled with this `time`.
+pub(crate) fn find_archives(dirs: &Directories, time: &str) -> Vec<PathBuf> {
+    let sources = [dirs.data.clone(), dirs.data.join(MEMBER)].into_iter().chain(dirs.wal.clone());
+    sources.map(|source| name_archive(&source, time)).filter(|place| place.exists()).collect()
+}
+
+fn name_archive(path: &Path, time: &str) -> PathBuf {
+    path.with_added_extension(format!("left-{time}"))
+}
+
+/// Like [`archive`], with a given time. A repeated call continues the same archive.
+pub(crate) fn archive_at(dirs: &Directories, time: &str) -> Result<Vec<PathBuf>, Problem> {
     guard(&dirs.data)?;
-    let time = runner_core::clock::now().strftime("%Y%m%dT%H%M%S%3fZ").to_string();
-    let beside = |path: &Path| path.with_added_extension(format!("left-{time}"));
+    let beside = |path: &Path| name_archive(path, time);
     let outer = beside(&dirs.data);
     let inner = dirs.data.join(format!("{INNER_PREFIX}{time}"));
 

@@ -6,14 +6,14 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::claim::{Claim, claim};
-use super::{Directories, MEMBER, UNFINISHED, guard, look, names, some, wal_dir};
+use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, look, names, some, wal_dir};
 use crate::refuse;
 use runner_core::Problem;
 use runner_core::pipeline::{Discard, Guarded, Identity};
 
 /// The entries that etcd and runner create in a data directory: a copy that was given up, the file with which etcd tries
 /// whether it may write, and the member's data.
-const OURS: &[&str] = &[UNFINISHED, ".touch", MEMBER];
+const OURS: &[&str] = &[UNFINISHED, WRITE_TEST_FILE, MEMBER];
 
 /// Removes this member's data or moves it aside, but never another member's; see [`discard`] and [`set_aside`].
 pub(crate) fn discard_its(dirs: &Directories, whose: &Identity, how: Discard) -> Result<Guarded<Option<PathBuf>>, Problem> {

@@ -161,6 +161,12 @@ impl Folder {
         self.sync().map(|()| there)
     }
 
+    /// Removes the manifest, whoever has written it.
+    pub(super) fn remove_any(&self) -> Result<(), Problem> {
+        self.remove_file(FILE)?;
+        self.sync()
+    }
+
     fn replaced(&self, what: &str) -> Problem {
         let text = format!("another program changed {} meanwhile: it is {what}", self.manifest().display());
         refuse(text, &["find out what manages this node's etcd"])

@@ -28,6 +28,7 @@ use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 mod installed;
+mod suspension;
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;

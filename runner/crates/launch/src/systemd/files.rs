@@ -1,8 +1,8 @@
 //! The unit file and its environment file on disk: checks whether runner wrote them, writes them and removes them.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{ErrorKind, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -13,6 +13,11 @@ use crate::mark::{self, MARK};
 use crate::{data_dir, refuse};
 use runner_core::Problem;
 use runner_core::pipeline::Identity;
+
+/// systemd shows a unit's settings to every user anyway, and warns of a file that they cannot read.
+const UNIT_MODE: u32 = 0o644;
+/// An environment may hold secrets. systemd reads it as root.
+const ENVIRONMENT_MODE: u32 = 0o600;
 
 /// The paths of a unit's files.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,15 +67,16 @@ impl Paths {
     /// Writes both files, each completely or not at all.
     pub(super) fn write(&self, files: &Files) -> Result<(), Problem> {
         // The environment file comes first, because systemd does not start the unit without it.
-        place(&self.environment, &files.environment)?;
-        place(&self.unit, &files.unit)
+        place(&self.environment, &files.environment, ENVIRONMENT_MODE)?;
+        place(&self.unit, &files.unit, UNIT_MODE)
     }
 
     /// Writes those of the files that differ. The others keep their mode and their time.
     pub(super) fn update(&self, files: &Files) -> Result<(), Problem> {
-        for (path, text) in [(&self.environment, &files.environment), (&self.unit, &files.unit)] {
+        let both = [(&self.environment, &files.environment, ENVIRONMENT_MODE), (&self.unit, &files.unit, UNIT_MODE)];
+        for (path, text, mode) in both {
             if read_own(path)?.as_ref() != Some(text) {
-                place(path, text)?;
+                place(path, text, mode)?;
             }
         }
         Ok(())
@@ -120,8 +126,8 @@ fn ours(path: &Path) -> Result<Option<SystemTime>, Problem> {
     }
 }
 
-/// Writes a file with mode 0600, because an environment may hold secrets. systemd reads it as root.
-fn place(path: &Path, text: &str) -> Result<(), Problem> {
+/// Writes a file with this mode, whatever the umask.
+fn place(path: &Path, text: &str, mode: u32) -> Result<(), Problem> {
     let cannot = |e: std::io::Error| refuse(format!("cannot write {}: {e}", path.display()), &[]);
     let mut name = std::ffi::OsString::from(".");
     name.push(path.file_name().unwrap_or_default());
@@ -133,7 +139,8 @@ fn place(path: &Path, text: &str) -> Result<(), Problem> {
         _ => {}
     }
     let write = || -> std::io::Result<()> {
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&unfinished)?;
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&unfinished)?;
+        file.set_permissions(Permissions::from_mode(mode))?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
         fs::rename(&unfinished, path)?;
@@ -164,6 +171,8 @@ mod tests {
         paths.write(&files("n1")).unwrap();
         paths.write(&files("n2")).unwrap();
         assert!(paths.since().is_some());
+        let mode = |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777;
+        assert_eq!((mode(&paths.unit), mode(&paths.environment)), (0o644, 0o600));
         assert_eq!(fs::read_to_string(&paths.unit).unwrap(), format!("{MARK}n2\n"));
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
         paths.remove().unwrap();

@@ -7,7 +7,8 @@ use std::time::{Duration, SystemTime};
 use async_trait::async_trait;
 
 use super::files::Paths;
-use super::{package, systemctl, unit};
+use super::systemctl::{self, Exit};
+use super::{drop_ins, package, unit};
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
@@ -123,8 +124,16 @@ impl SystemdLauncher {
 
     /// Returns the last log lines since the unit was written, and whether their meaning is known. If it is, the last
     /// line says it.
-    async fn last_words(&self, since: SystemTime) -> (Vec<String>, bool) {
+    async fn last_words(&self, since: SystemTime, exit: Option<Exit>) -> (Vec<String>, bool) {
         let mut words = log::last(&systemctl::log(&self.unit(), since).await, LAST_WORDS);
+        // Only systemd knows why etcd did not run. Any lines of etcd are from an earlier start.
+        if words.is_empty() || matches!(exit, Some(Exit::Setup(_))) {
+            let mut lines = log::last(&systemctl::read_whole_log(&self.unit(), since).await, LAST_WORDS);
+            // A hint shows only the last few lines, and the cause comes before those about the restart.
+            let cause = lines.iter().rposition(|line| line.contains("Failed at step"));
+            lines.truncate(cause.map_or(lines.len(), |at| at + 1));
+            return (lines, false);
+        }
         let meaning = log::meaning(&words);
         if let Some(meaning) = meaning {
             words.push(format!("{meaning} (its log: journalctl -u {})", self.unit()));
@@ -155,6 +164,7 @@ impl Launcher for SystemdLauncher {
     async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
         let mut findings = host_names::check(peer_urls, client_urls, others).await;
         findings.extend(package::find_conflicts(&self.unit(), &self.config.member.data_dir).await);
+        findings.extend(drop_ins::check(&self.unit()).await);
         findings
     }
 
@@ -199,7 +209,6 @@ impl Launcher for SystemdLauncher {
             .await?;
             paths.write(&files)?;
         }
-        systemctl::reload().await?;
         systemctl::start(&self.unit()).await.map(|()| Started::Now)
     }
 
@@ -210,8 +219,7 @@ impl Launcher for SystemdLauncher {
         if self.paths()?.since().is_none() || self.others(whose).await?.is_some() {
             return Ok(false);
         }
-        systemctl::stop(&self.unit()).await?;
-        systemctl::start(&self.unit()).await?;
+        systemctl::stop_and_start(&self.unit()).await?;
         Ok(true)
     }
 
@@ -230,7 +238,7 @@ impl Launcher for SystemdLauncher {
             return Running::Yes;
         }
         let since = self.paths().ok().and_then(|paths| paths.since()).unwrap_or(SystemTime::UNIX_EPOCH);
-        let (mut words, understood) = self.last_words(since).await;
+        let (mut words, understood) = self.last_words(since, known.exit).await;
         let ended = match known.active.as_str() {
             "failed" | "inactive" => known.is_stopped(),
             // systemd may be about to start it again. If it is known why it ended, the next start will end in the same
@@ -242,7 +250,9 @@ impl Launcher for SystemdLauncher {
         }
         if !understood {
             let times = if looping { format!(" and was restarted {} times", known.restarts) } else { String::new() };
-            words.push(format!("{} is {}{times} (its log: journalctl -u {})", self.unit(), known.active, self.unit()));
+            let exit = known.exit.map(|exit| format!(": {}", exit.describe())).unwrap_or_default();
+            let unit = self.unit();
+            words.push(format!("{unit} is {}{times}{exit} (its log: journalctl -u {unit})", known.active));
         }
         Running::No { log: words }
     }

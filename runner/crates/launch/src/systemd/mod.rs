@@ -2,6 +2,7 @@
 
 pub use launcher::SystemdLauncher;
 
+mod drop_ins;
 mod edit;
 mod files;
 mod launcher;

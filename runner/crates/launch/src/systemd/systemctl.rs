@@ -2,6 +2,8 @@
 //! protocols.
 
 use std::collections::HashMap;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::process::{Output, Stdio};
 use std::time::{Duration, SystemTime};
 
@@ -16,6 +18,54 @@ const ANSWER: Duration = Duration::from_secs(30);
 /// How long stopping a unit may take: systemd itself kills it after 90 s.
 const STOP: Duration = Duration::from_secs(120);
 
+/// How long a reload may take. It runs every generator of the node, for which systemd allows 90 s.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(200);
+
+/// The exit statuses with which systemd reports that it could not set up a unit's process
+/// (systemd.exec(5), "Process Exit Codes").
+const SETUP_STATUSES: RangeInclusive<u8> = 200..=245;
+
+/// Parts of the errors of a `systemctl` that does not reach systemd or may not command it.
+const ACCESS_ERRORS: [&str; 5] = [
+    "Failed to connect to",
+    "not been booted with systemd",
+    "Access denied",
+    "Permission denied",
+    "authentication required",
+];
+
+/// How a unit's program has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Exit {
+    /// systemd could not start it, and gives this status.
+    Setup(u8),
+    /// It has ended with this status.
+    Status(u8),
+    /// This signal has ended it.
+    Signal(u8),
+}
+
+impl Exit {
+    /// Reads `ExecMainCode` and `ExecMainStatus`, which are waitid(2)'s `si_code` and `si_status`.
+    fn parse(code: &str, status: &str) -> Option<Self> {
+        let status = status.parse().ok().filter(|status| *status != 0)?;
+        match code {
+            "1" if SETUP_STATUSES.contains(&status) => Some(Self::Setup(status)),
+            "1" => Some(Self::Status(status)),
+            "2" | "3" => Some(Self::Signal(status)),
+            _ => None,
+        }
+    }
+
+    pub(super) fn describe(self) -> String {
+        match self {
+            Self::Setup(status) => format!("systemd could not start etcd (status {status})"),
+            Self::Status(status) => format!("etcd ended with status {status}"),
+            Self::Signal(signal) => format!("etcd was ended by signal {signal}"),
+        }
+    }
+}
+
 /// The state of a unit, as systemd reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Unit {
@@ -29,6 +79,8 @@ pub(crate) struct Unit {
     pub(crate) file: String,
     /// Whether it is masked, so that nothing starts it.
     pub(crate) is_masked: bool,
+    /// How its program has failed. systemd forgets this at each restart.
+    pub(super) exit: Option<Exit>,
     /// Whether a job for it is queued or running.
     has_job: bool,
 }
@@ -42,7 +94,7 @@ impl Unit {
 
 /// Returns the state of a unit. A unit that does not exist is inactive and has no file.
 pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
-    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,Job";
+    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,Job,ExecMainCode,ExecMainStatus";
     let text = systemctl(&["show", properties, unit], ANSWER).await?;
     let said: HashMap<_, _> = text.lines().filter_map(|line| line.split_once('=')).collect();
     let of = |name: &str| said.get(name).copied().unwrap_or_default().to_owned();
@@ -52,25 +104,41 @@ pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
         restarts: of("NRestarts").parse().unwrap_or(0),
         file: of("FragmentPath"),
         is_masked: of("LoadState") == "masked",
+        exit: Exit::parse(&of("ExecMainCode"), &of("ExecMainStatus")),
         has_job: !matches!(of("Job").as_str(), "" | "0"),
     })
 }
 
-/// Makes systemd reload its unit files.
-pub(super) async fn reload() -> Result<(), Problem> {
-    systemctl(&["daemon-reload"], ANSWER).await.map(drop)
+/// Returns the folders in which systemd looks for units and their drop-ins.
+pub(super) async fn list_unit_folders() -> Result<Vec<PathBuf>, Problem> {
+    let text = systemctl(&["show", "--property=UnitPath"], ANSWER).await?;
+    let folders = text.lines().find_map(|line| line.strip_prefix("UnitPath=")).unwrap_or_default();
+    Ok(folders.split_whitespace().map(PathBuf::from).collect())
 }
 
-/// Starts the unit now and at each boot. Does not wait until it is ready.
+/// Makes systemd reload its unit files.
+pub(super) async fn reload() -> Result<(), Problem> {
+    systemctl(&["daemon-reload"], RELOAD_TIMEOUT).await.map(drop)
+}
+
+/// Starts the unit from its current file, now and at each boot. Does not wait until it is ready.
 pub(super) async fn start(unit: &str) -> Result<(), Problem> {
-    systemctl(&["enable", unit], ANSWER).await?;
+    systemctl(&["enable", "--no-reload", unit], ANSWER).await?;
+    reload().await?;
     systemctl(&["start", "--no-block", unit], ANSWER).await.map(drop)
 }
 
 /// Stops the unit, waits until it has ended, and disables its start at boot.
 pub(super) async fn stop(unit: &str) -> Result<(), Problem> {
     systemctl(&["stop", unit], STOP).await?;
-    systemctl(&["disable", unit], ANSWER).await.map(drop)
+    systemctl(&["disable", "--no-reload", unit], ANSWER).await.map(drop)
+}
+
+/// Like [`restart`], but does not wait until the unit is ready, which a `Type=notify` unit is only
+/// with a quorum. The unit stays enabled throughout, so that it comes back after a power cut.
+pub(super) async fn stop_and_start(unit: &str) -> Result<(), Problem> {
+    systemctl(&["stop", unit], STOP).await?;
+    systemctl(&["start", "--no-block", unit], ANSWER).await.map(drop)
 }
 
 /// Ends the unit's program, waits until it has ended, and starts it again.
@@ -86,23 +154,19 @@ pub(super) async fn forget(unit: &str) {
 /// Returns what the unit's own program has logged since this time, oldest first, at most 100 lines. Empty if the
 /// journal cannot be read.
 pub(super) async fn log(unit: &str, since: SystemTime) -> String {
-    let since = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     let name = unit.strip_suffix(".service").unwrap_or(unit);
     // Filtered by the identifier, because the unit's log also contains systemd's own messages about the unit.
-    let arguments = [
-        "--unit",
-        unit,
-        "--identifier",
-        name,
-        "--since",
-        &format!("@{since}"),
-        "-n",
-        "100",
-        "-o",
-        "cat",
-        "--no-pager",
-        "-q",
-    ];
+    read_journal(&["--unit", unit, "--identifier", name], since).await
+}
+
+/// Like [`log`], but with systemd's own messages about the unit.
+pub(super) async fn read_whole_log(unit: &str, since: SystemTime) -> String {
+    read_journal(&["--unit", unit], since).await
+}
+
+async fn read_journal(filter: &[&str], since: SystemTime) -> String {
+    let since = format!("@{}", since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs());
+    let arguments = [filter, &["--since", &since, "-n", "100", "-o", "cat", "--no-pager", "-q"]].concat();
     match run("journalctl", &arguments, ANSWER).await {
         Ok(output) if output.status.success() => String::from_utf8_lossy(&output.stdout).into_owned(),
         _ => String::new(),
@@ -114,10 +178,18 @@ async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String, Prob
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let words = String::from_utf8_lossy(&output.stderr);
-    let why = words.trim().lines().next().unwrap_or("it gave no reason").to_owned();
-    let hint = "run as root, on a node that runs systemd: `systemctl status` shows whether it does";
-    Err(refuse(format!("`systemctl {}` failed: {why}", arguments.join(" ")), &[hint]))
+    Err(explain_failure(arguments, &String::from_utf8_lossy(&output.stderr)))
+}
+
+fn explain_failure(arguments: &[&str], stderr: &str) -> Problem {
+    let lines: Vec<_> = stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let why = if lines.is_empty() { "it gave no reason".to_owned() } else { lines.join(" ") };
+    let hint = if ACCESS_ERRORS.iter().any(|part| why.contains(part)) {
+        "run as root, on a node that runs systemd: `systemctl status` shows whether it does"
+    } else {
+        "see what systemd has logged: journalctl --boot --identifier systemd --lines 30"
+    };
+    refuse(format!("`systemctl {}` failed: {why}", arguments.join(" ")), &[hint])
 }
 
 async fn run(program: &str, arguments: &[&str], timeout: Duration) -> Result<Output, Problem> {
@@ -135,5 +207,28 @@ async fn run(program: &str, arguments: &[&str], timeout: Duration) -> Result<Out
             let text = format!("`{program} {}` did not answer within {} s", arguments.join(" "), timeout.as_secs());
             Err(refuse(text, &["see what systemd is doing: systemctl list-jobs"]))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_has_all_its_lines_and_blames_access_only_if_that_is_the_cause() {
+        let bad = explain_failure(&["start"], "Unit etcd.service has a bad unit file setting.\nSee system logs.\n");
+        assert_eq!(bad.message, "`systemctl start` failed: Unit etcd.service has a bad unit file setting. See system logs.");
+        assert!(bad.hints[0].contains("journalctl"), "{:?}", bad.hints);
+        let denied = explain_failure(&["daemon-reload"], "Failed to reload daemon: Access denied\n");
+        assert!(denied.hints[0].starts_with("run as root"), "{:?}", denied.hints);
+    }
+
+    #[test]
+    fn a_failed_set_up_is_told_from_etcds_own_end() {
+        assert_eq!(Exit::parse("1", "217"), Some(Exit::Setup(217)));
+        assert_eq!(Exit::parse("1", "2"), Some(Exit::Status(2)));
+        assert_eq!(Exit::parse("2", "9"), Some(Exit::Signal(9)));
+        assert_eq!(Exit::parse("1", "0"), None);
+        assert_eq!(Exit::parse("", ""), None);
     }
 }

@@ -11,6 +11,9 @@ use crate::{EtcdVersion, SystemdConfig, mark, refuse};
 use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
+/// What `ProtectSystem=strict` leaves writable, apart from the kernel's own file systems.
+const UNPROTECTED_FOLDERS: [&str; 4] = ["/home", "/root", "/run", "/run/user"];
+
 /// The text of a unit and of its environment file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Files {
@@ -39,7 +42,8 @@ pub(super) fn files(
     let mark = mark::line(&spec.name, spec.identity.as_ref());
     // etcd creates the log's directory beside it, and renames it.
     let log = member.directories().wal.and_then(|wal| Some(wal.parent()?.to_owned()));
-    let written: Result<Vec<_>, _> = std::iter::once(&member.data_dir).chain(&log).map(|folder| path(folder)).collect();
+    let folders = std::iter::once(&member.data_dir).chain(&log);
+    let written = folders.map(|folder| path(folder)).collect::<Result<Vec<_>, _>>()?;
     let unit = format!(
         "\
 {mark}
@@ -54,9 +58,8 @@ RequiresMountsFor={written}
 StartLimitIntervalSec=0
 
 [Service]
-# etcd reports that it is ready once it serves clients. A member that first receives a large database needs time for that.
-Type=notify
-TimeoutStartSec=infinity
+# Not `notify`: etcd is ready only with a quorum, and the node must finish booting without one.
+Type=exec
 EnvironmentFile={environment}
 ExecStart={command}
 SyslogIdentifier={unit}
@@ -66,6 +69,7 @@ LimitNOFILE=65536
 OOMScoreAdjust=-999
 NoNewPrivileges=yes
 ProtectSystem=strict
+ReadOnlyPaths={read_only}
 ReadWritePaths={written}
 ProtectKernelTunables=yes
 ProtectKernelModules=yes
@@ -75,6 +79,17 @@ RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
 RestrictNamespaces=yes
 RestrictRealtime=yes
 LockPersonality=yes
+ProtectClock=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+RestrictSUIDSGID=yes
+MemoryDenyWriteExecute=yes
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+# For data and keys that belong to another user, ports below 1024, and --memory-mlock.
+CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_NET_BIND_SERVICE CAP_IPC_LOCK
+UMask=0077
 
 [Install]
 WantedBy=multi-user.target
@@ -82,13 +97,23 @@ WantedBy=multi-user.target
         name = spec.name.replace('%', "%%"),
         environment = path(environment)?,
         command = command?.join(" "),
-        written = written?.join(" "),
+        read_only = list_read_only(&written),
+        written = written.join(" "),
         unit = config.unit,
     );
     let theirs = member.env.iter().map(|(name, value)| (name.clone(), value.as_str()));
     let lines: Result<Vec<_>, _> =
         flags::variables(&flags).chain(theirs).map(|(name, text)| variable(&name, text)).collect();
     Ok(Files { unit, environment: format!("{mark}\n{}\n", lines?.join("\n")) })
+}
+
+/// Returns the value of `ReadOnlyPaths=`. A writable folder below one of these stays writable, but a
+/// folder that is in both settings would not.
+fn list_read_only(written: &[String]) -> String {
+    let is_written = |folder: &str| written.iter().any(|other| Path::new(other) == Path::new(folder));
+    let folders = UNPROTECTED_FOLDERS.into_iter().filter(|folder| !is_written(folder));
+    // With `-`, the folder need not exist.
+    folders.map(|folder| format!("-{folder}")).collect::<Vec<_>>().join(" ")
 }
 
 /// Escapes a word of a command line, so that nothing in it is read as a specifier, a variable or a quote.
@@ -182,9 +207,8 @@ mod tests {
         StartLimitIntervalSec=0
 
         [Service]
-        # etcd reports that it is ready once it serves clients. A member that first receives a large database needs time for that.
-        Type=notify
-        TimeoutStartSec=infinity
+        # Not `notify`: etcd is ready only with a quorum, and the node must finish booting without one.
+        Type=exec
         EnvironmentFile=/etc/systemd/system/etcd.env
         ExecStart=/usr/local/bin/etcd --data-dir=/var/lib/etcd --quota-backend-bytes=1
         SyslogIdentifier=etcd
@@ -194,6 +218,7 @@ mod tests {
         OOMScoreAdjust=-999
         NoNewPrivileges=yes
         ProtectSystem=strict
+        ReadOnlyPaths=-/home -/root -/run -/run/user
         ReadWritePaths=/var/lib/etcd
         ProtectKernelTunables=yes
         ProtectKernelModules=yes
@@ -203,6 +228,17 @@ mod tests {
         RestrictNamespaces=yes
         RestrictRealtime=yes
         LockPersonality=yes
+        ProtectClock=yes
+        ProtectHostname=yes
+        ProtectKernelLogs=yes
+        RestrictSUIDSGID=yes
+        MemoryDenyWriteExecute=yes
+        SystemCallArchitectures=native
+        SystemCallFilter=@system-service
+        SystemCallErrorNumber=EPERM
+        # For data and keys that belong to another user, ports below 1024, and --memory-mlock.
+        CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_NET_BIND_SERVICE CAP_IPC_LOCK
+        UMask=0077
 
         [Install]
         WantedBy=multi-user.target
@@ -244,6 +280,13 @@ mod tests {
         for setting in ["ReadWritePaths", "RequiresMountsFor"] {
             assert!(files.unit.contains(&format!("\n{setting}=/var/lib/etcd /fast/etcd\n")), "{}", files.unit);
         }
+    }
+
+    #[test]
+    fn a_folder_that_holds_the_log_is_not_read_only() {
+        let files = written("3.6.5", &["--wal-dir=/root/wal"], &[]).unwrap();
+        let settings = "\nReadOnlyPaths=-/home -/run -/run/user\nReadWritePaths=/var/lib/etcd /root\n";
+        assert!(files.unit.contains(settings), "{}", files.unit);
     }
 
     #[test]

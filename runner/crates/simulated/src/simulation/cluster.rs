@@ -84,6 +84,10 @@ impl Cluster for SimulatedCluster {
         self.caller.call(Op::MemberList, endpoint, None, answer).await
     }
 
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.caller.call(Op::MemberList, endpoint, None, |s, _| Attempt::Done(Ok(s.list()))).await
+    }
+
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {
         let asked = Instant::now();
         let answer = |s: &mut State, node| Attempt::Done(Ok(s.status(node)));

@@ -1,10 +1,12 @@
 //! The whole pipeline on the simulated cluster: whatever fails, and whenever it fails, a run ends promoted or undone.
 
 mod backups;
+mod changes;
 mod exhaustive;
 mod joins;
 mod judge;
 mod late_adds;
+mod notices;
 mod one_address;
 mod ownership;
 mod pairs;
@@ -28,4 +30,5 @@ mod unwell;
 mod watch;
 mod watch_loop;
 mod watch_nodes;
+mod watch_reports;
 mod ways_on;

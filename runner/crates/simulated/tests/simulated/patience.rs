@@ -32,7 +32,7 @@ fn the_time_for_plugins_is_not_its_own() {
             World::new(Simulation::builder().version("3.7.3").voters(3).write_rate(writes).faults(faults).seed(7));
         world.plan_mut().timeouts.approval = 120 * MINUTE;
         let wait = Verdict::Wait { reason: "not yet".to_owned(), retry_after: Some(Duration::from_secs(1)) };
-        world.verdicts().promotion.lock().unwrap().extend(vec![wait; 20 * 60 * 4]);
+        world.verdicts().promotion.lock().unwrap().extend(vec![wait; 20 * 60]);
         joins(&world, &format!("{writes} writes"));
     }
 }

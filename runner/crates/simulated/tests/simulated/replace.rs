@@ -8,7 +8,7 @@ use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind};
 
 /// A world in which the newcomer takes the place of the last of this many voters, which is running or down.
-fn replacing(version: &str, voters: usize, down: bool, faults: Faults) -> World {
+pub(crate) fn replacing(version: &str, voters: usize, down: bool, faults: Faults) -> World {
     let mut world = World::of(version, voters, faults);
     let name = world.simulation.voter(voters);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("it is there");

@@ -243,9 +243,13 @@ fn a_copy_is_made_where_it_will_be_of_use() {
         let (world, told) = chosen(cluster(version, 200, 400_000_000));
         assert_eq!((copies(&world), world.simulation.count(Op::Seed)), (1, 1), "it is made and used");
         let told = told.expect("it is told");
-        assert!(told.contains("begins with a copy of node-2's database: 381.5 MiB take about 8.0 s"), "{told}");
+        assert!(told.contains("begins with a copy of node-2's database: 381.5 MiB take at least 1.9 s"), "{told}");
     }
-    let (world, told) = chosen(cluster("3.7.3", 1_000, 400_000_000));
+    let (world, _) = chosen(cluster("3.7.3", 700, 400_000_000));
+    assert_eq!(world.simulation.count(Op::Seed), 1, "the whole log counts");
+    let (world, _) = chosen(cluster("3.7.3", 2_000, 400_000_000));
+    assert_eq!((copies(&world), world.simulation.count(Op::Seed)), (1, 0), "it is slower than hoped, and given up");
+    let (world, told) = chosen(cluster("3.7.3", 3_000, 400_000_000));
     assert_eq!(copies(&world), 0, "it would be too old");
     let told = told.expect("it is told");
     assert!(told.contains("begins without a copy: node-2's 381.5 MiB would take"), "{told}");

@@ -1,8 +1,8 @@
-//! Writes files completely or not at all, and never over others.
+//! Writes files completely or not at all.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, fchown};
 use std::path::Path;
 
 use super::PkiError;
@@ -17,6 +17,20 @@ const FOLDER: u32 = 0o755;
 /// Writes a new file with this mode, durably. Fails if the file exists, and leaves it as it is.
 pub(super) fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), PkiError> {
     write_new(path, content, mode).map_err(|source| PkiError::Write { path: path.into(), source })
+}
+
+/// Replaces a file, or the target of a link, in one durable step. Its owner and mode stay.
+pub(super) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let path = path.canonicalize()?;
+    let folder = path.parent().unwrap_or(Path::new("/"));
+    let old = fs::metadata(&path)?;
+    let mut file = tempfile::NamedTempFile::new_in(folder)?;
+    file.write_all(content)?;
+    fchown(file.as_file(), Some(old.uid()), Some(old.gid()))?;
+    file.as_file().set_permissions(old.permissions())?;
+    file.as_file().sync_all()?;
+    file.persist(&path).map_err(|e| e.error)?;
+    File::open(folder)?.sync_all()
 }
 
 fn write_new(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {

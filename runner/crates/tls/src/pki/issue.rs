@@ -15,7 +15,7 @@ use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{CertificateError, Error, RootCertStore};
 use x509_parser::extensions::ParsedExtension;
 
-use super::{PkiError, key};
+use super::{PkiError, key, serial};
 use crate::pem;
 use runner_core::clock;
 
@@ -94,6 +94,11 @@ impl Authority {
         })
     }
 
+    /// Returns the certificate that belongs to the key.
+    pub(super) fn certificate(&self) -> &CertificateDer<'static> {
+        &self.cert
+    }
+
     /// Issues a certificate for the key, as PEM. It is valid for this number of days, or as long as the CA.
     ///
     /// # Errors
@@ -105,6 +110,8 @@ impl Authority {
         if let Some(until) = self.until {
             params.not_after = params.not_after.min(rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(until));
         }
+        let serial = serial::generate(pair.public_key_raw());
+        params.serial_number = Some(serial.ok_or_else(|| failed(usage, &rcgen::Error::RingUnspecified))?);
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = self.identified;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyEncipherment];

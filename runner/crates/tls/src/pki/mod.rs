@@ -11,7 +11,7 @@
 //! Distributions may give the files other names, see [`Layout`]. Files that other tools have made
 //! can be anywhere, see [`GivenFiles`].
 //!
-//! No existing file is ever overwritten: one that fits is used, and one that does not is an error.
+//! Only a renewal overwrites a file. Otherwise one that fits is used, and one that does not is an error.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
@@ -25,6 +25,11 @@ pub use given::GivenFiles;
 use issue::{Authority, Usage};
 pub use layout::Layout;
 
+#[doc(hidden)]
+pub mod due;
+#[doc(hidden)]
+pub mod renew;
+
 mod check;
 mod error;
 mod files;
@@ -33,6 +38,8 @@ mod issue;
 mod key;
 mod layout;
 mod names;
+mod serial;
+mod served;
 
 /// A `pki` folder, such as kubeadm's `/etc/kubernetes/pki`. Holds only the path and the names of the files.
 #[derive(Clone, Debug, PartialEq, Eq)]

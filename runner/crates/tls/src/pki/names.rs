@@ -36,7 +36,7 @@ pub(super) fn check_cover(cert: &CertificateDer<'_>, path: &Path, names: &NodeNa
     Err(PkiError::NotNamed { cert: path.into(), missing, named })
 }
 
-fn address(bytes: &[u8]) -> Option<IpAddr> {
+pub(super) fn address(bytes: &[u8]) -> Option<IpAddr> {
     <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 

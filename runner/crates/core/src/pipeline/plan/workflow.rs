@@ -4,6 +4,7 @@
 //! `replaces` and `most_voters` depends on `purpose`. Only this file knows that encoding.
 
 use super::{JoinPlan, Purpose, Replaced};
+use crate::change::{ChangeKind, InitiatorKind};
 use crate::cluster::{Member, MemberView};
 use crate::pipeline::Failure;
 use crate::terms::Seed;
@@ -115,6 +116,37 @@ impl Workflow {
         matches!(self, Self::Promote { .. })
     }
 
+    /// Returns what policies call this operation.
+    pub fn change_kind(&self) -> ChangeKind {
+        match self {
+            Self::Join { replaces: Some(_), .. } | Self::Promote { replaces: Some(_), .. } => ChangeKind::Replace,
+            Self::Join { .. } => ChangeKind::Join,
+            Self::Promote { .. } => ChangeKind::Promote,
+            Self::Remove { .. } => ChangeKind::Remove,
+        }
+    }
+
+    pub(crate) fn initiator_kind(&self) -> InitiatorKind {
+        match self {
+            Self::Promote { initiator: Initiator::Watcher { .. }, .. }
+            | Self::Remove { condition: RemovalCondition::StillAbsent, .. } => InitiatorKind::Watcher,
+            _ => InitiatorKind::Operator,
+        }
+    }
+
+    /// Whether a member joins or is promoted.
+    pub(crate) fn adds_member(&self) -> bool {
+        !matches!(self, Self::Remove { .. })
+    }
+
+    /// Whether the member that leaves was chosen as down, or is a learner that makes way.
+    pub(crate) fn is_leaving_as_down(&self) -> bool {
+        match self {
+            Self::Remove { condition, .. } => *condition != RemovalCondition::Always,
+            _ => matches!(self.replacement(), Some(Replacement::First(_))),
+        }
+    }
+
     pub(crate) fn replacement(&self) -> Option<&Replacement> {
         match self {
             Self::Join { replaces, .. } | Self::Promote { replaces, .. } => replaces.as_ref(),
@@ -138,6 +170,11 @@ impl Initiator {
             Self::Watcher { max_voters } => Some(max_voters),
         }
     }
+}
+
+/// Plans the join of a member that stays a learner, from the plan of a voter's join.
+pub fn plan_standby(base: JoinPlan) -> JoinPlan {
+    JoinPlan { purpose: Purpose::Standby, ..base }
 }
 
 /// Plans the promotion of a learner, in the place of a voter that is down if one is given. `base`

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
+use crate::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
@@ -121,6 +122,29 @@ pub trait PolicyEngine: Send + Sync {
 
     /// Passes the events to all notifiers concurrently.
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>>;
+
+    /// Returns what the plugins are given besides the cluster.
+    fn input(&self) -> PolicyInput {
+        PolicyInput::default()
+    }
+
+    /// Says which change the following questions are about.
+    fn set_change(&self, _change: &Arc<Change>) {}
+
+    /// Whether some plugin may be asked about a change of this kind.
+    fn is_asked_about(&self, change: ChangeKind) -> bool {
+        change != ChangeKind::Remove
+    }
+
+    /// Whether some notifier may want to be told on this occasion.
+    fn is_told(&self, occasion: Occasion) -> bool {
+        occasion == Occasion::End
+    }
+
+    /// Passes the events so far, and then the notice, to the notifiers that want it.
+    async fn send_notice(&self, _events: &[Event], _notice: &Notice) -> Vec<Answer<()>> {
+        Vec::new()
+    }
 }
 
 impl Verdict {

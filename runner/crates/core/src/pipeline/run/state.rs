@@ -1,12 +1,16 @@
 //! What the steps of a run remember between calls, by subject. None of it outlives the process:
 //! what must is in the journal.
 
+use std::collections::BTreeMap;
+
 use tokio::time::Instant;
 
+use crate::change::Labels;
 use crate::cluster::MemberList;
 use crate::cluster::oracle::Forecast;
 use crate::event::Event;
 use crate::pipeline::monitor::Monitored;
+use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
 use crate::pipeline::seed::standstill::Standstill;
 use crate::pipeline::{Copied, DataDir, Window};
@@ -20,6 +24,10 @@ pub(in crate::pipeline) struct CheckState {
     pub is_dry_run: bool,
     /// Whether the member already is as the run wants it. No plugin is asked or told then.
     pub is_redundant: bool,
+    /// Whether they are for a worker, which brings no member.
+    pub is_for_worker: bool,
+    /// The labels of the Nodes that were asked for, by name.
+    pub node_labels: BTreeMap<String, Labels>,
 }
 
 /// The copy of a database with which the member begins.
@@ -29,6 +37,8 @@ pub(in crate::pipeline) struct SeedState {
     pub is_chosen: Option<bool>,
     /// The copy that this process has made and not used yet, and when it began to copy.
     pub copy: Option<(Copied, Instant)>,
+    /// How many entries the leader keeps for members that are behind, once it was asked.
+    pub kept_entries: Option<u64>,
     /// Why the member must be removed and added again without a copy.
     pub failure: Option<String>,
     /// Whether an unused copy was removed at the end of the run.
@@ -75,8 +85,12 @@ pub(in crate::pipeline) struct Reports {
     pub events: Vec<Event>,
     /// The open questions to plugins in monitor mode.
     pub monitored: Monitored,
+    /// What notifiers are told before the end.
+    pub notices: Notices,
     /// The last forecast that was reported.
     pub forecast: Option<Forecast>,
     /// What the undo left because it does not belong to this run: clauses that say whose it is.
     pub left_on_node: Vec<String>,
+    /// The members that the run found when it began.
+    pub members_before: Option<MemberList>,
 }

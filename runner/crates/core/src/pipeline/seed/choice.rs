@@ -5,16 +5,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::reach::{estimate_duration, find_kept_entries, suggest_kept_entries};
 use crate::cluster::{MemberId, MemberStatus, MemberView, Version, View};
 use crate::human;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Finding, Source};
 use crate::terms::{Outcome, Seed, Severity};
-
-/// How many entries a leader keeps behind its own snapshot (`DefaultSnapshotCatchUpEntries`,
-/// server/etcdserver/server.go).
-pub(in crate::pipeline) const KEPT: u64 = 5_000;
 
 /// How many entries a follower may be behind to be preferred to the leader: more than are written between two questions.
 const FOLLOWS: u64 = 200;
@@ -28,13 +25,6 @@ const PROVED: [Version; 2] = [Version { major: 3, minor: 6, patch: 4 }, Version 
 /// what it has: of 3.7.3 with 1 KiB values on two cores, the first comparison of 363 MB took 0.3 s, of 702 MB 1.7 s, and of
 /// 1.4 GB 9 s or more, and the second one of 1.4 GB 0.9 s. Clients of such a voter gave up (`cargo xtask bench`).
 pub(in crate::pipeline) const LARGEST: u64 = 512 << 20;
-
-/// The assumed rate of a copy in bytes per second, before any data has arrived: slightly less than a network of
-/// 1 Gbit/s transfers.
-const USUAL_RATE: u64 = 100_000_000;
-/// The assumed rate in bytes per second at which etcd loads its database when it starts, because it builds an index of
-/// all keys. Two busy cores were slower than this with 1 GB in 1 KiB values.
-const LOAD_RATE: u64 = 100_000_000;
 
 /// The cluster's writes are counted for this fraction (1/20) of the time that the copy is expected to take. So an entry
 /// that was written by chance counts as 20, and no more.
@@ -84,14 +74,12 @@ impl Choice {
         }
         if run.plan.seed == Seed::Always {
             let (source, _) = ready(run, view).await?;
-            return Ok(Self::Settled(read_by_all(run.services.launcher.etcd_compares(), source.db_size).map(|text| {
-                Finding {
-                    severity: Severity::Warning,
-                    code: "copy-read-by-all".to_owned(),
-                    message: text,
-                    remedy: Some("join without a copy: --seed never".to_owned()),
-                    member: None,
-                }
+            return Ok(Self::Settled(read_by_all(run, source.db_size).await.map(|text| Finding {
+                severity: Severity::Warning,
+                code: "copy-read-by-all".to_owned(),
+                message: text,
+                remedy: Some("join without a copy: --seed never".to_owned()),
+                member: None,
             })));
         }
         // If copies are not possible with this launcher or version, there is nothing to report: an operator who
@@ -129,7 +117,7 @@ impl Choice {
 impl Counting {
     async fn begin(run: &Run, view: &View) -> Result<Self, Failure> {
         let (source, takes) = ready(run, view).await?;
-        if let Some(why) = read_by_all(run.services.launcher.etcd_compares(), source.db_size) {
+        if let Some(why) = read_by_all(run, source.db_size).await {
             return Err(Failure::new(Outcome::CheckRefused, why));
         }
         if let Some(old) = run.workflow.leaving_member().filter(|_| run.services.launcher.etcd_compares())
@@ -143,22 +131,31 @@ impl Counting {
         Ok(Self { source, takes, began: Instant::now(), index })
     }
 
-    async fn end(self, run: &Run) -> Result<(bool, String), Failure> {
+    async fn end(self, run: &mut Run) -> Result<(bool, String), Failure> {
+        let kept = find_kept_entries(run).await;
         run.pause((self.takes / PART).min(LONGEST).saturating_sub(self.began.elapsed())).await?;
         match log_end(run, &self.source).await {
-            Ok(index) => Ok(weigh(&self.source, self.takes, index.saturating_sub(self.index), self.began.elapsed())),
+            Ok(index) => Ok(weigh(&self.source, self.takes, index.saturating_sub(self.index), self.began.elapsed(), kept)),
             Err(failure) if failure.outcome == Outcome::Interrupted => Err(failure),
             Err(failure) => Ok((false, format!("the member begins without a copy: {}", failure.message))),
         }
     }
 }
 
-/// Returns why clients would notice that etcd compares the data when the member starts, if they would: even the leader
-/// answers no requests while it reads all of its data for that.
-fn read_by_all(etcd_compares: bool, db_size: u64) -> Option<String> {
-    (etcd_compares && db_size > LARGEST).then(|| {
+/// Whether clients would notice etcd's own comparison at the member's start: even the leader answers no requests while it
+/// reads all of its data for that.
+pub(in crate::pipeline) fn is_initial_check_harmful(etcd_compares: bool, db_size: u64) -> bool {
+    etcd_compares && db_size > LARGEST
+}
+
+/// Returns why clients would notice the member's start, if etcd's comparison is harmful and cannot be skipped.
+async fn read_by_all(run: &Run, db_size: u64) -> Option<String> {
+    let is_harmful = is_initial_check_harmful(run.services.launcher.etcd_compares(), db_size);
+    let seeder = run.services.seeder.as_ref().filter(|_| is_harmful)?;
+    (!seeder.can_skip_initial_check().await).then(|| {
         format!(
-            "etcd compares all members' data when a member begins with a copy, and no voter answers requests while it reads {}",
+            "etcd compares all members' data when a member begins with a copy, and no voter answers requests while it reads {}; \
+             runner cannot prevent that, because the data directory's file system grants it no file leases",
             human::bytes(db_size)
         )
     })
@@ -185,39 +182,32 @@ async fn ready(run: &Run, view: &View) -> Result<(Source, Duration), Failure> {
     let source = possible(run, view, 0)?;
     let ready = run.unless_interrupted(seeder.preflight(source.db_size)).await?;
     ready.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
-    let rate = seeder.rate().unwrap_or(u64::MAX).min(USUAL_RATE);
-    let seconds = |rate: u64| source.db_size as f64 / rate as f64;
-    let takes = Duration::from_secs_f64(seconds(rate) + seconds(LOAD_RATE));
+    let takes = estimate_duration(source.db_size, seeder.rate());
     Ok((source, takes))
-}
-
-/// Estimates how many entries are written while a member loads this many bytes, if `written` entries were written in
-/// the time `counted`.
-pub(in crate::pipeline) fn while_loading(bytes: u64, written: u64, counted: Duration) -> u64 {
-    (written as f64 * bytes as f64 / LOAD_RATE as f64 / counted.as_secs_f64().max(f64::MIN_POSITIVE)) as u64
 }
 
 /// Decides whether a copy that takes this long will still be useful when it is loaded, if `written` entries were
 /// written in the time `counted`. Also returns the reason.
-fn weigh(source: &Source, takes: Duration, written: u64, counted: Duration) -> (bool, String) {
+fn weigh(source: &Source, takes: Duration, written: u64, counted: Duration, kept: u64) -> (bool, String) {
     let meanwhile = (written as f64 * takes.as_secs_f64() / counted.as_secs_f64().max(f64::MIN_POSITIVE)).ceil() as u64;
     let (name, size, takes) = (&source.name, human::bytes(source.db_size), human::duration(takes));
-    if meanwhile < KEPT / 2 {
+    if meanwhile < kept {
         let text = format!(
-            "the member begins with a copy of {name}'s database: {size} take about {takes} to copy and load, while about {meanwhile} \
-             entries are written; a leader keeps {KEPT}"
+            "the member begins with a copy of {name}'s database: {size} take at least {takes} to copy and load, while about {meanwhile} \
+             entries are written; a leader keeps {kept}"
         );
         (true, text)
     } else if written < FEW {
         let text = format!(
-            "the member begins with a copy of {name}'s database: {size} take about {takes} to copy and load; the copy is given up if the \
-             {KEPT} entries that a leader keeps do not reach back that far"
+            "the member begins with a copy of {name}'s database: {size} take at least {takes} to copy and load; the copy is given up if the \
+             {kept} entries that a leader keeps do not reach back that far"
         );
         (true, text)
     } else {
         let text = format!(
-            "the member begins without a copy: {name}'s {size} would take about {takes} to copy and load, while about {meanwhile} entries \
-             are written: more than half of the {KEPT} that a leader keeps"
+            "the member begins without a copy: {name}'s {size} would take at least {takes} to copy and load, while about {meanwhile} entries \
+             are written, and a leader keeps {kept}; {}",
+            suggest_kept_entries(meanwhile)
         );
         (false, text)
     }
@@ -383,40 +373,34 @@ pub(in crate::pipeline) mod tests {
     }
 
     #[test]
-    fn a_member_falls_behind_while_it_loads() {
-        assert_eq!(while_loading(1_000_000_000, 300, Duration::from_secs(3)), 1_000);
-        assert_eq!((while_loading(1, 0, Duration::ZERO), while_loading(0, 9, Duration::ZERO)), (0, 0));
-    }
-
-    #[test]
     fn where_etcd_compares_large_databases_are_read_by_all() {
-        assert_eq!((read_by_all(true, 512 << 20), read_by_all(false, u64::MAX)), (None, None));
-        assert!(read_by_all(true, (512 << 20) + 1).unwrap().ends_with("while it reads 512.0 MiB"));
+        assert!(!is_initial_check_harmful(true, 512 << 20) && !is_initial_check_harmful(false, u64::MAX));
+        assert!(is_initial_check_harmful(true, (512 << 20) + 1));
     }
 
     #[test]
     fn a_copy_is_made_where_the_log_reaches_back_to_it() {
         let weigh = |size: u64, seconds: u64, written: u64, ms: u64| {
             let source = Source { id: MemberId(1), name: "n1".to_owned(), endpoint: String::new(), db_size: size };
-            super::weigh(&source, Duration::from_secs(seconds), written, Duration::from_millis(ms))
+            super::weigh(&source, Duration::from_secs(seconds), written, Duration::from_millis(ms), 5_000)
         };
         let (copies, why) = weigh(1 << 30, 10, 50, 500);
         assert!(copies);
         assert_eq!(
             why,
-            "the member begins with a copy of n1's database: 1.0 GiB take about 10.0 s to copy and load, while \
+            "the member begins with a copy of n1's database: 1.0 GiB take at least 10.0 s to copy and load, while \
              about 1000 entries are written; a leader keeps 5000"
         );
         let (copies, why) = weigh(8 << 30, 80, 200, 2_000);
         assert!(!copies);
         assert_eq!(
             why,
-            "the member begins without a copy: n1's 8.0 GiB would take about 1 m 20 s to copy and load, while \
-             about 8000 entries are written: more than half of the 5000 that a leader keeps"
+            "the member begins without a copy: n1's 8.0 GiB would take at least 1 m 20 s to copy and load, while \
+             about 8000 entries are written, and a leader keeps 5000; the voters would need --snapshot-catchup-entries=20000"
         );
         let (copies, why) = weigh(8 << 30, 7_200, 9, 2_000);
         assert!(copies && why.contains("the copy is given up"), "{why}");
         assert!(!weigh(8 << 30, 7_200, 10, 2_000).0);
-        assert!(!weigh(1, 1, 2_500, 1_000).0 && weigh(1, 1, 2_499, 1_000).0 && weigh(1, 0, 9, 0).0);
+        assert!(!weigh(1, 1, 5_000, 1_000).0 && weigh(1, 1, 4_999, 1_000).0 && weigh(1, 0, 9, 0).0);
     }
 }

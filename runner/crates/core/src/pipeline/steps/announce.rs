@@ -17,17 +17,19 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let cancel = run.cancel.clone();
     let until = Instant::now() + limit;
     // Plugins in monitor mode may still be working. Nothing else waits for the run any more, so wait for them now.
-    tokio::select! {
-        biased;
-        () = cancel.cancelled() => {}
-        () = findings::tell_monitored(run, limit / 2) => {}
-    }
+    // Earlier notices that are still under way then are given up: the end matters more.
+    let earlier = tokio::time::timeout(limit / 3, std::mem::take(&mut run.reports.notices).finish());
+    let waits = async { tokio::join!(earlier, findings::tell_monitored(run, limit / 2)).0 };
+    let earlier = cancel.run_until_cancelled(waits).await.and_then(Result::ok);
     let mut events = run.reports.events.clone();
     events.push(finished.clone());
     let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
-    // If the plugins never became ready, there is none to call. The run's outcome already says so.
+    // If the plugins never became ready, there is none to call. The run's outcome already says so. An override is told to
+    // those that did.
     let told = async {
-        policy.ready().await.ok()?;
+        if policy.input().override_reason.is_none() {
+            policy.ready().await.ok()?;
+        }
         // A notifier in monitor mode is called like any other, because no notifier can influence the run.
         let (mut told, more) = tokio::join!(policy.notify(&events), async {
             match &monitors {
@@ -43,7 +45,7 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
         () = cancel.cancelled() => None,
         answers = tokio::time::timeout_at(until, told) => answers.ok().flatten(),
     };
-    for answer in answers.into_iter().flatten() {
+    for answer in earlier.into_iter().chain(answers).flatten() {
         let (verdict, reason) = match (&answer.result, answer.failure_policy) {
             (Ok(()), _) => (VerdictKind::Told, String::new()),
             (Err(fault), FailurePolicy::Ignore) => (VerdictKind::Ignored, fault.message.clone()),

@@ -7,86 +7,73 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
+use crate::change::Notice;
 use crate::cluster::{MemberId, View};
-use crate::event::EventKind;
+use crate::decision::{Round, Ruling, conclude_round};
+use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Sample, Verdict, findings};
-use crate::terms::{FailurePolicy, OnApprovalTimeout, Outcome, VerdictKind};
+use crate::pipeline::{Failure, Sample, findings, notices};
+use crate::terms::{Mode, OnApprovalTimeout, Outcome};
 
-/// The combined answer of all plugins.
-pub(super) enum Answered {
-    Approved,
-    /// Ask again after this time; zero means with the next sample.
-    Later(Duration),
-}
-
-/// The result of one round of questions.
+/// The wait for the plugins' approval.
 #[derive(Default)]
-struct Round {
-    /// The first refusal or failure, in the plugins' order.
-    failure: Option<Failure>,
-    /// The longest wait that a plugin asks for, or `None` if none does.
-    later: Option<Duration>,
+pub(super) struct Approval {
+    /// When the gate first opened.
+    opened: Option<Instant>,
+    /// Until when a plugin does not want to be asked. Nobody is asked before, as all must approve
+    /// in the same round.
+    due: Option<Instant>,
+    /// What the plugins last waited for.
     reasons: Vec<String>,
 }
 
-/// Asks every promotion plugin. `opened` is when they were first asked.
-pub(super) async fn ask(run: &mut Run, view: &Arc<View>, id: MemberId, opened: Instant) -> Result<Answered, Failure> {
-    if view.get(id).is_none() {
-        return Err(removed_by_other(id));
+impl Approval {
+    /// Whether the plugins may be asked now. Fails if they may not, and the time for their
+    /// approval is over.
+    pub(super) fn is_due(&mut self, run: &Run) -> Result<bool, Failure> {
+        self.opened.get_or_insert_with(Instant::now);
+        if self.due.is_none_or(|due| Instant::now() >= due) {
+            return Ok(true);
+        }
+        self.require_time_left(run).map(|_| false)
     }
-    let window: Arc<[Sample]> = run.member.window.to_vec().into();
-    findings::tell_monitored(run, Duration::ZERO).await;
-    let grace = match &run.services.monitors {
-        Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
-        None => Duration::ZERO,
-    };
-    let answers = run.services.policy.clone().evaluate(view, id, &window).await;
-    let mut round = Round::default();
-    for answer in answers {
-        round.take(run, answer);
-    }
-    findings::tell_monitored(run, grace).await;
-    if let Some(failure) = round.failure {
-        return Err(failure);
-    }
-    let Some(later) = round.later else { return Ok(Answered::Approved) };
-    if opened.elapsed() >= run.plan.timeouts.approval {
-        return Err(not_approved(run, &round.reasons));
-    }
-    Ok(Answered::Later(later))
-}
 
-impl Round {
-    fn take(&mut self, run: &mut Run, answer: Answer<Verdict>) {
-        let Answer { plugin, result, failure_policy, usage, .. } = answer;
-        let (verdict, reason) = match result {
-            Ok(verdict) => {
-                self.count(&plugin, &verdict);
-                verdict.word()
-            }
-            Err(fault) if failure_policy == FailurePolicy::Ignore => (VerdictKind::Ignored, fault.message),
-            Err(fault) => {
-                self.failure.get_or_insert(Failure::plugin(&plugin, &fault));
-                (VerdictKind::Failed, fault.message)
-            }
+    /// Asks every promotion plugin. Returns whether all approve.
+    pub(super) async fn ask(&mut self, run: &mut Run, view: &Arc<View>, id: MemberId) -> Result<bool, Failure> {
+        if view.get(id).is_none() {
+            return Err(removed_by_other(id));
+        }
+        describe_change(run, view).await?;
+        let window: Arc<[Sample]> = run.member.window.to_vec().into();
+        findings::tell_monitored(run, Duration::ZERO).await;
+        let grace = match &run.services.monitors {
+            Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
+            None => Duration::ZERO,
         };
-        run.emit(EventKind::PluginVerdict { plugin, verdict, would: None, reason, usage });
-    }
 
-    fn count(&mut self, plugin: &str, verdict: &Verdict) {
-        match verdict {
-            Verdict::Approve => {}
-            Verdict::Wait { reason, retry_after } => {
-                self.later = self.later.max(Some(retry_after.unwrap_or(Duration::ZERO)));
-                self.reasons.push(format!("{plugin}: {reason}"));
-            }
-            Verdict::Reject { reason } => {
-                let hint = format!("join again when that has changed; the settings of {plugin} say what it requires");
-                let failure = Failure::new(Outcome::PluginRefused, format!("{plugin}: {reason}")).hint(hint);
-                self.failure.get_or_insert(failure);
+        let answers = run.services.policy.clone().evaluate(view, id, &window).await;
+        let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();
+        rulings.iter().for_each(|ruling| findings::tell_ruling(run, ruling));
+        findings::tell_monitored(run, grace).await;
+        match conclude_round(&rulings) {
+            Round::Approved => return Ok(true),
+            Round::Refused(failure) => return Err(failure),
+            Round::Waiting { pause, reasons } => {
+                self.due = Some(Instant::now() + pause);
+                self.reasons = reasons;
             }
         }
+
+        let left_ms = u64::try_from(self.require_time_left(run)?.as_millis()).unwrap_or(u64::MAX);
+        notices::send(run, Notice::ApprovalAwaited { reason: self.reasons.join("; "), left_ms });
+        Ok(false)
+    }
+
+    /// Returns how long the run still waits for the approval. Fails if that time is over.
+    fn require_time_left(&self, run: &Run) -> Result<Duration, Failure> {
+        let waited = self.opened.map(|opened| opened.elapsed()).unwrap_or_default();
+        let left = run.plan.timeouts.approval.saturating_sub(waited);
+        if left.is_zero() { Err(not_approved(run, &self.reasons)) } else { Ok(left) }
     }
 }
 
@@ -97,7 +84,8 @@ fn not_approved(run: &Run, reasons: &[String]) -> Failure {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),
         OnApprovalTimeout::Leave => run.offer_recovery(
             Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote")),
-            "`runner resume` asks the plugins again, `runner rollback` undoes the join",
+            "`runner resume` asks the plugins again, `runner rollback` undoes the join; until then, a watcher may promote the learner \
+             under its own policy",
         ),
     }
 }

@@ -5,15 +5,19 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use super::plugin_checks;
+use crate::change::Notice;
 use crate::cluster::View;
+use crate::decision::find_refusal;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::checks::replacement;
+use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::choice::Choice;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Finding, backup, checks, findings, monitor, peer_ports, redundant, versions};
+use crate::pipeline::{Failure, Finding, backup, checks, findings, notices, peer_ports, redundant, versions};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -59,19 +63,9 @@ impl Action for Check {
         let is_redundant = redundant::is_redundant(run, &whole).await?;
         run.checks.is_redundant = is_redundant;
         let newcomer = run.plan.newcomer(version);
-        let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
         let cancel = run.cancel.clone();
-        let asked = async {
-            // A plugin that cannot be used is reported before anything is changed, whatever its mode.
-            policy.ready().await.map_err(|e| e.ends(Outcome::BadInput))?;
-            if let Some(monitors) = monitors {
-                monitors.ready().await.map_err(|e| e.ends(Outcome::BadInput))?;
-            }
-            Ok::<_, Failure>(if is_redundant { Vec::new() } else { policy.check(&view, &newcomer).await })
-        };
-        if let Some(monitors) = run.services.monitors.as_ref().filter(|_| !is_redundant) {
-            run.reports.monitored.ask_checks(monitors, &view, &newcomer);
-        }
+        describe_change(run, &whole).await?;
+        let asked = plugin_checks::ask(run, &view, &newcomer);
         let platform = run.services.platform.clone();
         let of_platform = async {
             match platform {
@@ -97,30 +91,20 @@ impl Action for Check {
                 (found.severity, found.remedy) = (Severity::Info, None);
             }
         }
-        let (mut built_in, answers) = (built_in?, answers?);
+        let mut built_in = built_in?;
+        let answers = plugin_checks::require_usable(run, answers)?;
         built_in.extend(of_platform);
         if is_redundant {
             redundant::soften(&mut built_in);
         }
         let mut counts = Counts::default();
         findings::tell_all(run, &built_in, &mut counts);
-        let mut refused = findings::refusal(Outcome::CheckRefused, "", &built_in);
-        let mut failed = None;
-        for answer in answers {
-            match findings::take(run, &view, answer, &mut counts) {
-                Ok(refusal) => refused = refused.or(refusal),
-                Err(failure) => failed = failed.or(Some(failure)),
-            }
-        }
-        findings::tell_monitored(run, monitor::GRACE).await;
-        match failed.or(refused) {
-            Some(failure) => Err(failure),
-            None => {
-                let chosen = copy.end(run).await?;
-                findings::tell_all(run, chosen.as_slice(), &mut counts);
-                Ok(counts.summary())
-            }
-        }
+        let refused = find_refusal(Outcome::CheckRefused, "", &built_in);
+        plugin_checks::conclude(run, &view, answers, refused, &mut counts).await?;
+        let chosen = copy.end(run).await?;
+        findings::tell_all(run, chosen.as_slice(), &mut counts);
+        notices::send(run, Notice::ChangeStarted);
+        Ok(counts.summary())
     }
 }
 

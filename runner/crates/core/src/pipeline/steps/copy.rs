@@ -17,7 +17,8 @@ use crate::pipeline::backoff::observed;
 use crate::pipeline::findings::warn;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::choice::{KEPT, possible, unlimited, while_loading};
+use crate::pipeline::seed::choice::{is_initial_check_harmful, possible, unlimited};
+use crate::pipeline::seed::reach::{find_kept_entries, suggest_kept_entries, while_loading};
 use crate::pipeline::seed::removal;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{Copied, CopyError, DataDir, Failure, Identity, Seeder, Source};
@@ -33,7 +34,7 @@ const TRIES: usize = 3;
 /// How often to check during a copy whether it will still be useful.
 const COUNT_EVERY: Duration = Duration::from_secs(1);
 /// The number of entries that is enough to estimate how fast the cluster writes.
-const TELLING: u64 = KEPT / 20;
+const TELLING: u64 = 250;
 /// The pause between two tries: about as long as the fastest election takes.
 const PAUSE: Duration = Duration::from_secs(1);
 /// If a copy or a backup took longer than this, the cluster may have changed, and everything is checked again.
@@ -132,12 +133,14 @@ pub(super) async fn used(run: &mut Run, whose: Identity) -> Result<(), Failure> 
     let added = run.journal.state().added == Some(whose.member_id);
     let from_before = |copied: &Copied| copied.members.iter().all(|member| member.id != whose.member_id);
     let mut behind = 0;
+    let mut kept = 0;
     if let Some((copied, began)) = copied.filter(|(copied, _)| added && from_before(copied)) {
         let written = age(run, &copied).await;
+        kept = find_kept_entries(run).await;
         behind = written + while_loading(copied.bytes, written, began.elapsed());
         // The run may have waited for the lock since. If the plan leaves the choice to runner, a copy that would save
         // nothing is not used.
-        if behind <= KEPT || run.plan.seed != Seed::Auto {
+        if behind <= kept || run.plan.seed != Seed::Auto {
             return begins(run, &seeder, &copied, whose, written).await;
         }
     }
@@ -153,7 +156,7 @@ pub(super) async fn used(run: &mut Run, whose: Identity) -> Result<(), Failure> 
         Ok(true) if behind > 0 => {
             format!(
                 "the copy is too old and was removed: after loading it, the member would be about {behind} entries behind, and a leader \
-                 keeps about {KEPT}; the leader sends the member all data instead"
+                 keeps about {kept}; the leader sends the member all data instead"
             )
         }
         Ok(true) => {
@@ -176,15 +179,19 @@ async fn begins(
     whose: Identity,
     written: u64,
 ) -> Result<(), Failure> {
-    if written > KEPT / 2 {
+    let kept = find_kept_entries(run).await;
+    if written > kept / 2 {
         let text = format!(
-            "{written} entries were written since the copy was made, and a leader keeps about {KEPT} for members that are behind: it may \
+            "{written} entries were written since the copy was made, and a leader keeps about {kept} for members that are behind: it may \
              send its whole database anyway"
         );
         warn(run, "copy-old", &text);
     }
     run.record(Record::Seeded { index: copied.index, source: copied.source })?;
-    run.unless_interrupted(seeder.finish(&whose)).await?.map_err(|problem| {
+    let is_harmful = is_initial_check_harmful(run.services.launcher.etcd_compares(), copied.bytes);
+    let skips_check = is_harmful && seeder.can_skip_initial_check().await;
+    let finished = if skips_check { seeder.finish_at_start(&whose) } else { seeder.finish(&whose) };
+    run.unless_interrupted(finished).await?.map_err(|problem| {
         run.seed.failure = Some(format!("the member cannot begin with its copy: {}", problem.message));
         problem.ends(Outcome::RolledBack)
     })
@@ -203,13 +210,14 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
         run.record(Record::CopyIntended { data_dir })?;
     }
     run.seed.copy = None;
+    let kept = find_kept_entries(run).await;
     let mut tried = 0;
     loop {
         let view = observed(run, Step::Copy).await?;
         let source = possible(run, &view, tried)?;
         tried += 1;
         let began = Instant::now();
-        let moved = match copy(run, &seeder, &source).await? {
+        let moved = match copy(run, &seeder, &source, kept).await? {
             Ok(copied) => {
                 let after = observed(run, Step::Copy).await?.list();
                 match disagreement(&copied, &view.list()).and_then(|_| disagreement(&copied, &after)) {
@@ -231,7 +239,12 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
     }
 }
 
-async fn copy(run: &Run, seeder: &Arc<dyn Seeder>, source: &Source) -> Result<Result<Copied, CopyError>, Failure> {
+async fn copy(
+    run: &Run,
+    seeder: &Arc<dyn Seeder>,
+    source: &Source,
+    kept: u64,
+) -> Result<Result<Copied, CopyError>, Failure> {
     // The disk space of an earlier copy may be needed.
     let removed = run.unless_interrupted(seeder.discard(false)).await?;
     removed.map_err(|problem| problem.ends(Outcome::RolledBack))?;
@@ -252,7 +265,7 @@ async fn copy(run: &Run, seeder: &Arc<dyn Seeder>, source: &Source) -> Result<Re
         tokio::select! {
             biased;
             copied = copying => copied,
-            why = overtaken(&*run.services.cluster, source, &teller) => {
+            why = overtaken(&*run.services.cluster, source, &teller, kept) => {
                 Err(CopyError { again: false, problem: crate::Problem::new(why) })
             }
         }
@@ -262,22 +275,28 @@ async fn copy(run: &Run, seeder: &Arc<dyn Seeder>, source: &Source) -> Result<Re
 
 /// Watches the cluster's writes during a copy. Returns, with the reason, as soon as more entries are expected to be
 /// written until the member has loaded the copy than a leader keeps.
-async fn overtaken(cluster: &dyn Cluster, source: &Source, teller: &Teller) -> String {
+async fn overtaken(cluster: &dyn Cluster, source: &Source, teller: &Teller, kept: u64) -> String {
     let mut first = None;
+    let mut under_way = None;
     loop {
         // If the source does not answer, the copy itself deals with that.
         if let Ok(status) = cluster.status(&source.endpoint).await {
             let written = status.raft_index.saturating_sub(*first.get_or_insert(status.raft_index));
             let Progress { bytes, total, .. } = *teller.progress();
-            let at_the_end =
-                if bytes == 0 { written } else { (u128::from(written) * u128::from(total) / u128::from(bytes)) as u64 };
+            // The time until the first bytes says nothing about the rate.
+            let (written_before, bytes_before) =
+                if bytes == 0 { (0, 0) } else { *under_way.get_or_insert((written, bytes)) };
+            let still_written = u128::from(written.saturating_sub(written_before)) * u128::from(total.saturating_sub(bytes));
+            let still_written = still_written.checked_div(u128::from(bytes.saturating_sub(bytes_before))).unwrap_or(0);
+            let at_the_end = written.saturating_add(u64::try_from(still_written).unwrap_or(u64::MAX));
             let behind = at_the_end.saturating_add(while_loading(total, written, teller.began.elapsed()));
-            if written > TELLING && behind > KEPT {
+            if written > TELLING && behind > kept {
                 let came = human::bytes_of(bytes, total);
                 return format!(
                     "{written} entries were written while {came} came from {}: after loading the copy, the member would be about {behind} \
-                     entries behind, and a leader keeps {KEPT}",
-                    source.name
+                     entries behind, and a leader keeps {kept}; {}",
+                    source.name,
+                    suggest_kept_entries(behind)
                 );
             }
         }

@@ -24,6 +24,7 @@ mod discover;
 mod lock;
 mod look;
 mod patience;
+mod plugin_checks;
 mod promote;
 mod remove;
 mod replace;

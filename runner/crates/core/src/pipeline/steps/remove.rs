@@ -2,21 +2,21 @@
 
 use async_trait::async_trait;
 
+use super::plugin_checks;
+use crate::change::Notice;
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
+use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::RemovalCondition;
 use crate::pipeline::removal::remove_down;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Finding, Interrupt, backup, removable, remove, remove_absent};
-use crate::terms::{Outcome, Severity, Step};
+use crate::pipeline::{Failure, Interrupt, Newcomer, backup, notices, removable, remove, remove_absent};
+use crate::terms::{Outcome, Step};
 
-/// Checks that this member can leave.
-///
-/// Health checks are not asked. They say whether a node may join, and would refuse the very removal
-/// that makes a cluster healthy again.
+/// Checks that this member can leave, and asks the health checks that a policy names for removals.
 pub(in crate::pipeline) struct CheckRemoval<'a>(pub(in crate::pipeline) &'a Member);
 
 /// Takes the join lock, and removes the member.
@@ -34,18 +34,6 @@ impl Action for CheckRemoval<'_> {
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
         let member = self.0;
-        // No plugin has a say in a removal, which may be urgent.
-        if let Err(problem) = run.unless_interrupted(run.services.policy.ready()).await? {
-            let finding = Finding {
-                severity: Severity::Warning,
-                code: "plugins-unusable".to_owned(),
-                message: format!("no notifier is told: {}", problem.message),
-                remedy: problem.hints.into_iter().next(),
-                member: None,
-            };
-            findings::tell_all(run, &[finding], &mut Counts::default());
-        }
-
         // Each look waits seconds for a member that hangs, and the removal itself looks again.
         let view = match run.view.clone() {
             Some(view) => view,
@@ -61,6 +49,14 @@ impl Action for CheckRemoval<'_> {
         }
 
         backup::preflight(run, &view).await?;
+
+        describe_change(run, &view).await?;
+        let nobody = Newcomer { name: String::new(), peer_urls: Vec::new(), client_urls: Vec::new(), version: None };
+        let asked = plugin_checks::ask(run, &view, &nobody);
+        let answers = run.unless_interrupted(asked).await?;
+        let answers = plugin_checks::require_usable(run, answers)?;
+        plugin_checks::conclude(run, &view, answers, None, &mut Counts::default()).await?;
+        notices::send(run, Notice::ChangeStarted);
         Ok(String::new())
     }
 }

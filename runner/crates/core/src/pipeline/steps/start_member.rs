@@ -20,14 +20,12 @@ use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{DataDir, Discard, Failure, Guarded, Identity, MemberSpec, Running};
+use crate::serving::choose_retry_delay;
 use crate::terms::{Outcome, Step};
 
 /// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
 /// 1 KiB values on two busy cores, including the comparison with other members.
 pub(super) const LOADED_AT_LEAST: u64 = 20_000_000;
-
-/// The pause after the member did not answer, for example because its pod does not run yet.
-const REFUSED: Duration = Duration::from_millis(20);
 
 /// Starts the member; the undo stops it and removes what it wrote.
 pub(in crate::pipeline) struct StartMember;
@@ -196,8 +194,9 @@ async fn start(run: &mut Run, spec: &MemberSpec) -> Result<(), Failure> {
 /// Returns once the member answers clients. It has published itself then (`publishV3`, server/etcdserver/server.go). One
 /// call is usually enough: etcd listens before it loads its database, and answers as soon as it is ready.
 async fn serves(cluster: Arc<dyn Cluster>, url: String) {
+    let began = Instant::now();
     while cluster.status(&url).await.is_err() {
-        sleep(REFUSED).await;
+        sleep(choose_retry_delay(began)).await;
     }
 }
 

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
-use super::approval::{self, Answered};
+use super::approval::Approval;
 use super::look::{Seen, look};
 use super::patience::{PUBLISHES_AGAIN, Patience, etcds_wait};
 use super::seeded::{Comparing, awaited, goes_on};
@@ -105,10 +105,11 @@ impl Action for Sync {
                 GateDecision::Open if self.0 == Role::Standby => return Ok(watch.summary(lag)),
                 GateDecision::Open => {
                     let asked = Instant::now();
-                    match ask(run, id, &mut watch).await? {
-                        Answered::Approved => return Ok(watch.summary(lag)),
-                        Answered::Later(pause) => run.pause(pause.max(run.plan.gate.interval)).await?,
+                    if ask(run, id, &mut watch).await? {
+                        return Ok(watch.summary(lag));
                     }
+                    // Samples are taken even while a plugin asks for more time, because it judges them.
+                    run.pause(run.plan.gate.interval).await?;
                     watch.patience.leave_out(asked);
                 }
                 GateDecision::Closed { reason } => {
@@ -136,22 +137,20 @@ async fn voter(run: &mut Run, id: MemberId) -> Result<bool, Failure> {
     }
 }
 
-/// Asks every promotion plugin, with a new observation of the whole cluster.
-async fn ask(run: &mut Run, id: MemberId, watch: &mut Watch) -> Result<Answered, Failure> {
-    let opened = *watch.opened.get_or_insert_with(Instant::now);
+/// Asks every promotion plugin if that is due, with a new observation of the whole cluster. Returns whether all approve.
+async fn ask(run: &mut Run, id: MemberId, watch: &mut Watch) -> Result<bool, Failure> {
+    if !watch.approval.is_due(run)? {
+        return Ok(false);
+    }
     let view = match run.observe().await {
         Ok(view) => view,
         Err(error) => {
             watch.unseen.wait_out(run, "cannot read the cluster", &error).await?;
-            return Ok(Answered::Later(Duration::ZERO));
+            return Ok(false);
         }
     };
     watch.unseen.renew();
-    Ok(match approval::ask(run, &view, id, opened).await? {
-        Answered::Approved => Answered::Approved,
-        // Samples are taken even while a plugin asks for more time, because it judges the samples, not the calls.
-        Answered::Later(pause) => Answered::Later(pause.min(run.plan.gate.interval * 5)),
-    })
+    watch.approval.ask(run, &view, id).await
 }
 
 /// The state that is kept between two samples.
@@ -163,7 +162,7 @@ struct Watch {
     unknown: Option<Instant>,
     /// The wait while the observation for the plugins cannot be made.
     unseen: Backoff,
-    opened: Option<Instant>,
+    approval: Approval,
     told: Option<Instant>,
     time_left: TimeLeft,
     /// Whether the leader was asked for the number of its keys.
@@ -195,7 +194,7 @@ impl Watch {
             troubled: Backoff::new(Step::Sync, run.plan.timeouts.stall),
             unknown: None,
             unseen: Backoff::new(Step::Sync, run.plan.timeouts.stall),
-            opened: None,
+            approval: Approval::default(),
             told: None,
             time_left: TimeLeft::default(),
             counted: false,

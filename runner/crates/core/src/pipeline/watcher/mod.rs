@@ -13,6 +13,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 pub use self::consent::Consent;
+pub(crate) use self::obstacle::Obstacle;
 pub use self::selection::NodeSource;
 pub use self::selector::{NodeMetadata, Selector};
 
@@ -27,6 +28,7 @@ use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, Member
 use crate::human;
 
 mod consent;
+mod obstacle;
 mod selection;
 mod selector;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::ending::describe_end;
 use crate::Problem;
 use crate::event::EventKind;
+use crate::pipeline::describe::describe_plan;
 use crate::pipeline::plan::workflow::Workflow;
 use crate::pipeline::run::{Run, journal_failure};
 use crate::pipeline::step::run_steps;
@@ -34,7 +35,9 @@ async fn check(plan: JoinPlan, services: Services, interrupt: Interrupt, joining
     let journal = Journal::in_memory(&Default::default()).map_err(|error| journal_failure(&error))?;
     let mut run = Run::new(plan, workflow, services, journal, interrupt.undo);
     run.checks.is_dry_run = true;
+    run.checks.is_for_worker = joining == CheckFor::Worker;
     run.emit(EventKind::RunStarted { run: run.plan.run.clone(), operation: RunKind::Check, member: run.plan.name.clone() });
+    describe_plan(&mut run);
 
     let accepted = match joining {
         CheckFor::Member => "a join would be accepted now",

@@ -6,12 +6,13 @@ use super::SystemdLauncher;
 use crate::data_dir::{self, Claim};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
 use crate::installation::{OwnFile, quote, warn_kept};
+use crate::mark;
 use crate::systemd::edit::set_option;
 use crate::systemd::files::read_own;
 use crate::systemd::systemctl;
 use crate::systemd::unit::{self, Files};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::pipeline::{Identity, MemberSpec};
 
 impl SystemdLauncher {
     pub(crate) fn own_file(&self) -> Option<OwnFile> {
@@ -62,6 +63,32 @@ impl SystemdLauncher {
             return Err(Problem::new(text).hint("stop that process, and disable what starts it"));
         }
         Ok(())
+    }
+
+    /// Returns the unit, its environment file and its drop-ins.
+    pub(crate) fn list_files(&self) -> Result<Vec<OwnFile>, Problem> {
+        let paths = self.paths()?;
+        let drop_ins = std::fs::read_dir(paths.unit.with_added_extension("d")).into_iter().flatten().flatten();
+        let all = [paths.unit, paths.environment].into_iter().chain(drop_ins.map(|entry| entry.path()));
+        Ok(all.filter_map(|path| Some(OwnFile { text: std::fs::read_to_string(&path).ok()?, path })).collect())
+    }
+
+    /// Stops the unit, and keeps it from starting at a boot. Its files stay.
+    pub(crate) async fn suspend(&self) -> Result<(), Problem> {
+        if self.paths()?.since().is_some() {
+            systemctl::stop(&self.unit()).await?;
+        }
+        if self.runs().await {
+            let text = format!("an etcd that runner did not start uses {}", self.config.member.data_dir.display());
+            return Err(Problem::new(text).hint("stop that process, and disable what starts it"));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn assign_identity(&self, name: &str, identity: Option<&Identity>) -> Result<(), Problem> {
+        let Some(files) = self.read_files()? else { return Ok(()) };
+        let unit = mark::replace(&files.unit, name, identity);
+        self.paths()?.update(&Files { unit, environment: mark::replace(&files.environment, name, identity) })
     }
 
     /// Returns this member's existing files, ready for a start, or `None` if it has none. A file

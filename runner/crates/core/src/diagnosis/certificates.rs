@@ -1,0 +1,63 @@
+//! Finds certificates near their end: those that the members serve, and this node's files.
+
+use std::path::PathBuf;
+
+use futures::future::join_all;
+use jiff::{SignedDuration, Timestamp};
+
+use super::survey::Survey;
+use super::{Cause, Known};
+use crate::clock;
+use crate::cluster::{Cluster, View};
+use crate::terms::Severity;
+
+/// How long before its end a certificate is reported: time for a planned renewal on every node.
+const NOTICE_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
+
+/// A certificate on this node.
+#[derive(Clone, Debug)]
+pub struct CertificateFile {
+    /// Its file.
+    pub path: PathBuf,
+    /// The last moment at which it is valid.
+    pub not_after: Timestamp,
+    /// Whether it is a CA's.
+    pub is_ca: bool,
+}
+
+pub(super) async fn find_expiring(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: Option<&View>) -> Vec<Cause> {
+    let mut ports = Vec::new();
+    for seen in view.iter().flat_map(|view| &view.members) {
+        let client_url = seen.endpoint.as_ref().filter(|_| seen.status.is_ok());
+        let peer_url =
+            seen.member.peer_urls.iter().find(|url| survey.get(url).is_some_and(|w| w.id == Some(seen.member.id)));
+        ports.extend(client_url.map(|url| (&seen.member, "server", url)));
+        ports.extend(peer_url.map(|url| (&seen.member, "peer", url)));
+    }
+    let ends = join_all(ports.iter().map(|(_, _, url)| cluster.certificate_end(url))).await;
+    let served = ports.into_iter().zip(ends).filter_map(|((member, kind, _), end)| {
+        let cause = judge_end(&format!("the {kind} certificate of {}", member.label()), end?)?;
+        Some(cause.about(member.id).then("run `runner certs renew` on its node"))
+    });
+    let files = known.certificates.iter().filter_map(|file| {
+        let cause = judge_end(&file.path.display().to_string(), file.not_after)?;
+        Some(cause.then(match file.is_ca {
+            true => "replace the CA: its certificates stop working with it, even renewed ones",
+            false => "run `runner certs renew` on this node",
+        }))
+    });
+    served.chain(files).collect()
+}
+
+fn judge_end(subject: &str, end: Timestamp) -> Option<Cause> {
+    let left = end.duration_since(clock::today());
+    if left.is_negative() {
+        return Some(Cause::new(Severity::Error, "certificate-expired", format!("{subject} expired at {end}")));
+    }
+    let time = match left.as_hours() {
+        hours @ 0..48 => format!("{hours} hours"),
+        hours => format!("{} days", hours / 24),
+    };
+    let message = format!("{subject} expires in {time}, at {end}");
+    (left <= NOTICE_PERIOD).then(|| Cause::new(Severity::Warning, "certificate-expires-soon", message))
+}

@@ -1,0 +1,83 @@
+//! Explains the members that are not healthy in a cluster that has a quorum.
+
+use futures::future::join_all;
+
+use super::Cause;
+use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View};
+use crate::pipeline::surely_takes_part;
+use crate::terms::Severity;
+
+/// A member that is not healthy.
+pub(super) struct Fault {
+    pub(super) member: MemberId,
+    /// Whether it takes part in the cluster all the same.
+    pub(super) works: bool,
+    pub(super) cause: Cause,
+}
+
+pub(super) async fn find_faults(cluster: &dyn Cluster, view: &View) -> Vec<Fault> {
+    let faults = view.members.iter().filter(|seen| !seen.healthy()).map(async |seen| {
+        let (works, cause) = match &seen.status {
+            Ok(status) if seen.is_stalled() => (false, explain_stall(seen, status.errors.last())),
+            Ok(_) => (false, explain_isolation(seen)),
+            Err(_) if seen.member.learner && !seen.member.started() => (false, explain_unstarted_learner(seen)),
+            Err(error) => {
+                let works = is_working(cluster, view, seen).await;
+                (works == Some(true), explain_silence(seen, error, works))
+            }
+        };
+        Fault { member: seen.member.id, works, cause: cause.about(seen.member.id) }
+    });
+    join_all(faults).await
+}
+
+/// Whether a member that does not answer takes part in the cluster, or `None` if nobody tells.
+async fn is_working(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Option<bool> {
+    if view.leader == Some(seen.member.id) {
+        // A leader has confirmed the member list, but one may have been elected since the voters named this one.
+        let status = cluster.status(view.endpoints().first()?).await.ok()?;
+        return (status.leader == view.leader).then_some(true);
+    }
+    let takes_part = surely_takes_part(cluster, view, seen).await.ok()?;
+    // Only the leader hears from every member that works.
+    (takes_part || view.leader_view().is_some_and(|leader| leader.status.is_ok())).then_some(takes_part)
+}
+
+fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>) -> Cause {
+    let name = seen.member.label();
+    let message = match works {
+        Some(true) => format!("{name} takes part in the cluster, but this machine cannot reach it: {error}"),
+        None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
+        Some(false) => {
+            let message = format!("{name} is down, and the leader does not hear from it either: {error}");
+            return Cause::new(Severity::Warning, "member-down", message)
+                .then("if it has its data, start it: `runner start` on its node")
+                .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
+        }
+    };
+    Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
+        Reason::Tls => "look at its server certificate; if that has expired, run `runner certs renew` on its node",
+        _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints",
+    })
+}
+
+fn explain_stall(seen: &MemberView, detail: Option<&String>) -> Cause {
+    let detail = detail.cloned().unwrap_or_else(|| seen.describe_fault());
+    Cause::new(Severity::Warning, "voter-stalled", format!("{} answers, but {detail}", seen.member.label()))
+        .then("look at its disk, at its link to the leader and at etcd's log on its node")
+        .then(format!("if it does not catch up, run `runner replace {}` on a new node", seen.member.argument()))
+}
+
+fn explain_isolation(seen: &MemberView) -> Cause {
+    let message = format!("{} answers, but has no leader, while the others have a quorum", seen.member.label());
+    Cause::new(Severity::Warning, "member-cut-off", message)
+        .then("let it reach the other members' peer URLs; etcd's log on its node says why it does not")
+}
+
+fn explain_unstarted_learner(seen: &MemberView) -> Cause {
+    let urls = seen.member.peer_urls.join(", ");
+    let message = format!("the learner {} ({urls}) was added, and has not started yet", seen.member.id);
+    Cause::new(Severity::Info, "learner-not-started", message)
+        .then(Remedy::remove(seen.member.id, Only::NobodyJoins).to_string())
+}

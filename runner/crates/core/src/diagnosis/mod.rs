@@ -1,0 +1,165 @@
+//! Finds out what is wrong with a cluster, and what to do about it. Needs no quorum, and writes nothing.
+//!
+//! A survey asks every known address what its etcd knows by itself. The other modules each draw one kind of
+//! conclusion from that, and from the [`View`] if the cluster works.
+
+use futures::future::{join, join3};
+use serde::Serialize;
+
+use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, View};
+use crate::pipeline::{Finding, checks};
+use crate::terms::Severity;
+use survey::Survey;
+
+pub use certificates::CertificateFile;
+pub use snapshot::{SnapshotSource, choose_snapshot_source};
+pub(crate) use urls::{find_local_peer_url, is_local};
+
+mod certificates;
+mod members;
+mod outsiders;
+mod quorum;
+mod snapshot;
+mod survey;
+mod urls;
+
+/// What is known of a cluster before it is asked.
+#[derive(Clone, Debug, Default)]
+pub struct Known {
+    /// The endpoints that say which cluster is meant.
+    pub endpoints: Vec<String>,
+    /// The members as they were last seen, or as the database of this node's member has them.
+    pub list: Option<MemberList>,
+    /// This node's member.
+    pub own: Option<MemberId>,
+    /// Client URLs that members have had. Nothing needs to answer there.
+    pub former_client_urls: Vec<String>,
+    /// Peer URLs that members have had.
+    pub former_peer_urls: Vec<String>,
+    /// This node's certificates.
+    pub certificates: Vec<CertificateFile>,
+}
+
+/// The state of a cluster, and the causes of what is wrong with it.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The members, or `None` if none has answered. Without a quorum, the list may be outdated.
+    pub view: Option<View>,
+    /// Whether the members that answer have a quorum, or `None` if that is not known.
+    pub has_quorum: Option<bool>,
+    /// Why a command that changes the members could not use these endpoints.
+    pub error: Option<ClusterError>,
+    /// The members that work, although they do not answer this machine.
+    pub out_of_reach: Vec<MemberId>,
+    /// The members that run, but serve no clients until they have found a quorum.
+    pub waiting: Vec<MemberId>,
+    /// Without a quorum, the surviving voter with the newest data, if that is known.
+    pub newest: Option<MemberId>,
+    /// What is wrong, the worst first.
+    pub causes: Vec<Cause>,
+}
+
+/// One thing that is wrong.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Cause {
+    /// A stable identifier in kebab-case.
+    pub code: String,
+    /// An error affects clients now, and a warning may do so later.
+    pub severity: Severity,
+    /// The member that it is about, if it is about one.
+    pub member: Option<MemberId>,
+    /// What is wrong, in one sentence.
+    pub message: String,
+    /// What to do, in order.
+    pub next_steps: Vec<String>,
+}
+
+/// Asks the cluster, and explains its answers.
+pub async fn diagnose(cluster: &dyn Cluster, known: &Known) -> Diagnosis {
+    let (observed, survey) = join(View::observe(cluster, &known.endpoints), Survey::take(cluster, known)).await;
+    let error = observed.as_ref().err().cloned();
+    let working = match (observed, survey.find_working(known)) {
+        (Ok(view), _) => Some(view),
+        (Err(_), Some(witness)) => View::observe(cluster, std::slice::from_ref(&witness.url)).await.ok(),
+        (Err(_), None) => None,
+    };
+    let mut diagnosis = match working {
+        Some(view) => diagnose_working(cluster, known, &survey, view).await,
+        None => quorum::diagnose_stopped(cluster, known, &survey, error.as_ref()).await,
+    };
+    if let Some(view) = &diagnosis.view {
+        let mut alarms = Vec::new();
+        checks::alarms(view, None, &mut alarms);
+        diagnosis.causes.extend(alarms.into_iter().map(Cause::from));
+    }
+    let expiring = certificates::find_expiring(cluster, known, &survey, diagnosis.view.as_ref()).await;
+    diagnosis.causes.extend(expiring);
+    diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
+    Diagnosis { error, ..diagnosis }
+}
+
+async fn diagnose_working(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: View) -> Diagnosis {
+    let (outsiders, mut faults, wrong_urls) = join3(
+        outsiders::find(cluster, known, survey, &view),
+        members::find_faults(cluster, &view),
+        urls::find_wrong(cluster, survey, &view),
+    )
+    .await;
+
+    let is_explained = |id: MemberId| outsiders.departed.contains(&id);
+    faults.retain(|fault| !is_explained(fault.member));
+    let out_of_reach: Vec<_> = faults.iter().filter(|fault| fault.works).map(|fault| fault.member).collect();
+    let has_wrong_client_url =
+        |id| wrong_urls.iter().any(|cause| cause.member == Some(id) && cause.code == urls::WRONG_CLIENT_URL);
+    faults.retain(|fault| !(fault.works && has_wrong_client_url(fault.member)));
+
+    let mut causes = outsiders.causes;
+    causes.extend(faults.into_iter().map(|fault| fault.cause));
+    causes.extend(wrong_urls.into_iter().filter(|cause| !cause.member.is_some_and(is_explained)));
+    causes.extend(checks::of_members(&view).into_iter().map(Cause::from));
+    Diagnosis { view: Some(view), has_quorum: Some(true), out_of_reach, causes, ..Diagnosis::default() }
+}
+
+impl Diagnosis {
+    /// Returns the severity of the worst cause, or `None` if nothing is wrong.
+    pub fn severity(&self) -> Option<Severity> {
+        self.causes.iter().map(|cause| cause.severity).max()
+    }
+}
+
+impl Cause {
+    fn new(severity: Severity, code: &str, message: String) -> Self {
+        Self { code: code.to_owned(), severity, member: None, message, next_steps: Vec::new() }
+    }
+
+    fn about(self, member: MemberId) -> Self {
+        Self { member: Some(member), ..self }
+    }
+
+    fn then(mut self, step: impl Into<String>) -> Self {
+        self.next_steps.push(step.into());
+        self
+    }
+}
+
+impl From<Finding> for Cause {
+    fn from(finding: Finding) -> Self {
+        Self {
+            code: finding.code,
+            severity: finding.severity,
+            member: finding.member.and_then(|id| id.parse().ok()),
+            message: finding.message,
+            next_steps: Vec::from_iter(finding.remedy),
+        }
+    }
+}
+
+/// Returns the members' names in alphabetical order, for a message.
+fn list_names<'a>(members: impl IntoIterator<Item = &'a Member>) -> String {
+    let mut names: Vec<_> = members.into_iter().map(Member::label).collect();
+    names.sort();
+    names.join(", ")
+}

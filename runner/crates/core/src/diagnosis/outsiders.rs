@@ -1,0 +1,183 @@
+//! Finds what answers at a known address and is not part of the cluster: a second cluster, a former member, or a
+//! wrong endpoint.
+
+use std::collections::BTreeSet;
+
+use super::survey::{Survey, Witness};
+use super::{Cause, Known, list_names};
+use crate::cluster::split::Reference;
+use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
+use crate::terms::Severity;
+use crate::text::quote_for_shell;
+
+/// What was found outside of the cluster.
+#[derive(Default)]
+pub(super) struct Outsiders {
+    pub(super) causes: Vec<Cause>,
+    /// The members of the list whose nodes belong to a second cluster.
+    pub(super) departed: BTreeSet<MemberId>,
+}
+
+pub(super) async fn find(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: &View) -> Outsiders {
+    let mut found = Outsiders::default();
+    let Some(endpoint) = view.endpoints().into_iter().next() else { return found };
+    let reference = Reference { list: view.list(), endpoint, leader: view.leader };
+
+    let others = find_second_clusters(cluster, known, survey, view, &reference).await;
+    for other in &others {
+        let departed = view.members.iter().filter(|seen| !seen.healthy() && has_node_of(other, &seen.member));
+        found.departed.extend(departed.map(|seen| seen.member.id));
+        found.causes.push(explain_second_cluster(view, other));
+    }
+
+    let is_unlisted = |list: &MemberList, witness: &Witness| {
+        witness.id.is_some_and(|id| witness.list.cluster_id != list.cluster_id || list.get(id).is_none())
+    };
+    let mut strangers: Vec<_> = survey.witnesses.iter().filter(|witness| is_unlisted(&reference.list, witness)).collect();
+    if !strangers.is_empty() {
+        // A member may have joined since the list was read.
+        let latest = cluster.member_list(&reference.endpoint).await;
+        strangers.retain(|witness| latest.as_ref().is_ok_and(|latest| is_unlisted(latest, witness)));
+    }
+    let mut told: BTreeSet<_> = others.iter().flat_map(|other| &other.members).map(|member| member.id).collect();
+    for witness in strangers {
+        if !witness.is_related_to(&reference.list) {
+            if known.endpoints.contains(&witness.url) {
+                let fault = format!("it belongs to another cluster ({:x})", witness.list.cluster_id);
+                found.causes.push(explain_endpoint(&witness.url, &fault));
+            }
+        } else if let Some(id) = witness.id.filter(|id| told.insert(*id)) {
+            let message =
+                format!("{} runs with old data at {}, but is no member of this cluster", witness.label(), witness.url);
+            found.causes.push(explain_former_member(view, id, message));
+        }
+    }
+    if let Some(own) = find_unlisted_own(known, &reference.list).filter(|own| !told.contains(&own.id)) {
+        let message = format!("this node's member, {}, is no longer in the cluster", own.label());
+        found.causes.push(explain_former_member(view, own.id, message));
+    }
+
+    let is_advertised = |url: &String| view.members.iter().any(|seen| seen.member.client_urls.contains(url));
+    for url in known.endpoints.iter().filter(|url| !is_advertised(url)) {
+        found.causes.extend(survey.errors.get(url).map(|error| explain_endpoint(url, &error.message)));
+    }
+    found
+}
+
+/// Returns the lists of the other clusters that have a common origin with this one.
+async fn find_second_clusters<'a>(
+    cluster: &dyn Cluster,
+    known: &'a Known,
+    survey: &'a Survey,
+    view: &View,
+    reference: &Reference,
+) -> Vec<&'a MemberList> {
+    let mut lists = Vec::new();
+    for witness in survey.witnesses.iter().filter(|witness| witness.is_related_to(&reference.list)) {
+        let is_second = match &witness.status {
+            Some(status) if witness.has_quorum => {
+                status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
+            }
+            _ => witness.id.is_some_and(|id| has_left_the_others(view, id, &witness.list)),
+        };
+        if is_second {
+            lists.push(&witness.list);
+        }
+    }
+    // A recovered member may be stopped while the old ones run.
+    if let (Some(own), Some(stored)) = (known.own, &known.list)
+        && lists.is_empty()
+        && stored.members.len() == 1
+        && has_left_the_others(view, own, stored)
+    {
+        lists.push(stored);
+    }
+    let mut seen = BTreeSet::new();
+    lists.retain(|list| seen.insert((list.cluster_id, list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>())));
+    lists
+}
+
+/// Whether this voter does not follow the cluster, and its own list has none of the cluster's other members.
+fn has_left_the_others(view: &View, id: MemberId, list: &MemberList) -> bool {
+    let shared: Vec<_> = view.members.iter().filter(|seen| list.get(seen.member.id).is_some()).collect();
+    matches!(shared[..], [only] if only.member.id == id && only.member.voter() && !only.healthy() && view.leader != Some(id))
+}
+
+fn has_node_of(list: &MemberList, member: &Member) -> bool {
+    list.using_peer_url(&member.peer_urls).is_some()
+}
+
+/// Returns this node's member if the cluster has neither it nor another one at its address.
+fn find_unlisted_own<'a>(known: &'a Known, list: &MemberList) -> Option<&'a Member> {
+    let own = known.list.as_ref()?.get(known.own?)?;
+    (list.get(own.id).is_none() && !has_node_of(list, own)).then_some(own)
+}
+
+/// One of two clusters.
+struct Side<'a> {
+    /// The members that work in it. A node may be in the lists of both.
+    members: Vec<&'a Member>,
+    /// Whether its list has nodes that work in the other cluster.
+    lists_other: bool,
+}
+
+impl Side<'_> {
+    fn list_names(&self) -> String {
+        list_names(self.members.iter().copied())
+    }
+
+    /// Says how to end the other cluster.
+    fn describe_choice(&self, other: &Self) -> String {
+        let action = match self.members.iter().find_map(|member| member.client_urls.first()) {
+            Some(url) if !self.lists_other => format!("run {}", describe_leave(url)),
+            _ => "stop etcd for good and move its data aside".to_owned(),
+        };
+        let rejoin = if self.lists_other { "remove those members from it, and join them again" } else { "join them again" };
+        format!("if that of {} counts, {action} on each node of {}; then {rejoin}", self.list_names(), other.list_names())
+    }
+}
+
+fn explain_second_cluster(view: &View, other: &MemberList) -> Cause {
+    let is_ours = |seen: &&MemberView| seen.healthy() || !has_node_of(other, &seen.member);
+    let ours: Vec<_> = view.members.iter().filter(is_ours).map(|seen| &seen.member).collect();
+    let is_theirs = |member: &&Member| ours.iter().all(|our| !our.has_peer_urls(&member.peer_urls));
+    let theirs: Vec<_> = other.members.iter().filter(is_theirs).collect();
+    let mut sides = [
+        Side { lists_other: ours.len() < view.members.len(), members: ours },
+        Side { lists_other: theirs.len() < other.members.len(), members: theirs },
+    ];
+    // The old cluster still lists the member that has left it.
+    sides.sort_by_key(|side| side.lists_other);
+    let [first, second] = sides;
+
+    let mut message = format!(
+        "there are two clusters with different data: that of {}, and that of {}",
+        first.list_names(),
+        second.list_names()
+    );
+    if first.lists_other != second.lists_other {
+        message.push_str("; the first was recovered or founded again, and the second is what remains of the old one");
+    }
+    Cause::new(Severity::Error, "second-cluster", message)
+        .then("decide which one counts, and keep all clients away from the other; `runner snapshot` with --endpoints saves either")
+        .then(first.describe_choice(&second))
+        .then(second.describe_choice(&first))
+}
+
+fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {
+    let names = list_names(view.voters().map(|seen| &seen.member));
+    let leave = describe_leave(view.endpoints().first().map_or("URL", String::as_str));
+    let step = format!("if the cluster of {names} has the data that counts, run {leave} on the former member's node");
+    Cause::new(Severity::Warning, "former-member", message).about(id).then(step)
+}
+
+/// Returns the command that ends a member which the cluster at this URL does not list. Without these flags, it would
+/// ask the member's old cluster.
+fn describe_leave(url: &str) -> String {
+    format!("`runner leave --after-recovery --endpoints={}`", quote_for_shell(url))
+}
+
+fn explain_endpoint(url: &str, fault: &str) -> Cause {
+    Cause::new(Severity::Warning, "endpoint-not-member", format!("the endpoint {url} leads to no member: {fault}"))
+        .then("correct it or take it out of --endpoints, and out of the API servers' --etcd-servers")
+}

@@ -1,0 +1,62 @@
+//! Chooses the member whose database `runner snapshot` saves, with or without a quorum.
+
+use super::survey::{Survey, Witness, rank_data};
+use super::{Known, quorum};
+use crate::cluster::{Class, Cluster, View};
+use crate::pipeline::{Failure, Source, backup_source};
+use crate::terms::Outcome;
+
+/// The member whose database is saved.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SnapshotSource {
+    /// The member.
+    pub source: Source,
+    /// Whether it is known to follow a quorum. If not, it may lack committed writes.
+    pub has_quorum: bool,
+}
+
+/// Chooses a healthy voter, or else the member with the newest data among those that answer.
+///
+/// # Errors
+///
+/// Fails if no member serves clients, if one refuses this client, or if the endpoints lead to two clusters.
+pub async fn choose_snapshot_source(cluster: &dyn Cluster, known: &Known) -> Result<SnapshotSource, Failure> {
+    let error = match View::observe(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
+        Ok(Some(source)) => return Ok(SnapshotSource { source, has_quorum: true }),
+        Ok(None) => None,
+        Err(error) if error.class() == Class::Fatal => {
+            return Err(Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) });
+        }
+        Err(error) => Some(error),
+    };
+
+    let survey = Survey::take(cluster, known).await;
+    let given = known.endpoints.iter().find_map(|url| survey.get(url));
+    // A member that was recovered or founded again has the same cluster id, but another list.
+    let lists = |one: &Witness, other: &Witness| other.id.is_some_and(|id| one.list.get(id).is_some());
+    let members = survey.witnesses.iter().filter(|witness| {
+        given.is_some_and(|given| {
+            let is_listed = witness.id == given.id || (lists(witness, given) && lists(given, witness));
+            is_listed && witness.list.cluster_id == given.list.cluster_id
+        })
+    });
+    let newest = members.filter_map(|witness| Some((witness, witness.status.as_ref()?)));
+    if let Some((witness, status)) = newest.max_by_key(|(_, status)| rank_data(status)) {
+        let source =
+            Source { id: status.member_id, name: witness.label(), endpoint: witness.url.clone(), db_size: status.db_size };
+        return Ok(SnapshotSource { source, has_quorum: witness.has_quorum });
+    }
+
+    let diagnosis = quorum::diagnose_stopped(cluster, known, &survey, error.as_ref()).await;
+    let mut failure = Failure::new(Outcome::Unreachable, "cannot read the cluster");
+    for cause in diagnosis.causes {
+        failure.message = format!("{}: {}", failure.message, cause.message);
+        failure.hints.extend(cause.next_steps);
+    }
+    if !diagnosis.waiting.is_empty() {
+        let hint = "an etcd that was started without a quorum sends no snapshot: stop it, and copy its data directory";
+        failure.hints.insert(0, hint.to_owned());
+    }
+    Err(failure)
+}

@@ -1,0 +1,143 @@
+//! Asks every known address, and those that the answers name, what its etcd knows by itself.
+//!
+//! Both ports are asked. An etcd that starts without a quorum opens its client port and answers nothing there
+//! (`serve`, server/embed/serve.go), but its peer port returns the member list.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::{join, join_all};
+
+use super::{Known, is_local};
+use crate::cluster::{AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
+
+/// How often the addresses in the answers are followed: a stale list leads to a current one, and that to the rest.
+const MAX_ROUNDS: usize = 3;
+
+/// The answer of one etcd at one of its ports.
+pub(super) struct Witness {
+    pub(super) url: String,
+    /// `None` at a peer URL that its own list does not have.
+    pub(super) id: Option<MemberId>,
+    /// `None` at a peer port.
+    pub(super) status: Option<MemberStatus>,
+    /// Its own list. A learner's client port returns no members.
+    pub(super) list: MemberList,
+    /// Whether it has served a linearizable read.
+    pub(super) has_quorum: bool,
+}
+
+/// The answers of all addresses.
+#[derive(Default)]
+pub(super) struct Survey {
+    /// In the order in which they were asked, so the given endpoints come first.
+    pub(super) witnesses: Vec<Witness>,
+    /// The errors of the client URLs.
+    pub(super) errors: BTreeMap<String, ClusterError>,
+}
+
+impl Survey {
+    pub(super) async fn take(cluster: &dyn Cluster, known: &Known) -> Self {
+        let mut survey = Self::default();
+        let mut asked = BTreeSet::new();
+        for _ in 0..MAX_ROUNDS {
+            let members = survey.collect_members(known);
+            let client_urls = members.iter().flat_map(|member| &member.client_urls);
+            let client_urls = known.endpoints.iter().chain(client_urls).chain(&known.former_client_urls);
+            let client_urls: Vec<_> = client_urls.filter(|url| asked.insert((*url).clone())).collect();
+            let peer_urls = members.iter().flat_map(|member| &member.peer_urls).chain(&known.former_peer_urls);
+            let peer_urls: Vec<_> = peer_urls.filter(|url| asked.insert((*url).clone())).collect();
+
+            let (clients, peers) = join(
+                join_all(client_urls.iter().map(|url| ask_client_port(cluster, url))),
+                join_all(peer_urls.iter().map(|url| ask_peer_port(cluster, url))),
+            )
+            .await;
+            for (url, answer) in client_urls.into_iter().zip(clients) {
+                match answer {
+                    Ok(witness) => survey.witnesses.push(witness),
+                    Err(error) => drop(survey.errors.insert(url.clone(), error)),
+                }
+            }
+            survey.witnesses.extend(peers.into_iter().flatten());
+        }
+        survey
+    }
+
+    /// Returns the members whose URLs are worth asking. A learner has no vote, and its port may hang for long.
+    fn collect_members(&self, known: &Known) -> Vec<Member> {
+        let id = self.find_meant(known).map(|list| list.cluster_id);
+        let lists = self.witnesses.iter().map(|witness| &witness.list).chain(&known.list);
+        let members = lists.filter(|list| Some(list.cluster_id) == id).flat_map(|list| &list.members);
+        members.filter(|member| member.voter() || Some(member.id) == known.own).cloned().collect()
+    }
+
+    /// Returns a list of the cluster that is meant.
+    pub(super) fn find_meant<'a>(&'a self, known: &'a Known) -> Option<&'a MemberList> {
+        let given = self.witnesses.iter().filter(|witness| known.endpoints.contains(&witness.url));
+        given.map(|witness| &witness.list).chain(&known.list).min_by_key(|list| list.members.is_empty())
+    }
+
+    /// Returns a member with a quorum: of the cluster that is meant, or else of one that has taken its place.
+    pub(super) fn find_working(&self, known: &Known) -> Option<&Witness> {
+        let meant = self.find_meant(known)?;
+        let working = self.witnesses.iter().filter(|witness| witness.has_quorum && witness.is_related_to(meant));
+        working.min_by_key(|witness| known.own.is_some_and(|own| witness.list.get(own).is_none()))
+    }
+
+    /// Returns the answer at this URL.
+    pub(super) fn get(&self, url: &str) -> Option<&Witness> {
+        self.witnesses.iter().find(|witness| witness.url == url)
+    }
+
+    /// Returns the answers of this member, at either port.
+    pub(super) fn find_answers(&self, cluster_id: u64, id: MemberId) -> impl Iterator<Item = &Witness> {
+        self.witnesses.iter().filter(move |witness| witness.list.cluster_id == cluster_id && witness.id == Some(id))
+    }
+}
+
+impl Witness {
+    /// Whether its cluster and this one have a common origin. `--force-new-cluster` keeps the cluster's id. A restored
+    /// snapshot has a new one, but the old members still list its peer URL.
+    pub(super) fn is_related_to(&self, list: &MemberList) -> bool {
+        let peer_urls = self.list.members.iter().flat_map(|member| &member.peer_urls);
+        // Unrelated members on other machines may all have etcd's default, localhost.
+        let peer_urls: Vec<_> = peer_urls.filter(|url| !is_local(url) || is_local(&self.url)).cloned().collect();
+        self.list.cluster_id == list.cluster_id || list.using_peer_url(&peer_urls).is_some()
+    }
+
+    /// Returns its name, or its URL if it does not tell.
+    pub(super) fn label(&self) -> String {
+        self.id.and_then(|id| self.list.get(id)).map_or_else(|| self.url.clone(), Member::label)
+    }
+}
+
+/// Orders members by the worth of their data: newer is better, and corrupt is worst.
+pub(super) fn rank_data(status: &MemberStatus) -> (bool, u64, u64) {
+    let is_corrupt =
+        status.alarms().iter().any(|alarm| alarm.kind == AlarmKind::Corrupt && alarm.member == status.member_id);
+    (!is_corrupt, status.raft_index, status.raft_applied_index)
+}
+
+async fn ask_client_port(cluster: &dyn Cluster, url: &str) -> Result<Witness> {
+    let mut status = cluster.status(url).await?;
+    let mut list = MemberList { cluster_id: status.cluster_id, members: Vec::new() };
+    let mut has_quorum = false;
+    if status.leader.is_some() && !status.learner {
+        match cluster.member_list(url).await {
+            Ok(confirmed) => (list, has_quorum) = (confirmed, true),
+            Err(error) if error.class() == Class::Fatal => return Err(error),
+            // A member names a lost leader until its election timeout has passed.
+            Err(_) => status = cluster.status(url).await?,
+        }
+    }
+    if !has_quorum && !status.learner {
+        list = cluster.local_member_list(url).await?;
+    }
+    Ok(Witness { url: url.to_owned(), id: Some(status.member_id), status: Some(status), list, has_quorum })
+}
+
+async fn ask_peer_port(cluster: &dyn Cluster, url: &str) -> Option<Witness> {
+    let list = cluster.peer_members(url).await.ok()?;
+    let id = list.using_peer_url(&[url.to_owned()]).map(|member| member.id);
+    Some(Witness { url: url.to_owned(), id, status: None, list, has_quorum: false })
+}

@@ -1,0 +1,112 @@
+//! Describes a run's change to its plugins.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::findings::{self, Counts};
+use super::plan::workflow::Role;
+use super::run::Run;
+use super::{Failure, Finding, NodeSource};
+use crate::Problem;
+use crate::change::{Change, Labels, Participant};
+use crate::cluster::View;
+use crate::terms::Severity;
+
+/// How long to wait for all Nodes. The API server is often away while etcd is unwell.
+const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Tells the plugins what the plan says, and reports an override. Sends no request.
+pub(super) fn describe_plan(run: &mut Run) {
+    if let Some(reason) = run.services.policy.input().override_reason {
+        findings::warn(run, "emergency-override", &format!("the policy's verdicts are not obeyed: {reason}"));
+    }
+    publish(run, None);
+}
+
+/// Tells the plugins the change with these members. Reads the Nodes' labels the first time, and
+/// when a name is new.
+pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Failure> {
+    let kind = run.workflow.change_kind();
+    let is_judged = run.engines().any(|engine| engine.is_asked_about(kind));
+    let input = run.services.policy.input();
+    if let Some(nodes) = input.nodes.filter(|_| is_judged) {
+        let leaving = run.workflow.leaving_member().map(|member| &member.name);
+        let own_node = input.own_node.as_ref().unwrap_or(&run.plan.name);
+        let names = view.members.iter().map(|seen| &seen.member.name).chain(leaving).chain([own_node]);
+        let unread: BTreeSet<String> =
+            names.filter(|name| !name.is_empty() && !run.checks.node_labels.contains_key(*name)).cloned().collect();
+
+        let mut found: BTreeMap<String, Labels> = unread.iter().map(|name| (name.clone(), Labels::new())).collect();
+        if let Err(problem) = run.unless_interrupted(read_labels(&*nodes, &mut found)).await? {
+            let finding = Finding {
+                severity: Severity::Info,
+                code: "labels-unknown".to_owned(),
+                message: format!("the plugins do not get the Nodes' labels: {}", problem.message),
+                remedy: problem.hints.into_iter().next(),
+                member: None,
+            };
+            findings::tell_all(run, &[finding], &mut Counts::default());
+        }
+        run.checks.node_labels.extend(found);
+    }
+    publish(run, Some(view));
+    Ok(())
+}
+
+/// Fills in the labels of the Nodes of these names.
+async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<String, Labels>) -> Result<(), Problem> {
+    let read_all = async {
+        for (name, labels) in labels {
+            *labels = nodes.node(name).await?.unwrap_or_default().labels;
+        }
+        Ok(())
+    };
+    timeout(LABELS_TIMEOUT, read_all).await.unwrap_or_else(|_| Err(Problem::new("the Kubernetes API does not answer")))
+}
+
+fn publish(run: &Run, view: Option<&View>) {
+    let change = Arc::new(build_change(run, view));
+    run.engines().for_each(|engine| engine.set_change(&change));
+}
+
+fn build_change(run: &Run, view: Option<&View>) -> Change {
+    let input = run.services.policy.input();
+    let list = view.map(View::list);
+    let leaving = run.workflow.leaving_member();
+    let labels_of = |name: &str| run.checks.node_labels.get(name).cloned().unwrap_or_default();
+    let members = list.iter().flat_map(|list| &list.members).chain(leaving);
+    let mut change = Change {
+        run: run.plan.run.clone(),
+        operation: run.workflow.change_kind(),
+        initiator: run.workflow.initiator_kind(),
+        member_labels: members.map(|member| (member.id.to_string(), labels_of(&member.name))).collect(),
+        labels: input.labels,
+        override_reason: input.override_reason,
+        ..Change::default()
+    };
+
+    change.leaving = leaving.map(|member| change.describe_member(member));
+    // A learner leaves first whether it runs or not.
+    let is_silent = |id| view.and_then(|view| view.get(id)).is_none_or(|seen| seen.status.is_err());
+    change.leaving_is_lost =
+        leaving.is_some_and(|member| run.workflow.is_leaving_as_down() && (member.voter() || is_silent(member.id)));
+
+    if run.workflow.adds_member() && !run.checks.is_for_worker {
+        // A successor may have the address of the member that it replaces.
+        let listed = list.as_ref().and_then(|list| list.by_peer_urls(&run.plan.peer_urls)).map(|member| member.id);
+        let id = listed.filter(|id| leaving.is_none_or(|old| old.id != *id));
+        let mut labels = labels_of(input.own_node.as_ref().unwrap_or(&run.plan.name));
+        labels.extend(change.labels.clone());
+        change.member_labels.extend(id.map(|id| (id.to_string(), labels.clone())));
+        change.joining = Some(Participant { id, name: run.plan.name.clone(), labels });
+    }
+    if let Some(list) = &list {
+        let id = change.joining.as_ref().and_then(|joining| joining.id);
+        let has_vote = list.voters().any(|voter| Some(voter.id) == id);
+        change.set_voters_after(list, has_vote || !run.workflow.is_join_as(Role::Standby));
+    }
+    change
+}

@@ -1,0 +1,128 @@
+//! Why a watcher does not replace a voter that is down.
+
+use std::fmt;
+use std::time::Duration;
+
+use super::{Look, Watcher};
+use crate::cluster::Member;
+use crate::human;
+use crate::pipeline::absent::Presence;
+use crate::pipeline::removal::makes_way;
+use crate::pipeline::{Absent, Outcome};
+
+/// What keeps a voter in its place. It holds nothing that changes while the cause stays the same.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    NobodyAnswers,
+    NoQuorum,
+    Unreadable,
+    /// The watcher was not told to replace voters. Holds what a command calls the voter.
+    NotEnabled(String),
+    Excepted,
+    Node,
+    VoterCount {
+        voters: usize,
+        wanted: usize,
+    },
+    NoStandby,
+    Unconfirmed,
+    PeerPortListens,
+    PeerPortsUnreachable,
+    TooEarly(Duration),
+    OtherVoterFirst,
+    /// The last promotion of this learner ended so.
+    PromotionFailed(String, Outcome),
+    /// The promotion of this learner is under way.
+    Promoting(String),
+    LearnerNotReady,
+}
+
+impl Watcher {
+    /// Returns what would keep this voter in its place if it were down. `absent` is `None` if no voter is to be replaced,
+    /// and `last_outcome` is that of the last promotion.
+    ///
+    /// What an operator can mend comes before what only takes time.
+    pub(crate) fn find_obstacle(
+        &self,
+        voter: &Member,
+        look: &Look,
+        absent: Option<&Absent>,
+        last_outcome: Option<Outcome>,
+    ) -> Obstacle {
+        let Some(absent) = absent else { return Obstacle::NotEnabled(voter.argument()) };
+        if self.selection.excepts(voter) {
+            return Obstacle::Excepted;
+        }
+        if matches!(look, Look::Unreachable | Look::OtherCluster(_)) {
+            return Obstacle::Unreadable;
+        }
+        if self.left_alone.contains_key(&voter.id) {
+            return if self.protected.contains(&voter.id) { Obstacle::Excepted } else { Obstacle::Node };
+        }
+
+        let voters = self.list.voters().count();
+        let wanted = self.wanted.voters;
+        if !makes_way(voters, wanted) {
+            return Obstacle::VoterCount { voters, wanted };
+        }
+        let is_standby =
+            |member: &&Member| self.learners.contains_key(&member.id) && !self.left_alone.contains_key(&member.id);
+        let standbys: Vec<&Member> = self.list.learners().filter(is_standby).collect();
+        if standbys.is_empty() {
+            return Obstacle::NoStandby;
+        }
+
+        match absent.presence(voter.id) {
+            None => return Obstacle::Unconfirmed,
+            Some(Presence::Listens) => return Obstacle::PeerPortListens,
+            Some(Presence::Unknown) => return Obstacle::PeerPortsUnreachable,
+            Some(_) => {}
+        }
+        match &self.lost {
+            Some((lost, _)) if lost.id == voter.id => {}
+            Some(_) if absent.for_long(voter.id) => return Obstacle::OtherVoterFirst,
+            _ => return Obstacle::TooEarly(absent.after),
+        }
+
+        let failed = standbys.iter().find(|member| self.learners[&member.id].failed.is_some());
+        match (failed.zip(last_outcome), look) {
+            (Some((learner, outcome)), _) => Obstacle::PromotionFailed(learner.label(), outcome),
+            (None, Look::Ready { learner, .. }) => Obstacle::Promoting(learner.member.label()),
+            (None, _) => Obstacle::LearnerNotReady,
+        }
+    }
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NobodyAnswers => f.write_str("no voter answers this machine, so it may be this machine that is cut off"),
+            Self::NoQuorum => f.write_str("no member can be changed without a quorum; `runner status` shows the way on"),
+            Self::Unreadable => f.write_str("the watcher cannot read the cluster"),
+            Self::NotEnabled(voter) => write!(
+                f,
+                "the watcher runs without --replace-lost; if the voter is gone for good, `runner remove {voter}` frees its place"
+            ),
+            Self::Excepted => f.write_str("it is among the exceptions"),
+            Self::Node => f.write_str("its Node is missing or cannot be read, and could make it an exception"),
+            Self::VoterCount { voters, wanted } if voters > wanted => {
+                write!(f, "the cluster has {voters} voters, more than the {wanted} wanted")
+            }
+            Self::VoterCount { voters, wanted } => {
+                write!(f, "the cluster has {voters} of {wanted} voters, so the next learner gets a vote beside it")
+            }
+            Self::NoStandby => f.write_str("no learner that may get a vote stands by; join a node with --standby"),
+            Self::Unconfirmed => f.write_str("the leader has not confirmed that it is down"),
+            Self::PeerPortListens => f.write_str("something listens at its peer port"),
+            Self::PeerPortsUnreachable => f.write_str("this machine does not reach most other peer ports either"),
+            Self::TooEarly(time) => write!(f, "it has not been down for {} yet", human::duration(*time)),
+            Self::OtherVoterFirst => f.write_str("another voter is replaced first"),
+            Self::PromotionFailed(learner, Outcome::PluginRefused) => {
+                write!(f, "the policy refuses the promotion of {learner}")
+            }
+            Self::PromotionFailed(learner, outcome) => write!(f, "the promotion of {learner} has failed ({outcome})"),
+            Self::Promoting(learner) => write!(f, "the promotion of {learner} is still under way"),
+            Self::LearnerNotReady => f.write_str("no learner is ready to take its place"),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! Waits for a member that was started outside a join.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use crate::Problem;
+use crate::cluster::Cluster;
+use crate::pipeline::{Failure, Interrupt, Launcher, Outcome, Running};
+
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(20);
+const MAX_RETRY_DELAY: Duration = Duration::from_millis(500);
+
+/// Returns the pause before a starting member is asked again. It grows, because the attempts take a slow machine's processor
+/// from etcd, but adds no more than a twentieth to the wait.
+pub(crate) fn choose_retry_delay(began: Instant) -> Duration {
+    (began.elapsed() / 20).clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY)
+}
+
+/// Waits until the member serves a linearizable read.
+///
+/// # Errors
+///
+/// Fails if its etcd stops, `limit` passes, or the operator interrupts.
+pub async fn wait_until_serving(
+    launcher: &dyn Launcher,
+    cluster: &dyn Cluster,
+    endpoint: &str,
+    limit: Duration,
+    interrupt: &Interrupt,
+) -> Result<(), Failure> {
+    let began = Instant::now();
+    loop {
+        let Err(error) = cluster.linearizable_read(endpoint).await else { return Ok(()) };
+        if let Running::No { log } = launcher.running().await {
+            return Err(Failure::stopped(&log));
+        }
+        if began.elapsed() >= limit {
+            let text = format!("the member does not serve after {}: {error}", humantime::format_duration(limit));
+            return Err(Problem { message: text, hints: launcher.where_to_look().await }.ends(Outcome::TimedOut));
+        }
+        interrupt.undo.run_until_cancelled(sleep(choose_retry_delay(began))).await.ok_or_else(Failure::interrupted)?;
+    }
+}

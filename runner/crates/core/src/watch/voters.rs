@@ -1,0 +1,147 @@
+//! Reports the members' health, when a voter is lost, why it is not replaced, and when it is back or removed. It needs no
+//! quorum, and runs beside the watcher's loop, so that neither waits for the other.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep_until};
+
+use super::WatchEvent;
+use super::probes::Probes;
+use crate::change::{Notice, VoterNews};
+use crate::cluster::{Cluster, Member, MemberId, MemberList, quorum};
+use crate::pipeline::Obstacle;
+
+/// The time between two probes of a member, and between two reports.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What the watcher's loop has last seen.
+#[derive(Clone)]
+pub(super) struct Sighting {
+    pub(super) cluster: Arc<dyn Cluster>,
+    /// Empty until the loop has read it, which needs a quorum.
+    pub(super) list: MemberList,
+    /// What would keep each voter from being replaced.
+    pub(super) obstacles: BTreeMap<MemberId, Obstacle>,
+}
+
+/// The voters that were reported as lost, each with the reason that was last given.
+#[derive(Default)]
+struct LostVoters(BTreeMap<MemberId, (Member, Option<Obstacle>)>);
+
+/// Follows the members until it is dropped. `endpoints` are the given ones, and `news` leads to the notifiers.
+pub(super) async fn follow(
+    sightings: watch::Receiver<Sighting>,
+    endpoints: Vec<String>,
+    news: mpsc::UnboundedSender<Notice>,
+    report: &(dyn Fn(WatchEvent) + Sync),
+) -> Infallible {
+    let mut probes = Probes::default();
+    let mut running = FuturesUnordered::new();
+    let mut lost = LostVoters::default();
+    let mut list = MemberList::default();
+    loop {
+        let next_at = Instant::now() + POLL_INTERVAL;
+        loop {
+            tokio::select! {
+                biased;
+                Some((id, sign)) = running.next() => probes.record(id, sign),
+                () = sleep_until(next_at) => break,
+            }
+        }
+
+        let sighting = sightings.borrow().clone();
+        if !sighting.list.members.is_empty() {
+            list = sighting.list;
+        } else if list.members.is_empty() {
+            let Some(found) = read_list_without_quorum(&*sighting.cluster, &endpoints).await else { continue };
+            list = found;
+        }
+        probes.retain(&list);
+
+        for notice in lost.update(&list, &probes) {
+            if let Some(voter) = notice.voter() {
+                report(WatchEvent::Message(voter.message.clone()));
+            }
+            // Without notifiers, nobody receives it.
+            let _ = news.send(notice);
+        }
+        let alive = count_alive(&list, &probes);
+        let common = match alive {
+            0 => Some(Obstacle::NobodyAnswers),
+            _ => (alive < quorum(list.voters().count())).then_some(Obstacle::NoQuorum),
+        };
+        for line in lost.explain(common.as_ref(), &sighting.obstacles) {
+            report(WatchEvent::Message(line));
+        }
+        if let Some(health) = probes.summarize(&list) {
+            report(WatchEvent::Probed(health));
+        }
+        running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member)));
+    }
+}
+
+/// Returns the member list of the first endpoint that tells its own.
+async fn read_list_without_quorum(cluster: &dyn Cluster, endpoints: &[String]) -> Option<MemberList> {
+    let mut answers: FuturesUnordered<_> = endpoints.iter().map(|endpoint| cluster.local_member_list(endpoint)).collect();
+    while let Some(answer) = answers.next().await {
+        if let Ok(list) = answer {
+            return Some(list);
+        }
+    }
+    None
+}
+
+fn count_alive(list: &MemberList, probes: &Probes) -> usize {
+    list.voters().filter(|voter| probes.is_alive(voter.id)).count()
+}
+
+impl LostVoters {
+    /// Returns what has changed.
+    fn update(&mut self, list: &MemberList, probes: &Probes) -> Vec<Notice> {
+        let voters = list.voters().count();
+        let alive = count_alive(list, probes);
+        let shortage = if alive >= quorum(voters) { "" } else { ", too few for a quorum" };
+        let describe = |member: &Member, what: &str| VoterNews {
+            cluster: format!("{:x}", list.cluster_id),
+            member: member.label(),
+            id: member.id,
+            voters,
+            alive,
+            message: format!("{} {what}; {alive} of {voters} voters answer{shortage}", member.label()),
+        };
+
+        let mut notices = Vec::new();
+        for (id, (member, _)) in self.0.extract_if(.., |_, (member, _)| !probes.is_lost(member)) {
+            notices.push(match list.get(id) {
+                Some(_) => Notice::VoterBack(describe(&member, "is back")),
+                None => Notice::VoterRemoved(describe(&member, "was lost, and is no longer a member")),
+            });
+        }
+        for voter in list.voters().filter(|voter| probes.is_lost(voter)) {
+            self.0.entry(voter.id).or_insert_with(|| {
+                notices.push(Notice::VoterLost(describe(voter, "is lost")));
+                (voter.clone(), None)
+            });
+        }
+        notices
+    }
+
+    /// Returns a line for each voter whose reason has changed. A `common` one beats the voters' own.
+    fn explain(&mut self, common: Option<&Obstacle>, own: &BTreeMap<MemberId, Obstacle>) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (id, (voter, told)) in &mut self.0 {
+            let obstacle = common.or(own.get(id)).unwrap_or(&Obstacle::Unreadable);
+            if told.as_ref() != Some(obstacle) {
+                lines.push(format!("{} is not replaced: {obstacle}", voter.label()));
+                *told = Some(obstacle.clone());
+            }
+        }
+        lines
+    }
+}

@@ -1,0 +1,15 @@
+//! What a recovery does to this node: it suspends the member, prepares new data beside the old, and exchanges the two.
+//!
+//! etcd is forced only on a copy, in a process that no client can reach. So no unit or manifest ever has
+//! `--force-new-cluster`, and the old data is never written to.
+
+pub use crate::data_dir::format_archive_time;
+pub use crate::static_pod::described::describe_pod;
+pub use programs::Programs;
+pub use service::{assign_identity, check_service, reinstate, suspend};
+pub use staging::{Staging, is_member_database};
+
+mod private_etcd;
+mod programs;
+mod service;
+mod staging;

@@ -1,0 +1,102 @@
+//! Reads a member's settings from a manifest, for a node that kubeadm has set up without runner.
+
+use std::path::{Path, PathBuf};
+
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
+
+use super::edit;
+use crate::{MemberConfig, MemberTls, StaticPodConfig, StaticPodLauncher, flags};
+use runner_core::Problem;
+use runner_core::pipeline::MemberSpec;
+
+/// Returns the member that the kubelet's etcd manifest starts, or `None` if there is no manifest.
+/// `base` says where the kubelet's files are.
+pub fn describe_pod(base: StaticPodConfig) -> Result<Option<(MemberSpec, StaticPodConfig)>, Problem> {
+    let Some(file) = StaticPodLauncher::new(base.clone()).read_manifest()? else { return Ok(None) };
+    let unusable = |problem: Problem| Problem::new(format!("cannot use {}: {}", file.path.display(), problem.message));
+    parse(&file.text, base).map(Some).map_err(unusable)
+}
+
+pub(super) fn parse(text: &str, base: StaticPodConfig) -> Result<(MemberSpec, StaticPodConfig), Problem> {
+    let pod: Pod = serde_json::from_value(edit::parse(text)?).map_err(|error| format!("it is not a pod: {error}"))?;
+    let pod = pod.spec.unwrap_or_default();
+    let etcd = pod.containers.iter().find(|container| container.name == "etcd").ok_or("it has no container `etcd`")?;
+    let words: Vec<String> = etcd.command.iter().chain(&etcd.args).flatten().cloned().collect();
+    let read = |flag: &str| {
+        let variable = etcd.env.iter().flatten().rfind(|variable| variable.name == flags::variable(flag));
+        flags::last(&words, flag).map(str::to_owned).or_else(|| variable?.value.clone())
+    };
+    let require = |flag: &str| read(flag).ok_or_else(|| Problem::new(format!("its etcd has no --{flag}")));
+    let locate = |flag: &str| {
+        let path = require(flag)?;
+        find_on_node(&pod, etcd, Path::new(&path))
+            .ok_or_else(|| Problem::new(format!("{path} is not on a folder of the node")))
+    };
+    let split = |urls: String| urls.split(',').map(str::to_owned).collect::<Vec<_>>();
+
+    let spec = MemberSpec {
+        name: require("name")?,
+        peer_urls: split(require("initial-advertise-peer-urls")?),
+        client_urls: split(require("advertise-client-urls")?),
+        ..MemberSpec::default()
+    };
+    let read_tls = || {
+        Some(MemberTls {
+            ca: locate("trusted-ca-file").ok()?,
+            peer_ca: locate("peer-trusted-ca-file").ok(),
+            peer_cert: locate("peer-cert-file").ok()?,
+            peer_key: locate("peer-key-file").ok()?,
+            server_cert: locate("cert-file").ok()?,
+            server_key: locate("key-file").ok()?,
+            made_later: false,
+        })
+    };
+    let wal_dir = read(flags::WAL_DIR).map(|_| locate(flags::WAL_DIR)).transpose()?;
+    let member = MemberConfig {
+        data_dir: locate("data-dir")?,
+        listen_peer_urls: read("listen-peer-urls").map(split),
+        listen_client_urls: read("listen-client-urls").map(split),
+        metrics_url: read(flags::METRICS).and_then(|urls| split(urls).into_iter().next()),
+        tls: read_tls(),
+        extra_args: Vec::from_iter(wal_dir.map(|wal| format!("--wal-dir={}", wal.display()))),
+        ..MemberConfig::default()
+    };
+    Ok((spec, StaticPodConfig { image: etcd.image.clone().unwrap_or_default(), member, ..base }))
+}
+
+/// Returns where a path of the container is on the node.
+fn find_on_node(pod: &PodSpec, container: &Container, path: &Path) -> Option<PathBuf> {
+    let mounts = container.volume_mounts.iter().flatten().filter(|mount| path.starts_with(&mount.mount_path));
+    let mount = mounts.max_by_key(|mount| mount.mount_path.len())?;
+    let volume = pod.volumes.iter().flatten().find(|volume| volume.name == mount.name)?;
+    let folder = Path::new(&volume.host_path.as_ref()?.path).join(mount.sub_path.as_deref().unwrap_or_default());
+    Some(folder.join(path.strip_prefix(&mount.mount_path).ok()?).components().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MANIFEST: &str = "\
+apiVersion: v1
+kind: Pod
+spec:
+  containers:
+  - name: etcd
+    image: etcd:3.6.5-0
+    command: [etcd, --name=n1, --data-dir=/data/etcd, '--initial-advertise-peer-urls=http://10.0.0.1:2380']
+    env: [{name: ETCD_ADVERTISE_CLIENT_URLS, value: 'http://10.0.0.1:2379'}]
+    volumeMounts: [{name: data, mountPath: /data}]
+  volumes: [{name: data, hostPath: {path: /mnt/fast}}]
+";
+
+    #[test]
+    fn a_data_directory_is_named_as_the_node_sees_it() {
+        let (spec, config) = parse(MANIFEST, StaticPodConfig::default()).unwrap();
+        assert_eq!((spec.name.as_str(), spec.client_urls[0].as_str()), ("n1", "http://10.0.0.1:2379"));
+        assert_eq!(config.member.data_dir, Path::new("/mnt/fast/etcd"));
+
+        let unmounted = parse(&MANIFEST.replace("=/data/", "=/var/"), StaticPodConfig::default()).unwrap_err();
+        assert_eq!(unmounted.message, "/var/etcd is not on a folder of the node");
+    }
+}

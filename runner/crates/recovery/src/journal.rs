@@ -1,0 +1,203 @@
+//! The journal of a recovery: one JSON file in the member's folder, replaced as a whole at each phase.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use jiff::Timestamp;
+use runner_core::cluster::Member;
+use runner_core::lockable_file::LockableFile;
+use runner_core::owned::ours;
+use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::{clock, user_file};
+use runner_launch::recovery::Programs;
+use rustix::fs::FileType;
+use serde::{Deserialize, Serialize};
+
+use crate::{LocalMember, Snapshot};
+
+const FILE_PREFIX: &str = "recovery-";
+const FILE_SUFFIX: &str = ".json";
+const MAX_FILE_BYTES: u64 = 16 << 20;
+
+/// What the operator has asked for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Request {
+    /// `None` to recover from the member's own data.
+    pub snapshot: Option<Snapshot>,
+    /// Whether to go on although a survivor has newer data.
+    pub ignores_newer: bool,
+    /// Client URLs to ask, besides those of the members that the node knows.
+    pub endpoints: Vec<String>,
+}
+
+/// How far a recovery has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Phase {
+    /// The member may be stopped. Its data is in place, and the recovery can be undone.
+    Preparing,
+    /// The new data is complete, and may have taken the old data's place.
+    Exchanging,
+    /// The member is the only voter, and has served a read.
+    Recovered,
+    /// The member has its old data.
+    RolledBack,
+}
+
+/// A recovery, with all that it needs to be resumed.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Recovery {
+    /// The recovery's id as `run`, and the member's name and URLs.
+    pub plan: JoinPlan,
+    /// What the command needs to create the member's launcher and client again.
+    pub setup: serde_json::Value,
+    /// What the operator has asked for.
+    pub request: Request,
+    /// This node's member in the old cluster.
+    pub member: Member,
+    /// The other members of the old cluster.
+    pub former_members: Vec<Member>,
+    /// The last entry in the data that the new cluster begins with.
+    pub source_index: u64,
+    /// Whether the member ran before, so that an undo starts it.
+    pub was_running: bool,
+    /// The programs that prepare the data.
+    pub programs: Programs,
+    /// Whose the new data is, once it is complete.
+    pub new_identity: Option<Identity>,
+    /// How far it has come.
+    pub phase: Phase,
+    /// When it began.
+    pub started_at: Timestamp,
+    /// When it reached its phase.
+    pub updated_at: Timestamp,
+    /// Where the old data is, once it was moved.
+    pub old_data: Vec<PathBuf>,
+}
+
+/// The right to recover a member, which one process has at a time.
+pub struct RecoveryJournal {
+    folder: PathBuf,
+    _lock: LockableFile,
+}
+
+impl Recovery {
+    /// Returns the files of the recoveries in a member's folder, the oldest first: an id begins with its time.
+    pub fn list_files(folder: &Path) -> Vec<PathBuf> {
+        let names =
+            fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|entry| entry.file_name().into_string().ok());
+        let mut names: Vec<_> = names.filter(|name| name.starts_with(FILE_PREFIX) && name.ends_with(FILE_SUFFIX)).collect();
+        names.sort();
+        names.iter().map(|name| folder.join(name)).collect()
+    }
+
+    /// Reads the file of a recovery.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let text = user_file::read(path, MAX_FILE_BYTES).map_err(|error| error.to_string());
+        text.and_then(|text| serde_json::from_slice(&text).map_err(|error| error.to_string())).map_err(|reason| {
+            Failure::bad_input(format!("cannot read the journal {}: {reason}", path.display()))
+                .hint("if this node's member serves, that recovery is over: move the file aside")
+        })
+    }
+
+    /// Returns the recovery in a member's folder that has not ended, if there is one.
+    pub fn find_unfinished(folder: &Path) -> Result<Option<Self>, Failure> {
+        Ok(Self::read_all(folder)?
+            .into_iter()
+            .find(|recovery| matches!(recovery.phase, Phase::Preparing | Phase::Exchanging)))
+    }
+
+    /// Returns the last recovery if it has done what is asked for now, and the member still is the
+    /// only voter and serves.
+    pub async fn find_repeated(
+        folder: &Path,
+        local: &LocalMember,
+        snapshot: Option<&Snapshot>,
+    ) -> Result<Option<Self>, Failure> {
+        let last = Self::read_all(folder)?.pop();
+        let is_same = |last: &Self| last.phase == Phase::Recovered && last.request.snapshot.as_ref() == snapshot;
+        let (Some(last), Some(endpoint)) = (last.filter(is_same), local.plan.client_urls.first()) else { return Ok(None) };
+        let is_alone = local.cluster.member_list(endpoint).await.is_ok_and(|list| list.voters().count() == 1);
+        Ok(is_alone.then_some(last))
+    }
+
+    fn read_all(folder: &Path) -> Result<Vec<Self>, Failure> {
+        Self::list_files(folder).iter().map(|path| Self::read(path)).collect()
+    }
+
+    /// Returns the refusal of another command while this recovery is unfinished.
+    pub fn refuse_other_command(&self) -> Failure {
+        let failure = Failure::bad_input(format!("a recovery of {} is unfinished on this node", self.plan.name));
+        match self.phase {
+            Phase::Preparing => failure.hint("`runner resume` finishes it, and `runner rollback` undoes it"),
+            _ => failure.hint("`runner resume` finishes it"),
+        }
+    }
+}
+
+impl RecoveryJournal {
+    /// Takes the right to recover the member of this folder, which must exist.
+    pub fn lock(folder: &Path) -> Result<Self, Failure> {
+        // The journal names programs that are run.
+        File::open(folder).and_then(|folder| ours(&folder, FileType::Directory)).map_err(|error| {
+            Failure::bad_input(format!("{} cannot be trusted: {error}", folder.display()))
+                .hint("make sure that only you own it and can write to it (chown, chmod go-w)")
+        })?;
+        let path = folder.join("recovery.lock");
+        let opened = OpenOptions::new().append(true).create(true).mode(0o600).open(&path);
+        let lock = LockableFile::from(opened.map_err(|error| describe(&path, &error))?);
+        lock.try_lock().map_err(|_| {
+            Failure::bad_input(format!("another runner process is recovering this node: it holds {}", path.display()))
+                .hint("wait for it to end")
+        })?;
+        Ok(Self { folder: folder.to_owned(), _lock: lock })
+    }
+
+    /// Returns the work folder of a new recovery, without what an earlier one has left.
+    pub fn renew_work_folder(&self) -> Result<PathBuf, Failure> {
+        let path = self.work_folder();
+        match fs::remove_dir_all(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(describe(&path, &error)),
+            _ => self.make_work_folder(),
+        }
+    }
+
+    /// Returns the folder for what is needed only until the recovery ends, and creates it.
+    pub(crate) fn make_work_folder(&self) -> Result<PathBuf, Failure> {
+        let path = self.work_folder();
+        DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(|error| describe(&path, &error))?;
+        Ok(path)
+    }
+
+    pub(crate) fn work_folder(&self) -> PathBuf {
+        self.folder.join("recovery")
+    }
+
+    pub(crate) fn log_file(&self) -> PathBuf {
+        self.folder.join("recovery.log")
+    }
+
+    /// Records that the recovery has reached a phase, and waits until that is on the disk.
+    pub fn write(&self, recovery: &mut Recovery, phase: Phase) -> Result<(), Failure> {
+        let next = Recovery { phase, updated_at: clock::now(), ..recovery.clone() };
+        let path = self.folder.join(format!("{FILE_PREFIX}{}{FILE_SUFFIX}", recovery.plan.run));
+        let write = || -> io::Result<()> {
+            let mut file = tempfile::NamedTempFile::new_in(&self.folder)?;
+            file.write_all(&serde_json::to_vec_pretty(&next)?)?;
+            file.as_file().sync_all()?;
+            file.persist(&path)?;
+            File::open(&self.folder)?.sync_all()
+        };
+        write().map_err(|error| describe(&path, &error))?;
+        *recovery = next;
+        Ok(())
+    }
+}
+
+fn describe(path: &Path, error: &io::Error) -> Failure {
+    Failure::bad_input(format!("cannot write {}: {error}", path.display())).hint("make room on that disk, or run as root")
+}
