@@ -69,7 +69,9 @@ fn ends_soon(path: &Path, ca: bool) -> Option<Finding> {
                 "unless the file has a newer CA, replace the CA before it expires: its certificates stop working with it"
                     .to_owned()
             }
-            false => "renew it now; on a kubeadm node: `kubeadm certs renew all`".to_owned(),
+            false => {
+                "renew it now: `runner certs renew` if runner issued it, `kubeadm certs renew all` if kubeadm did".to_owned()
+            }
         }),
         member: None,
     })

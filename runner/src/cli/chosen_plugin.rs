@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use runner_core::change::Triggers;
 use serde::{Deserialize, Serialize};
 
 use crate::distribution::Distribution;
@@ -32,6 +33,8 @@ pub(super) struct ChosenPlugin {
     pub(super) order: i32,
     #[serde(default)]
     pub(super) waivers: Vec<Waiver>,
+    #[serde(default, skip_serializing_if = "Triggers::is_default")]
+    pub(super) triggers: Triggers,
     /// The profile that makes the plugin mandatory, if any.
     #[serde(default)]
     pub(super) mandatory: Option<String>,
@@ -57,6 +60,7 @@ impl ChosenPlugin {
             mode: Mode::Enforce,
             order: 0,
             waivers: Vec::new(),
+            triggers: Triggers::default(),
             mandatory: None,
             embedded: None,
             builtin_digest: None,

@@ -3,6 +3,7 @@
 use super::defaults::Defaults;
 use super::exit_status::ExitStatus;
 use super::printed_commands::PrintedCommands;
+use super::telemetry::Telemetry;
 use crate::pipeline::Failure;
 use crate::report::{ColorChoice, Printer};
 
@@ -37,6 +38,7 @@ pub(super) struct Context {
     pub(super) printer: Printer,
     pub(super) defaults: Defaults,
     pub(super) commands: PrintedCommands,
+    pub(super) telemetry: Telemetry,
 }
 
 /// How a subcommand ended. A failure is printed once, at the end of the program.

@@ -3,7 +3,7 @@
 //! They apply where the command line says nothing. The layers, from the weakest to the strongest, are the built-in
 //! values, the profile and a kubeadm document. A policy and the command line override them where the values are used.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::cluster::etcd::LOCK_PREFIX;
 use crate::config::profile::ProfileFile;
 use crate::distribution::Distribution;
 use crate::kubernetes::{Names, client};
-use crate::launch::{KUBELET_CONFIG, UNIT_DIR};
+use crate::launch::{KUBELET_CONFIG, StaticPodConfig, UNIT_DIR};
 use crate::pipeline::{Failure, Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
 use crate::pki::{GivenFiles, Layout};
 use crate::terms::LauncherKind;
@@ -62,6 +62,8 @@ pub(super) struct Defaults {
     pub(super) cache_dir: Option<PathBuf>,
     /// The kubeconfig that is used if it exists and `KUBECONFIG` names no other.
     pub(super) kubeconfig: PathBuf,
+    /// The policy that applies if it exists and no other is given. `None` for a cluster that is not this node's.
+    pub(super) node_policy: Option<PathBuf>,
     /// When the built-in gate opens.
     pub(super) gate: Gate,
     /// The time limits of a run.
@@ -85,6 +87,15 @@ pub(super) struct Defaults {
 }
 
 impl Defaults {
+    /// Returns settings for a static pod that only say where the kubelet's files are.
+    pub(super) fn locate_kubelet(&self) -> StaticPodConfig {
+        StaticPodConfig {
+            manifests_dir: self.manifests_dir.clone(),
+            kubelet_config: self.kubelet_config.clone(),
+            ..StaticPodConfig::default()
+        }
+    }
+
     /// Returns the built-in defaults: a node in kubeadm's layout, with etcd as a process.
     pub(super) fn built_in() -> Self {
         Self {
@@ -107,6 +118,7 @@ impl Defaults {
             plugin_store: None,
             cache_dir: None,
             kubeconfig: PathBuf::from(client::ADMIN),
+            node_policy: Some(PathBuf::from("/etc/runner/policy.yaml")),
             gate: Gate::default(),
             timeouts: Timeouts::default(),
             start_elsewhere: Duration::from_secs(30 * 60),
@@ -118,6 +130,14 @@ impl Defaults {
             distribution: Distribution::runner(),
             profile: None,
         }
+    }
+
+    /// Returns this node's policy, unless it certainly has none: one that cannot be read must not be passed over.
+    pub(super) fn find_node_policy(&self) -> Option<PathBuf> {
+        let is_absent =
+            |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+        let path = self.node_policy.as_ref()?;
+        [path.clone(), path.with_extension("yml")].into_iter().find(|path| !is_absent(path))
     }
 
     /// Returns the state folder.

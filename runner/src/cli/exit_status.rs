@@ -9,6 +9,10 @@ pub(super) enum ExitStatus {
     Success,
     /// A plugin's test failed, or a replayed run came out differently.
     Differs,
+    /// `status --check` found warnings, and no error.
+    Warnings,
+    /// `status --check` found errors.
+    Errors,
     /// A run ended with this outcome, which its report has shown.
     Run(Outcome),
 }
@@ -19,6 +23,8 @@ impl ExitStatus {
         match self {
             Self::Success => 0,
             Self::Differs => 3,
+            Self::Warnings => 4,
+            Self::Errors => 5,
             Self::Run(outcome) => outcome.exit_status(),
         }
     }

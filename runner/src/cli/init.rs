@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::close::record_founding;
+use runner_core::serving::wait_until_serving;
 
 use super::cluster_args::{TrustArgs, pki_failure};
 use super::context::{CommandResult, Context, Output};
@@ -59,6 +60,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.print_warning(warning);
     }
     let state = args.state.resolve(&defaults)?.member(&planned.name);
+    state.refuse_during_recovery()?;
     if state.peek()?.is_some_and(|seen| seen.state.unfinished()) {
         return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name))
             .hint("continue it with `runner resume`, or undo it with `runner rollback`"));
@@ -149,7 +151,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     let client = planned.client_urls.first().cloned().unwrap_or_default();
     let run_config = RunConfig::of(args.trust.trust(&defaults), chosen.clone());
-    if let Err(failure) = start::serving(launcher, cluster.clone(), &client, args.start_timeout, &interrupt).await {
+    if let Err(failure) = wait_until_serving(launcher, &*cluster, &client, args.start_timeout, &interrupt).await {
         return Err(if has_data || started == Started::Already {
             if has_data {
                 forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, context).await;
@@ -183,7 +185,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             Some(Err(problem)) => warn_uncorrected(installation, problem, context),
             Some(Ok(_)) => {}
         }
-        let serves = start::serving(launcher, cluster.clone(), &client, args.start_timeout, &interrupt).await;
+        let serves = wait_until_serving(launcher, &*cluster, &client, args.start_timeout, &interrupt).await;
         serves.map_err(|failure| runs_on(&planned.name, failure))?;
     }
     say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));

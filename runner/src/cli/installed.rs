@@ -2,7 +2,7 @@
 
 use super::context::Context;
 use super::run_config::{ChosenLauncher, RunConfig};
-use super::state_dir::MemberState;
+use super::state_dir::{MemberRun, MemberState};
 use crate::Problem;
 use crate::launch::{Installation, PodRestart, ProcessLauncher, StaticPodLauncher, SystemdLauncher};
 use crate::pipeline::JoinPlan;
@@ -17,6 +17,19 @@ impl ChosenLauncher {
             Self::External(_) | Self::Unmanaged(_) => return None,
         })
     }
+}
+
+/// Returns the launcher with which runner starts the member of these runs, or `None` if something else does.
+pub(super) fn choose_launcher(runs: &[MemberRun]) -> Option<ChosenLauncher> {
+    // A join that found the member running may have named any launcher. Only a manifest shows
+    // whether somebody else would start the member again.
+    let candidates = runs.iter().filter_map(|run| {
+        let launcher = RunConfig::of_state(&run.state).ok()?.1.launcher;
+        let has_file = launcher.installation()?.own_path().is_some();
+        let is_known = !run.state.was_running || matches!(launcher, ChosenLauncher::StaticPod(_));
+        (is_known || has_file).then_some((launcher, (!has_file, run.state.was_running)))
+    });
+    candidates.min_by_key(|(_, rank)| *rank).map(|(launcher, _)| launcher)
 }
 
 /// Corrects the units and manifests that could found a cluster again: those of the members in the

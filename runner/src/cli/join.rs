@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use runner_core::workflow::plan_standby;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -20,6 +21,7 @@ use super::limit_args::{LimitArgs, RunLimits};
 use super::member_args::{MemberArgs, Planned};
 use super::plugin_args::{Chosen, PluginArgs};
 use super::run_config::{Certificates, ChosenLauncher, RunConfig};
+use super::run_plugins::PluginInput;
 use super::seed_args::SeedArgs;
 use super::signals;
 use super::state_dir::{MemberState, StateArgs};
@@ -86,7 +88,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let Prepared { mut plan, run_config, state } = args.join.prepare(true, context).await?;
     if args.standby {
-        plan.purpose = Purpose::Standby;
+        plan = plan_standby(plan);
     }
     let journal = run_config.fresh_journal(&state)?;
     let outcome = execute_run(Operation::Join, plan, &run_config, journal, &state, context).await?;
@@ -230,6 +232,7 @@ pub(super) fn run_config(
         trust,
         launcher,
         plugins: chosen.plugins,
+        plugin_input: PluginInput { reads_nodes: kubernetes.is_some(), ..chosen.input },
         plugin_cache: defaults.plugin_cache(),
         policy: policy_name(chosen.policy.as_ref()),
         overrides: chosen.overrides,
@@ -306,6 +309,7 @@ mod tests {
             printer: Printer::detect(ColorChoice::Never),
             defaults: Defaults::built_in(),
             commands: Default::default(),
+            telemetry: Default::default(),
         };
         Line::parse_from(line).join.prepare(true, &context).await
     }

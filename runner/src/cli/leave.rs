@@ -3,7 +3,7 @@
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
-use super::installed::forbid_bootstraps;
+use super::installed::{choose_launcher, forbid_bootstraps};
 use super::output::print_result;
 use super::own_member::read_stored_members;
 use super::plugin_args::PluginArgs;
@@ -25,6 +25,9 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
+    /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
+    #[arg(long)]
+    after_recovery: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -68,12 +71,15 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.trust.fall_back_to(&member.config.trust);
     let has_endpoints = args.cluster.endpoints.iter().any(|url| !url.trim().is_empty());
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
-    if member.config.has_policy() && !cluster.has_policy() {
+    if member.config.has_policy() && !cluster.has_policy() && !args.after_recovery {
         context
             .printer
             .print_warning("this member joined under a policy; its backup and its notifiers apply here only with --plugins");
     }
-    let removed = member.remove(cluster, has_endpoints, args.yes, &mut held.journal, context).await;
+    let removed = match args.after_recovery {
+        true => member.check_superseded(cluster, has_endpoints, &held.journal, context).await,
+        false => member.remove(cluster, has_endpoints, args.yes, &mut held.journal, context).await,
+    };
     let left = match removed {
         Ok(Outcome::Removed) => member.uninstall(context).await.map(|()| Outcome::Removed),
         other => other,
@@ -122,17 +128,36 @@ impl OwnMember {
         let runs = state.member_runs()?;
         // Only `init` finishes without the steps of a join.
         let is_founder = runs.iter().any(|run| !run.state.start_intended && run.state.finished == Some(Outcome::Joined));
+        // A recovered member is alone on purpose, and has the data that counts.
+        let is_founder = is_founder && runner_recovery::Recovery::list_files(state.folder()).is_empty();
+        let installation = choose_launcher(&runs).and_then(|launcher| launcher.installation());
+        Ok(Self { identity, plan, config, is_founder, installation })
+    }
 
-        // A join that found the member running may have named any launcher. Only a manifest shows
-        // whether somebody else would start the member again.
-        let installations = runs.iter().filter_map(|run| {
-            let installation = RunConfig::of_state(&run.state).ok()?.1.launcher.installation()?;
-            let is_known = !run.state.was_running || matches!(installation, Installation::StaticPod(_));
-            (is_known || installation.own_path().is_some()).then_some((installation, run.state.was_running))
-        });
-        let chosen =
-            installations.min_by_key(|(installation, was_running)| (installation.own_path().is_none(), *was_running));
-        Ok(Self { identity, plan, config, is_founder, installation: chosen.map(|(installation, _)| installation) })
+    /// Checks that the cluster at the given endpoints was recovered without this member.
+    async fn check_superseded(
+        &self,
+        mut cluster: Promotions,
+        has_endpoints: bool,
+        journal: &Journal,
+        context: &Context,
+    ) -> Result<Outcome, Failure> {
+        if has_endpoints {
+            cluster.find().await?;
+        }
+        let mut former = self.installation.as_ref().map(read_stored_members).unwrap_or_default();
+        former.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        let client = cluster.trust.cluster()?;
+        runner_recovery::check_superseded(
+            &*client,
+            &cluster.endpoints,
+            self.identity,
+            &former,
+            &RunConfig::of_journal(journal)?.0.endpoints,
+        )
+        .await?;
+        print_result(Outcome::Removed, format!("{} is not in the recovered cluster", self.plan.name), true, context);
+        Ok(Outcome::Removed)
     }
 
     /// Removes the member if it is listed. Returns [`Outcome::Removed`] if it is known to be gone.

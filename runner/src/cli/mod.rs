@@ -11,14 +11,17 @@ use tracing_subscriber::EnvFilter;
 use self::context::{CommandResult, Context, Global};
 use self::defaults::Defaults;
 use self::printed_commands::PrintedCommands;
+use self::telemetry::Telemetry;
 use crate::distribution::Distribution;
 use crate::pipeline::Failure;
 use crate::report::Printer;
 
 mod active_profile;
+mod alerts;
 mod builtins;
 mod certificate_args;
 mod certificates;
+mod certs;
 mod check;
 mod chosen_plugin;
 mod cluster_args;
@@ -32,6 +35,7 @@ mod execution;
 mod exit_status;
 mod help;
 mod init;
+mod inquiry;
 mod installed;
 mod join;
 mod joins;
@@ -52,6 +56,7 @@ mod plugin;
 mod plugin_args;
 mod plugin_entries;
 mod policy;
+mod policy_args;
 mod printed_commands;
 mod profile;
 mod profile_rules;
@@ -59,12 +64,17 @@ mod promote;
 mod promotions;
 mod purpose_args;
 mod rbac;
+mod recover;
 mod reference;
 mod remove;
 mod replace;
+mod report;
 mod reset;
 mod resume;
 mod run_config;
+mod run_plugins;
+mod runs;
+mod scenario_args;
 mod seed_args;
 mod short_help;
 mod signals;
@@ -73,6 +83,8 @@ mod start;
 mod state_dir;
 mod status;
 mod store_args;
+mod table;
+mod telemetry;
 mod urls;
 mod watch;
 mod word_args;
@@ -86,7 +98,7 @@ const PROFILE_VARIABLE: &str = "RUNNER_PROFILE";
 /// the promotion, everything is undone. Plugins (WebAssembly components) decide whether the cluster is healthy enough
 /// and whether the learner has caught up enough, and send notifications.
 #[derive(Debug, Parser)]
-#[command(name = "runner", version, after_long_help = EXIT_STATUS)]
+#[command(name = "runner", version, after_long_help = EXIT_STATUS, mut_subcommands = telemetry::add_metrics_file)]
 pub struct Cli {
     /// The subcommand.
     #[command(subcommand)]
@@ -125,19 +137,30 @@ enum Command {
     Plan(plan::Args),
     /// Save the cluster's database in a file, for `etcdutl snapshot restore`
     Snapshot(snapshot::Args),
-    /// Show the cluster's members and this node's unfinished runs
+    /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]
     Status(status::Args),
     /// Start this node's member from its existing data after a reboot or a power cut; needs no quorum
     Start(start::Args),
+    /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is lost for good
+    Recover(Box<recover::Args>),
     /// Resume an interrupted run
     Resume(resume::Args),
     /// Undo an interrupted run
     Rollback(resume::RollbackArgs),
+    /// List the runs of this node: when, what, and how each ended
+    Runs(runs::Args),
+    /// Write the report of a run as one HTML page, for a change ticket
+    Report(report::Args),
+    /// Renew the certificates that runner issued on this node
+    #[command(subcommand)]
+    Certs(certs::Command),
     /// Run whole joins on this machine: a small cluster, three plugins and a client that writes all the time
     Demo(demo::Args),
     /// Print the permissions that runner needs in Kubernetes, as manifests for `kubectl apply`
     Rbac(rbac::Args),
+    /// Print alert rules for Prometheus, for the metrics of the watcher and of single runs
+    Alerts(alerts::Args),
     /// Print a script that completes this program's commands and flags in a shell
     Completion(reference::CompletionArgs),
     /// Write the manual pages of all commands to a folder, for packages
@@ -145,7 +168,7 @@ enum Command {
     /// Create, build, test, accept and publish plugins
     #[command(subcommand)]
     Plugin(plugin::Command),
-    /// Check a policy file, or print the format's JSON Schema; needs no cluster
+    /// Check or test a policy file, or print the format's JSON Schema; needs no cluster
     #[command(subcommand)]
     Policy(policy::Command),
     /// Show the active defaults and profile, or check a profile file
@@ -159,6 +182,8 @@ Exit status:
     1  a bug in runner
     2  the arguments or files cannot be used; nothing was changed
     3  a plugin's test failed, or a replayed run gave different answers
+    4  `status --check` found warnings
+    5  `status --check` found errors
    10  a built-in check refused
    11  a plugin refused
    12  a plugin failed to answer
@@ -205,6 +230,7 @@ fn run(distribution: Distribution) -> ExitCode {
     trace(cli.global.verbose);
     core_files::forbid();
     let commands = PrintedCommands::new(&command, &matches);
+    let telemetry = Telemetry::new(&matches);
     let failed = |failure: &Failure| {
         let problem = commands.complete_problem(failure);
         printer.print_error(&problem.message, &problem.hints);
@@ -218,7 +244,10 @@ fn run(distribution: Distribution) -> ExitCode {
     });
     let defaults = match defaults {
         Ok(defaults) => defaults,
-        Err(failure) => return failed(&failure),
+        Err(failure) => {
+            telemetry.finish(failure.outcome.exit_status(), printer);
+            return failed(&failure);
+        }
     };
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
         Ok(runtime) => runtime,
@@ -227,8 +256,10 @@ fn run(distribution: Distribution) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let context = Context { global: cli.global, printer, defaults, commands: commands.clone() };
+    let context =
+        Context { global: cli.global, printer, defaults, commands: commands.clone(), telemetry: telemetry.clone() };
     let ended = runtime.block_on(cli.command.run(&context));
+    telemetry.finish(ended.as_ref().map_or_else(|failure| failure.outcome.exit_status(), |status| status.code()), printer);
     // Threads that still compile plugins must not delay the exit.
     runtime.shutdown_background();
     match ended {
@@ -260,10 +291,15 @@ impl Command {
             Self::Snapshot(args) => snapshot::run(args, context).await,
             Self::Status(args) => status::run(args, context).await,
             Self::Start(args) => start::run(args, context).await,
+            Self::Recover(args) => recover::run(*args, context).await,
             Self::Resume(args) => resume::resume(args, context).await,
             Self::Rollback(args) => resume::rollback(args, context).await,
+            Self::Runs(args) => runs::run(&args, context),
+            Self::Report(args) => report::run(args, context),
+            Self::Certs(command) => certs::run(command, context).await,
             Self::Demo(args) => demo::run(args, context).await,
             Self::Rbac(args) => rbac::run(args, context).await,
+            Self::Alerts(args) => alerts::run(&args, context),
             Self::Completion(args) => reference::completion(&args, command(&context.defaults), context),
             Self::Man(args) => reference::man(&args, command(&context.defaults)),
             Self::Plugin(command) => plugin::run(command, context).await,
@@ -306,7 +342,7 @@ mod tests {
     #[test]
     fn the_help_names_every_exit_status() {
         let outcomes = <Outcome as crate::terms::Word>::ALL.iter().map(|outcome| ExitStatus::from(*outcome));
-        for status in outcomes.chain([ExitStatus::Success, ExitStatus::Differs]) {
+        for status in outcomes.chain([ExitStatus::Success, ExitStatus::Differs, ExitStatus::Warnings, ExitStatus::Errors]) {
             let line = format!("\n{:>5}  ", status.code());
             assert!(EXIT_STATUS.contains(&line), "{status:?} ({}) is not in the help", status.code());
         }

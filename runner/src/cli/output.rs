@@ -4,8 +4,11 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use runner_core::summary::RunSummary;
+
 use super::context::{Context, Output};
 use super::printed_commands::PrintedCommands;
+use super::telemetry;
 use crate::event::{Event, EventKind, EventSink};
 use crate::pipeline::Outcome;
 use crate::report::{Background, Fanout, Json, RunRecord};
@@ -36,7 +39,8 @@ impl Readers {
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());
-        let sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
+        let mut sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
+        sink.0.extend(telemetry::create_sinks(context));
         let sink = commands.before(Arc::new(sink));
         let sink = Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())) });
         Self { sink, record, background }
@@ -75,6 +79,14 @@ pub(super) fn print_result(outcome: Outcome, message: String, is_changed: bool, 
 impl EventSink for StartFirst {
     fn mark_changed(&self) {
         self.readers.mark_changed();
+    }
+
+    fn keeps_summary(&self) -> bool {
+        self.readers.keeps_summary()
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.readers.summarize(summary);
     }
 
     fn emit(&self, event: Event) {

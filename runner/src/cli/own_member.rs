@@ -1,16 +1,21 @@
-//! The connection that `init` or `join` has left in the state folder, for commands that are given none.
+//! The connection of this node's member, for commands that are given none: from the state folder, or from kubeadm's manifest.
 
 use std::fs::File;
 
 use futures::future::join_all;
+use runner_core::diagnosis::Known;
+use runner_launch::recovery::describe_pod;
+use runner_recovery::{Phase, Recovery};
 
 use super::cluster_args::Trust;
-use super::run_config::RunConfig;
+use super::defaults::Defaults;
+use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::StateDir;
-use crate::cluster::{Class, Cluster, Member};
-use crate::launch::Installation;
-use crate::pipeline::{Failure, JournalState, Outcome};
+use crate::cluster::{Class, Cluster, Member, MemberList};
+use crate::launch::{Installation, MemberTls};
+use crate::pipeline::{DataDir, Failure, Identity, JournalState, Outcome};
 use crate::seed::Contents;
+use crate::tls::ClientTls;
 
 /// What a node knows about its member's cluster.
 #[derive(Clone, Debug)]
@@ -19,6 +24,12 @@ pub(super) struct OwnCluster {
     pub(super) trust: Trust,
     /// Whether the member joined under a policy.
     pub(super) has_policy: bool,
+    /// The member's certificates, if known.
+    pub(super) tls: Option<MemberTls>,
+    /// The files with which the member connects to the others, if known.
+    pub(super) peer_tls: Option<ClientTls>,
+    /// The members in its database, and all addresses in its journals.
+    pub(super) known: Known,
     /// The voters' client URLs in the member's database, which has those that joined later, too.
     current: Vec<String>,
     /// The URLs in the journal, whose members may have left long ago, and guessed ones.
@@ -28,31 +39,75 @@ pub(super) struct OwnCluster {
 impl OwnCluster {
     /// Returns each cluster that has a member on this node. Skips journals that cannot be read.
     pub(super) fn read_all(folder: &StateDir) -> Vec<Self> {
-        let read = |name: &String| Self::read(&folder.member(name).member_runs().ok()?.first()?.state);
+        let read = |name: &String| {
+            let member = folder.member(name);
+            let states: Vec<_> = member.member_runs().ok()?.into_iter().map(|run| run.state).collect();
+            let recoveries = Recovery::list_files(member.folder()).into_iter().filter_map(|path| Recovery::read(&path).ok());
+            let recoveries = recoveries.filter(|recovery| recovery.phase == Phase::Recovered);
+            Self::read(&states, &recoveries.flat_map(|recovery| recovery.former_members).collect::<Vec<_>>())
+        };
         let mut clusters: Vec<Self> = folder.installed_members().iter().filter_map(read).collect();
         clusters.dedup_by_key(|cluster| cluster.id);
         clusters
     }
 
-    fn read(state: &JournalState) -> Option<Self> {
+    /// Returns the cluster of the member that the kubelet starts, on a node that kubeadm has set up without runner.
+    pub(super) async fn read_pod(trust: Trust, defaults: &Defaults) -> Option<Self> {
+        let (spec, pod) = describe_pod(defaults.locate_kubelet()).ok()??;
+        let config = RunConfig::of(trust, ChosenLauncher::StaticPod(pod));
+        let data = config.launcher.installation()?.launcher().data_dir().await.ok()?;
+        let DataDir::Member { cluster_id, member_id } = data else { return None };
+        Some(Self::describe(Identity { cluster_id, member_id }, &spec.client_urls, config, &[], &[]))
+    }
+
+    /// `states` are those of the member's runs, the newest first. `left_behind` are the members that recoveries dropped.
+    fn read(states: &[JournalState], left_behind: &[Member]) -> Option<Self> {
+        let state = states.first()?;
         let (plan, config) = RunConfig::of_state(state).ok()?;
+        Some(Self::describe(state.identity()?, &plan.client_urls, config, states, left_behind))
+    }
+
+    fn describe(
+        identity: Identity,
+        own_urls: &[String],
+        config: RunConfig,
+        states: &[JournalState],
+        left_behind: &[Member],
+    ) -> Self {
         let members = config.launcher.installation().as_ref().map(read_stored_members).unwrap_or_default();
         let current: Vec<String> =
             members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();
-        let mut earlier: Vec<String> = state.endpoints().chain(&plan.endpoints).chain(&plan.client_urls).cloned().collect();
+        let mut earlier = own_urls.to_vec();
+        if let Some(state) = states.first() {
+            earlier.extend(state.endpoints().chain(state.begun.iter().flat_map(|(plan, _)| &plan.endpoints)).cloned());
+        }
+        // They may have come back as a second cluster with the same id.
+        earlier.retain(|url| left_behind.iter().all(|member| !member.client_urls.contains(url)));
         // The database of older 3.5 releases has only the peer URLs of members that joined later.
         let peer_urls = members.iter().filter(|member| member.client_urls.is_empty()).flat_map(|member| &member.peer_urls);
-        earlier.extend(peer_urls.filter_map(|url| guess_client_url(url, plan.client_urls.first()?)));
+        earlier.extend(peer_urls.filter_map(|url| guess_client_url(url, own_urls.first()?)));
         earlier.retain(|url| !current.contains(url));
         earlier.sort();
         earlier.dedup();
-        Some(Self {
-            id: state.identity()?.cluster_id,
+        let (mut former_client_urls, former_peer_urls) = collect_former_urls(states, left_behind);
+        former_client_urls.extend(earlier.iter().cloned());
+        let known = Known {
+            list: Some(MemberList { cluster_id: identity.cluster_id, members }),
+            own: Some(identity.member_id),
+            former_client_urls,
+            former_peer_urls,
+            ..Known::default()
+        };
+        Self {
+            id: identity.cluster_id,
             has_policy: config.has_policy(),
+            tls: config.launcher.tls().cloned(),
+            peer_tls: config.launcher.as_peer(),
+            known,
             trust: config.trust,
             current,
             earlier,
-        })
+        }
     }
 
     pub(super) fn has_endpoint(&self, url: &String) -> bool {
@@ -84,6 +139,15 @@ impl OwnCluster {
         };
         Err(problem.hint("for other addresses or another cluster, give --endpoints").ends(Outcome::Unreachable))
     }
+}
+
+/// Returns the client URLs and the peer URLs that any run or recovery knew. Old members may come back there.
+fn collect_former_urls(states: &[JournalState], left_behind: &[Member]) -> (Vec<String>, Vec<String>) {
+    let lists = states.iter().flat_map(|state| state.members.iter().chain(state.before.as_ref().map(|(list, _)| list)));
+    let members: Vec<&Member> = lists.flat_map(MemberList::voters).chain(left_behind).collect();
+    let endpoints = states.iter().flat_map(|state| &state.begun).flat_map(|(plan, _)| &plan.endpoints);
+    let client_urls = members.iter().flat_map(|member| &member.client_urls).chain(endpoints);
+    (client_urls.cloned().collect(), members.iter().flat_map(|member| &member.peer_urls).cloned().collect())
 }
 
 /// Returns the URL with the host of another member, and the scheme and port of this node's.

@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
-use super::paths::{absolute, locate_component};
+use super::paths::locate_component;
+use super::policy_args::PolicyArgs;
 use super::profile_rules::Mandatory;
+use super::run_plugins::PluginInput;
 use super::store_args::StoreArgs;
 use crate::config::policy::PolicyFile;
-use crate::pipeline::{Failure, FailurePolicy};
+use crate::pipeline::{Failure, FailurePolicy, Mode};
 use crate::plugins;
 use crate::supply;
 use crate::terms::Word;
@@ -37,6 +39,8 @@ pub(super) struct PluginArgs {
     /// for notifiers). Overrides the policy, which the run reports
     #[arg(long, value_name = "NAME=POLICY", value_parser = pair)]
     plugin_failure: Vec<(String, String)>,
+    #[command(flatten)]
+    pub(super) policy: PolicyArgs,
 }
 
 /// The plugins of a run, and its policy, if any.
@@ -47,27 +51,53 @@ pub(super) struct Chosen {
     pub(super) policy: Option<PolicyFile>,
     /// A sentence for each value of the command line that overrides the policy.
     pub(super) overrides: Vec<String>,
+    pub(super) input: PluginInput,
 }
 
 impl PluginArgs {
     /// Returns the same arguments with this policy in the place of theirs, if one is given.
     pub(super) fn with_policy(&self, policy: Option<&Path>) -> Self {
         let kept = self.plugins.iter().filter(|path| policy.is_none() || !is_policy(path));
-        Self { plugins: kept.cloned().chain(policy.map(Path::to_owned)).collect(), ..self.clone() }
+        Self {
+            plugins: kept.cloned().chain(policy.map(Path::to_owned)).collect(),
+            policy: if policy.is_some() { self.policy.without_file() } else { self.policy.clone() },
+            ..self.clone()
+        }
     }
 
     /// Finds the files, reads the policy and the settings. Loads no component.
     pub(super) fn chosen(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
         let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));
-        if let [first, second, ..] = policies.as_slice() {
-            let text = format!("--plugins: {} and {} are two policies", first.display(), second.display());
-            return Err(Failure::bad_input(text).hint("a join has one policy: put the plugins of both into one file"));
+        let mut overrides = Vec::new();
+        let file = self.policy.choose_file(&policies, defaults, &mut overrides)?;
+        let override_reason = self.policy.override_policy.clone();
+
+        let mut chosen = match self.read(file.as_deref(), paths.clone(), overrides.clone(), defaults) {
+            // A mistake in a policy must not stand in the way in an emergency.
+            Err(failure) if override_reason.is_some() && file.is_some() => {
+                overrides.push(format!("the policy is left out, with its backup and its notifiers: {}", failure.message));
+                self.read(None, paths, overrides, defaults).map_err(|_| failure)?
+            }
+            read => read?,
+        };
+        if override_reason.is_some() {
+            let overridden = chosen.plugins.iter_mut().filter(|plugin| plugin.mandatory.is_none());
+            overridden.for_each(|plugin| plugin.mode = Mode::Monitor);
         }
-        let policy = policies
-            .first()
-            .map(|path| PolicyFile::read(&absolute(path.clone())).map_err(Failure::bad_input))
-            .transpose()?;
-        let idle = self.plugins.is_empty() && defaults.profile.is_none();
+        chosen.input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
+        Ok(chosen)
+    }
+
+    /// Combines the profile's plugins, those of the policy in `file`, and those at `paths`.
+    fn read(
+        &self,
+        file: Option<&Path>,
+        paths: Vec<PathBuf>,
+        mut overrides: Vec<String>,
+        defaults: &Defaults,
+    ) -> Result<Chosen, Failure> {
+        let policy = file.map(|path| PolicyFile::read(path).map_err(Failure::bad_input)).transpose()?;
+        let idle = policy.is_none() && paths.is_empty() && defaults.profile.is_none();
         let store = if idle { None } else { self.store.open(defaults)? };
         let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
         let of_policy = policy.as_ref().map(|file| mandatory.apply_policy(file, store.as_ref())).transpose()?;
@@ -88,10 +118,9 @@ impl PluginArgs {
         }
         mandatory.drop_repeated(&mut plugins);
         refuse_twins(&plugins)?;
-        let mut overrides = Vec::new();
         self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
         plugins.sort_by_key(|plugin| plugin.order);
-        Ok(Chosen { plugins, policy, overrides })
+        Ok(Chosen { plugins, policy, overrides, input: PluginInput::default() })
     }
 
     /// Applies the settings and failure policies of the command line. The first `ruled` plugins come from the profile
@@ -238,6 +267,7 @@ mod tests {
             plugin_settings: vec![pair("erste={\"a\":1}").unwrap()],
             plugin_failure: vec![pair("late=ignore").unwrap()],
             store: StoreArgs::at(folder.path().join("no-store")),
+            policy: PolicyArgs::default(),
         };
         let chosen = args.chosen(&Defaults::built_in()).unwrap();
         let names: Vec<&str> = chosen.plugins.iter().map(|p| p.name.as_str()).collect();

@@ -83,6 +83,7 @@ pub(super) fn applied(folder: &Path, plugin: &policy::Plugin, plain: ChosenPlugi
         mode: plugin.mode.0,
         order: plugin.order,
         waivers: plugin.waivers.iter().map(waiver).collect(),
+        triggers: plugin.triggers(),
         ..plain
     }
 }
@@ -114,8 +115,11 @@ fn from_folder(mut grants: Grants, folder: &Path) -> Grants {
     let given = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let folder = given.canonicalize().unwrap_or_else(|_| given.to_owned());
     let place = |path: &mut PathBuf| *path = absolute(folder.join(&*path));
-    grants.http.iter_mut().filter_map(|grant| grant.ca_file.as_mut()).for_each(place);
-    for source in grants.secrets.values_mut() {
+    for grant in &mut grants.http {
+        grant.ca_file.iter_mut().chain(&mut grant.cert_file).chain(&mut grant.key_file).for_each(place);
+    }
+    let credentials = grants.http.iter_mut().filter_map(|grant| grant.proxy_credentials.as_mut());
+    for source in grants.secrets.values_mut().chain(credentials) {
         if let SecretSource::File(path) = source {
             place(path);
         }

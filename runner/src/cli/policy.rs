@@ -13,13 +13,15 @@ use super::exit_status::ExitStatus;
 use super::paths::absolute;
 use super::profile_rules::{self, Mandatory};
 use super::store_args::StoreArgs;
-use crate::capabilities::NoCapabilities;
+use crate::capabilities::OfflineProvider;
 use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
 use crate::plugins::Plugins;
 use crate::report::Buffer;
 use crate::supply::Store;
+
+mod test;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -31,6 +33,8 @@ pub(super) enum Command {
         #[command(flatten)]
         store: StoreArgs,
     },
+    /// Test a whole policy against scenario files: a change in, the expected decision out, no cluster
+    Test(test::Args),
     /// Print the JSON Schema of policy files, for editors
     Schema,
 }
@@ -62,6 +66,7 @@ struct CheckedPlugin {
 
 pub(super) async fn run(command: Command, context: &Context) -> CommandResult {
     let shown = match command {
+        Command::Test(args) => return test::run(&args, context).await,
         Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
         Command::Check { file, store } => {
             let checked = check(file, store.open(&context.defaults)?, &context.defaults).await?;
@@ -75,20 +80,31 @@ pub(super) async fn run(command: Command, context: &Context) -> CommandResult {
     Ok(ExitStatus::Success)
 }
 
-async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
+/// Reads a policy. Returns it with its plugins and the profile's mandatory ones, in the order of reports.
+fn read_policy(
+    path: PathBuf,
+    store: Option<&Store>,
+    defaults: &Defaults,
+) -> Result<(PolicyFile, Vec<ChosenPlugin>), Failure> {
     let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
-    let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
-    let own = mandatory.apply_policy(&file, store.as_ref())?;
+    let mut mandatory = Mandatory::of(defaults, store)?;
+    let own = mandatory.apply_policy(&file, store)?;
     profile_rules::check_floors(defaults, Gate::default(), Some(&file))?;
     let mut chosen = mandatory.plugins;
     chosen.extend(own);
     chosen.sort_by_key(|plugin| plugin.order);
+    Ok((file, chosen))
+}
+
+async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
+    let (file, chosen) = read_policy(path, store.as_ref(), defaults)?;
     let told = Arc::new(Buffer::default());
     let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
-    let loaded = Plugins::load(configs, defaults.plugin_cache(), Arc::new(NoCapabilities), told.clone());
+    let provider = Arc::new(OfflineProvider::default());
+    let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
     loaded.ready().await.map_err(Failure::bad_input)?;
     let events = told.events();
-    let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events)).collect();
+    let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     Ok(Checked {
         policy: file.policy.metadata.name.0.clone(),
@@ -99,14 +115,15 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
 }
 
 impl CheckedPlugin {
-    fn of(plugin: &ChosenPlugin, events: &[crate::event::Event]) -> Self {
+    fn of(plugin: &ChosenPlugin, events: &[crate::event::Event], provider: &OfflineProvider) -> Self {
         let loaded = events.iter().find_map(|event| match &event.kind {
             EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {
                 Some((roles.clone(), digest.clone(), notes.clone()))
             }
             _ => None,
         });
-        let (roles, digest, notes) = loaded.unwrap_or_default();
+        let (roles, digest, mut notes) = loaded.unwrap_or_default();
+        notes.extend(provider.list_notes(&plugin.name));
         let (pinned, waivers) = (plugin.digest.is_some(), plugin.waivers.len());
         Self {
             name: plugin.name.clone(),

@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use clap::parser::ValueSource;
+use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::summary::RunSummary;
 use serde_json::Value;
 
 use super::cluster_args::Trust;
@@ -23,10 +25,13 @@ use crate::event::{Event, EventKind, EventSink};
 use crate::pipeline::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
 use crate::text::quote_for_shell;
 
-/// The subcommands that get flags. `resume`, `rollback` and `start` read theirs from the journal.
+/// The subcommands that get every flag that they accept.
 const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
+/// The subcommands that read their flags from the journal, and only need to find that.
+const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
+const JOURNAL_FLAG: &str = "state-dir";
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 6] = ["yes", "if-present", "replace", "output", "color", "verbose"];
+const DROPPED_FLAGS: [&str; 7] = ["yes", "override-policy", "if-present", "replace", "output", "color", "verbose"];
 /// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
 const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
 const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";
@@ -54,12 +59,17 @@ impl PrintedCommands {
             let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
             (command.get_name().to_owned(), names.map(str::to_owned).collect())
         });
+        let accepted = accepted.chain(JOURNAL_SUBCOMMANDS.map(|name| (name.to_owned(), [JOURNAL_FLAG.to_owned()].into())));
 
         let mut flags = Vec::new();
         if let Some((name, matches)) = matches.subcommand()
             && let Some(command) = program.find_subcommand(name)
         {
             flags.extend(command.get_arguments().flat_map(|argument| read_flags(argument, matches)));
+        }
+        // A policy among the plugins has taken the place of the variable's. As flags, the two would conflict.
+        if flags.iter().any(is_policy_among_plugins) {
+            flags.retain(|(name, _)| name != "policy");
         }
         Self {
             program: program.get_name().to_owned(),
@@ -84,8 +94,7 @@ impl PrintedCommands {
     pub(super) fn for_entry(&self, entry: &ClusterEntry) -> Self {
         let mut flags = self.flags.clone();
         if entry.policy.is_some() {
-            flags
-                .retain(|(name, value)| name != "plugins" || !value.as_ref().is_some_and(|path| is_policy(Path::new(path))));
+            flags.retain(|flag| flag.0 != "policy" && !is_policy_among_plugins(flag));
         }
         flags.extend(path_flags([
             ("plugins", &entry.policy),
@@ -164,6 +173,10 @@ impl PrintedCommands {
         Arc::new(Completing { commands: self.clone(), inner })
     }
 
+    fn complete_events(&self, events: &[Event]) -> Vec<Event> {
+        events.iter().map(|event| self.complete_event(event.clone())).collect()
+    }
+
     /// Completes runner's own texts. Plugins' findings stay as they are.
     fn complete_event(&self, mut event: Event) -> Event {
         let texts: Vec<&mut String> = match &mut event.kind {
@@ -186,6 +199,10 @@ impl PrintedCommands {
 
 fn flag(name: &str, value: &str) -> Flag {
     (name.to_owned(), Some(value.to_owned()))
+}
+
+fn is_policy_among_plugins((name, value): &Flag) -> bool {
+    name == "plugins" && value.as_ref().is_some_and(|path| is_policy(Path::new(path)))
 }
 
 fn path_flags<const N: usize>(paths: [(&str, &Option<PathBuf>); N]) -> Vec<Flag> {
@@ -224,7 +241,7 @@ fn read_flags(argument: &clap::Arg, matches: &clap::ArgMatches) -> Vec<Flag> {
 /// Writes the policy first, so that a command which is cut short still has it.
 fn render<'a>(flags: impl Iterator<Item = &'a Flag>) -> String {
     let mut flags: Vec<&Flag> = flags.collect();
-    flags.sort_by_key(|(name, _)| name != "plugins" && name != "profile");
+    flags.sort_by_key(|(name, _)| !["plugins", "policy", "profile"].contains(&name.as_str()));
     let words = flags.into_iter().map(|(name, value)| match value {
         Some(value) => format!(" --{name}={}", quote_for_shell(value)),
         None => format!(" --{name}"),
@@ -241,6 +258,14 @@ pub(super) struct Completing<T: ?Sized> {
 impl<T: EventSink + ?Sized> EventSink for Completing<T> {
     fn mark_changed(&self) {
         self.inner.mark_changed();
+    }
+
+    fn keeps_summary(&self) -> bool {
+        self.inner.keeps_summary()
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.inner.summarize(summary);
     }
 
     fn emit(&self, event: Event) {
@@ -263,8 +288,27 @@ impl PolicyEngine for Completing<dyn PolicyEngine> {
     }
 
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        let events: Vec<Event> = events.iter().map(|event| self.commands.complete_event(event.clone())).collect();
-        self.inner.notify(&events).await
+        self.inner.notify(&self.commands.complete_events(events)).await
+    }
+
+    fn input(&self) -> PolicyInput {
+        self.inner.input()
+    }
+
+    fn set_change(&self, change: &Arc<Change>) {
+        self.inner.set_change(change);
+    }
+
+    fn is_asked_about(&self, change: ChangeKind) -> bool {
+        self.inner.is_asked_about(change)
+    }
+
+    fn is_told(&self, occasion: Occasion) -> bool {
+        self.inner.is_told(occasion)
+    }
+
+    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
+        self.inner.send_notice(&self.commands.complete_events(events), notice).await
     }
 }
 

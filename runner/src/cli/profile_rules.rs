@@ -105,6 +105,10 @@ impl Mandatory {
         if !entry.waivers.is_empty() {
             return Err(refused("waivers", "so its findings cannot be waived"));
         }
+        if entry.operations.is_some() || entry.notify_on.is_some() {
+            let key = if entry.operations.is_some() { "operations" } else { "notifyOn" };
+            return Err(refused(key, "which alone says when it is asked"));
+        }
         if entry.grants != Grants::default() {
             return Err(refused("grants", "which alone sets its grants"));
         }

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use runner_core::watch::LoadNotifiers;
+
 use super::cluster_args::{ClusterArgs, Trust};
 use super::context::Context;
 use super::execution::execute_until;
@@ -14,6 +16,7 @@ use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberState, StateArgs};
 use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
+use crate::event::NullSink;
 use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
 use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services};
@@ -55,6 +58,11 @@ impl PromotionArgs {
         Self { cluster, plugins, state, limits: LimitArgs::default() }
     }
 
+    /// Whether the policy is to be overridden.
+    pub(super) fn has_override(&self) -> bool {
+        self.plugins.policy.override_policy.is_some()
+    }
+
     /// See [`ClusterArgs::use_own_member`].
     pub(super) async fn use_own_member(&mut self, context: &Context) -> Result<(), Failure> {
         self.cluster.use_own_member(&self.state, &context.defaults).await
@@ -82,10 +90,13 @@ impl PromotionArgs {
         Ok(Promotions { trust, endpoints, limits, own_peer_urls: Vec::new(), watch, state, kubernetes, cluster, run_config })
     }
 
-    /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig.
+    /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig
+    /// or policy.
     pub(super) fn prepare_entry(&self, entry: &ClusterEntry, context: &Context) -> Result<Promotions, Failure> {
         let plugins = self.plugins.with_policy(entry.policy.as_deref());
-        let mut promotions = Self { cluster: self.cluster.of_entry(entry), plugins, ..self.clone() }.prepare(context)?;
+        let mut context = context.clone();
+        context.defaults.node_policy = None;
+        let mut promotions = Self { cluster: self.cluster.of_entry(entry), plugins, ..self.clone() }.prepare(&context)?;
         let reads = promotions.run_config.plugins.iter().find(|plugin| !plugin.grants.kubernetes.is_empty());
         if let Some(plugin) = reads.filter(|_| entry.kubeconfig.is_none()) {
             let text = format!("the plugin {} reads Kubernetes objects, and this cluster has no `kubeconfig`", plugin.name);
@@ -114,6 +125,18 @@ impl Promotions {
         let found = self.cluster.found(self.kubernetes.as_ref()).await?;
         (self.endpoints, self.run_config.notes) = (found.endpoints, found.notes);
         Ok(())
+    }
+
+    /// Returns the way to the notifiers that want to hear of lost voters, or `None` if none does.
+    pub(super) fn voter_notifiers(&self, context: &Context) -> Option<LoadNotifiers> {
+        let config = self.run_config.select_voter_notifiers()?;
+        let endpoints = self.endpoints.clone();
+        let program = context.defaults.distribution.clone();
+        Some(Box::new(move || {
+            let load =
+                || config.load_plugins(config.cluster_without_quorum()?, &endpoints, &program, Arc::new(NullSink), None);
+            Ok(Arc::new(load().map_err(|failure| failure.problem)?))
+        }))
     }
 
     /// Returns a plan with a new id, the endpoints and the limits, to make a promotion or a removal of.

@@ -1,12 +1,11 @@
 //! What becomes of the etcd member of a node that `runner kubeadm-join` joins.
 
-use runner_core::workflow::{Role, Workflow};
+use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement, plan_standby};
 
 use super::context::Context;
 use super::join::Prepared;
 use super::replace::agreed;
-use crate::cluster::Member;
-use crate::pipeline::{Failure, JournalState, Purpose, Replaced, observe_led};
+use crate::pipeline::{Failure, JournalState, Replaced, observe_led};
 
 /// Arguments about the member's place in the cluster.
 #[derive(Debug, clap::Args)]
@@ -26,19 +25,8 @@ pub(super) struct PurposeArgs {
 impl PurposeArgs {
     /// Checks that an unfinished run of this node does what these arguments ask for: it is about to go on.
     pub(super) fn continues(&self, earlier: &JournalState) -> Result<(), Failure> {
-        let Some((plan, _)) = earlier.begun.as_ref().filter(|_| earlier.unfinished()) else { return Ok(()) };
-        let replaced = plan.replaces.as_ref().map(|replaced| &replaced.member);
-        let (does, flag) = match (&self.replace, replaced) {
-            (Some(old), Some(member)) if is(member, old) => return Ok(()),
-            (_, Some(member)) => (format!("replaces {}", member.label()), format!("with --replace {}", member.id)),
-            (Some(_), None) => ("replaces no member".to_owned(), "without --replace".to_owned()),
-            (None, None) if self.standby && Workflow::parse(plan)?.is_join_as(Role::Voter) => {
-                ("gives the member a vote".to_owned(), "without --standby".to_owned())
-            }
-            (None, None) => return Ok(()),
-        };
-        Err(Failure::bad_input(format!("an earlier join of this node is unfinished, and {does}"))
-            .hint(format!("run the command {flag} to go on with that join, or undo it first with `runner rollback`")))
+        let role = if self.standby { Role::Standby } else { Role::Voter };
+        check_continuation(earlier, role, self.replace.as_deref())
     }
 
     /// Adds to the plan what these arguments ask for, and asks before a member is replaced. `earlier` is this node's
@@ -51,28 +39,25 @@ impl PurposeArgs {
         context: &Context,
     ) -> Result<(), Failure> {
         if self.standby {
-            prepared.plan.purpose = Purpose::Standby;
+            prepared.plan = plan_standby(prepared.plan.clone());
         }
         let Some(old) = &self.replace else { return Ok(()) };
         let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
-        if let Some(earlier) = earlier {
-            let replaced = earlier.begun.as_ref().and_then(|(plan, _)| plan.replaces.clone());
-            let gone = |replaced: &Replaced| view.get(replaced.member.id).is_none();
-            if earlier.unfinished() {
-                // That run goes on, and its operator has agreed. What is done already is not checked again.
-                prepared.plan.replaces = replaced.filter(|it| earlier.member().is_none() && !gone(it));
+        match earlier.map_or(RepeatedReplacement::New, |earlier| continue_replacement(&earlier, &view, old)) {
+            RepeatedReplacement::Continues(replaces) => {
+                prepared.plan.replaces = replaces;
                 return Ok(());
             }
-            let ours = earlier.member().and_then(|id| view.get(id));
-            if ours.is_some_and(|seen| seen.member.voter() && seen.healthy()) {
+            RepeatedReplacement::AlreadyVoter => {
                 let text = "this node's member is a voter already, and replaces no other; `runner remove` removes a member";
                 context.printer.say(text);
                 return Ok(());
             }
-            if let Some(left) = replaced.filter(|it| is(&it.member, old) && gone(it)) {
-                context.printer.say(&format!("{} has left already", left.member.label()));
+            RepeatedReplacement::AlreadyLeft(member) => {
+                context.printer.say(&format!("{} has left already", member.label()));
                 return Ok(());
             }
+            RepeatedReplacement::New => {}
         }
         let same = |now: &Replaced| {
             confirmed.as_ref().is_some_and(|before| (before.member.id, before.first) == (now.member.id, now.first))
@@ -84,11 +69,6 @@ impl PurposeArgs {
     }
 }
 
-/// Whether this member has this name or id.
-fn is(member: &Member, name: &str) -> bool {
-    member.name == name || member.id.to_string() == name
-}
-
 #[cfg(test)]
 mod tests {
     use clap::Parser;
@@ -97,7 +77,7 @@ mod tests {
     use super::super::limit_args::RunLimits;
     use super::super::member_args::Planned;
     use super::*;
-    use crate::cluster::MemberId;
+    use crate::cluster::{Member, MemberId};
     use crate::pipeline::{Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
 
     #[derive(Debug, Parser)]

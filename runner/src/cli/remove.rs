@@ -42,7 +42,7 @@ To shrink the cluster:
 To put another node in its place, use `runner replace`, which checks that node first.
 
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
-Of a policy, the backup and the notifiers apply.";
+Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
 
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.use_own_member(&args.state, &context.defaults).await?;

@@ -7,6 +7,7 @@ use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
 use super::profile_rules;
+use super::recover;
 use super::reset::{RunFiles, print_notice};
 use super::run_config::RunConfig;
 use super::state_dir::{MemberState, StateArgs, StateDir};
@@ -29,7 +30,14 @@ pub(super) struct Args {
 }
 
 pub(super) async fn resume(args: Args, context: &Context) -> CommandResult {
-    run(args, Operation::Resume, context).await
+    match find_recovery(&args, context)? {
+        Some(state) => recover::resume(&state, context).await,
+        None => run(args, Operation::Resume, context).await,
+    }
+}
+
+fn find_recovery(args: &Args, context: &Context) -> Result<Option<MemberState>, Failure> {
+    recover::find_unfinished(&args.state.resolve(&context.defaults)?, args.name.as_deref())
 }
 
 /// Arguments of `runner rollback`.
@@ -47,7 +55,10 @@ pub(super) async fn rollback(args: RollbackArgs, context: &Context) -> CommandRe
     if args.abandon {
         return abandon(args.which, context);
     }
-    run(args.which, Operation::Rollback, context).await
+    match find_recovery(&args.which, context)? {
+        Some(state) => recover::roll_back(&state, context).await,
+        None => run(args.which, Operation::Rollback, context).await,
+    }
 }
 
 fn abandon(args: Args, context: &Context) -> CommandResult {

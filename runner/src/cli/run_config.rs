@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::change::ChangeKind;
 use runner_core::workflow::Workflow;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -11,8 +12,8 @@ use tempfile::TempDir;
 use super::certificates;
 use super::chosen_plugin::ChosenPlugin;
 use super::cluster_args::Trust;
+use super::run_plugins::PluginInput;
 use super::state_dir::MemberState;
-use crate::capabilities::{HostContext, SystemProvider};
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::config::policy::Backup;
 use crate::distribution::Distribution;
@@ -26,7 +27,7 @@ use crate::pipeline::{
     Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
     Services, Severity,
 };
-use crate::plugins::{Plugins, Recorder};
+use crate::plugins::Recorder;
 use crate::report::Printer;
 use crate::seed::{BackupFolder, Copier, Draft, LocalDisk};
 use crate::tls::ClientTls;
@@ -43,6 +44,8 @@ pub(super) struct RunConfig {
     pub(super) trust: Trust,
     pub(super) launcher: ChosenLauncher,
     pub(super) plugins: Vec<ChosenPlugin>,
+    #[serde(default)]
+    pub(super) plugin_input: PluginInput,
     /// The folder for compiled plugins, if any.
     pub(super) plugin_cache: Option<PathBuf>,
     /// The policy's name and file, for reports.
@@ -114,6 +117,7 @@ impl RunConfig {
             trust,
             launcher,
             plugins: Vec::new(),
+            plugin_input: PluginInput::default(),
             plugin_cache: None,
             policy: None,
             overrides: Vec::new(),
@@ -190,7 +194,8 @@ impl RunConfig {
         announce: impl Fn(String) + Send + Sync + 'static,
     ) -> Result<Services, Failure> {
         let cluster = self.cluster()?;
-        let holder = match Workflow::parse(plan)? {
+        let workflow = Workflow::parse(plan)?;
+        let holder = match workflow {
             Workflow::Remove { .. } => format!("the removal of {}", plan.name),
             Workflow::Join { .. } | Workflow::Promote { .. } => plan.name.clone(),
         };
@@ -203,15 +208,11 @@ impl RunConfig {
             Some(session) => session.locks(lock),
             None => lock,
         };
-        let plugins = self.plugins.iter().map(|plugin| plugin.config(program)).collect::<Result<_, _>>()?;
-        let mut site = HostContext::new(Arc::clone(&cluster), plan.endpoints.clone(), self.trust.tls());
-        site.kubeconfig = self.kubeconfig.clone();
-        let (cache, live) = (self.plugin_cache.clone(), Arc::new(SystemProvider::new(site)));
-        let all = Plugins::load_recorded(plugins, cache, live, Arc::clone(&sink), recorder);
+        self.tell_policy(workflow.change_kind(), &*sink);
+        let all = self.load_plugins(Arc::clone(&cluster), &plan.endpoints, program, Arc::clone(&sink), recorder)?;
         // Without an enforced plugin, the built-in checks and the gate decide alone.
         let monitors = all.only(Mode::Monitor).map(|monitors| Arc::new(monitors) as Arc<dyn PolicyEngine>);
         let policy = Arc::new(all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()));
-        self.tell_policy(&*sink);
         let mut trust = self.trust.clone();
         // Those of a check end soon, on purpose.
         trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
@@ -276,16 +277,20 @@ impl RunConfig {
     }
 
     /// Reports the run's profile and policy, and where the command line overrides the policy.
-    fn tell_policy(&self, sink: &dyn EventSink) {
+    fn tell_policy(&self, change: ChangeKind, sink: &dyn EventSink) {
         let finding = |severity, code: &str, message: String, remedy: Option<&str>| {
             let (code, remedy) = (code.to_owned(), remedy.map(str::to_owned));
             tell(sink, &Finding { severity, code, message, remedy, member: None });
         };
+        if let Some(policy) = &self.policy {
+            finding(Severity::Info, "policy", format!("using the policy {policy}"), None);
+        }
         if let Some(profile) = &self.profile {
             finding(Severity::Info, "profile", format!("using the profile {profile}"), None);
         }
-        if let Some(policy) = &self.policy {
-            finding(Severity::Info, "policy", format!("using the policy {policy}"), None);
+        if !self.plugins.is_empty() && !self.has_judge(change) {
+            let text = format!("no plugin judges this change, as none has `{change}` among its `operations`");
+            finding(Severity::Info, "not-judged", text, None);
         }
         for text in &self.overrides {
             let remedy = Some("to make this permanent, change the policy");
@@ -326,7 +331,7 @@ impl ChosenLauncher {
     }
 
     /// Returns the certificates that the member will use, if known.
-    fn tls(&self) -> Option<&MemberTls> {
+    pub(super) fn tls(&self) -> Option<&MemberTls> {
         match self {
             Self::External(config) => config.tls.as_ref(),
             _ => self.member()?.tls.as_ref(),
@@ -342,7 +347,7 @@ impl ChosenLauncher {
     }
 
     /// Returns the TLS files with which the member connects to others, if known.
-    fn as_peer(&self) -> Option<ClientTls> {
+    pub(super) fn as_peer(&self) -> Option<ClientTls> {
         match self {
             Self::External(config) => config.tls.as_ref().map(MemberTls::as_peer),
             _ => self.member()?.as_peer(),

@@ -2,19 +2,20 @@
 
 use clap::{Arg, Command};
 
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Add a node", &["init", "check", "join", "kubeadm-join"]),
     ("Change members", &["promote", "replace", "remove", "leave", "watch"]),
     ("Read a cluster", &["status", "plan", "snapshot"]),
-    ("After an outage", &["start", "resume", "rollback"]),
+    ("After an outage", &["start", "resume", "rollback", "recover"]),
+    ("Look after a node", &["runs", "report", "certs"]),
     ("Plugins and policy", &["plugin", "policy", "profile"]),
-    ("Other", &["demo", "rbac", "completion", "man"]),
+    ("Other", &["demo", "rbac", "alerts", "completion", "man"]),
 ];
 
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 42] = [
+const PAGES: [(&str, &str, &str); 49] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -29,14 +30,20 @@ const PAGES: [(&str, &str, &str); 42] = [
     ("remove", "cp-2", "yes if-present endpoints plugins"),
     ("leave", "", "yes endpoints plugins"),
     ("watch", "--all --voters 3", "all voters endpoints plugins"),
-    ("status", "", "endpoints pki-dir kubeconfig"),
+    ("status", "", "check watch endpoints pki-dir kubeconfig"),
     ("plan", "--remove cp-2 --join", "remove promote join down endpoints"),
     ("snapshot", "before-the-upgrade.db", "endpoints pki-dir"),
-    ("start", "", "name state-dir"),
+    ("start", "", "restored name state-dir"),
+    ("recover", "", "snapshot yes ignore-newer state-dir"),
     ("resume", "", "name state-dir endpoints"),
     ("rollback", "", "name state-dir endpoints"),
+    ("runs", "", "state-dir"),
+    ("report", "--to change-1234.html", "to state-dir"),
+    ("certs", "renew --dry-run", ""),
+    ("certs renew", "--within 30d", "within dry-run pki-dir"),
     ("demo", "", "etcd plugins megabytes keep"),
     ("rbac", "", ""),
+    ("alerts", "", ""),
     ("completion", "bash", ""),
     ("man", "/usr/local/share/man/man1", ""),
     ("plugin", "inspect builtin:cel-rules", ""),
@@ -57,6 +64,7 @@ const PAGES: [(&str, &str, &str); 42] = [
     ("plugin replay", "cp-2", "plugin scenarios"),
     ("policy", "check policy.yaml", ""),
     ("policy check", "policy.yaml", "store"),
+    ("policy test", "policy.yaml", "only junit"),
     ("policy schema", "", ""),
     ("profile", "show", ""),
     ("profile show", "", ""),

@@ -4,13 +4,16 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use runner_core::diagnosis::choose_snapshot_source;
+
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
+use super::inquiry::Inquiry;
 use super::paths::absolute;
 use super::signals;
 use super::state_dir::StateArgs;
-use crate::pipeline::{Failure, Outcome, backup_source, observe_led};
+use crate::pipeline::{Failure, Outcome};
 use crate::report::human;
 use crate::seed;
 
@@ -33,19 +36,20 @@ const EXAMPLES: &str = "\
 Example:
   runner snapshot before-the-upgrade.db
 
-The database comes from a healthy follower, or from the leader if there is none. `etcdutl snapshot restore` reads the file, which holds \
-every secret of the cluster.";
+The database comes from a healthy follower, or from the leader if there is none. Without a quorum it comes from the member \
+with the newest data that answers, and may lack writes. `etcdutl snapshot restore` reads the file, which holds every secret of the cluster.";
 
-pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     signals::begin();
-    args.cluster.use_own_member(&args.state, &context.defaults).await?;
-    let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
-    let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
-    let cluster = args.cluster.trust.reader(&context.defaults)?;
-    let view = observe_led(&*cluster, &endpoints).await?;
-    let Some(source) = backup_source(&view) else {
-        return Err(Failure::new(Outcome::Unreachable, "no voter is healthy").hint("`runner status` shows why"));
-    };
+    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await?;
+    let chosen = choose_snapshot_source(&*cluster, &known).await?;
+    let source = chosen.source;
+    if !chosen.has_quorum {
+        context.printer.print_warning(&format!(
+            "{} has the newest data of the members that answer, but no quorum: the snapshot may lack committed writes",
+            source.name
+        ));
+    }
     let (printer, file, began) = (context.printer, absolute(args.file), Instant::now());
     let told = Mutex::new(began);
     let tell = |bytes: u64, all: u64| {
@@ -64,7 +68,7 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let bytes = saved.map_err(|problem| problem.ends(Outcome::RolledBack))?;
     let (name, path) = (source.name, file.display());
     if context.global.output == Output::Json {
-        let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.id.to_string() });
+        let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.id, "hasQuorum": chosen.has_quorum });
         let _ = context.printer.data(&format!("{said:#}"));
     }
     printer.say(&format!("saved {} of {name} in {path} after {}", human::bytes(bytes), human::duration(began.elapsed())));

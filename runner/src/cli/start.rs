@@ -1,20 +1,19 @@
 //! `runner start`
 
-use std::sync::Arc;
 use std::time::Duration;
+
+use runner_core::serving::wait_until_serving;
 
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
 use super::installed::forbid_bootstraps;
+use super::recover::adopt_restored;
 use super::run_config::RunConfig;
 use super::signals;
 use super::state_dir::StateArgs;
-use crate::Problem;
-use crate::cluster::{Cluster, ClusterError};
+use crate::cluster::Cluster;
 use crate::launch::PodRestart;
-use crate::pipeline::{
-    DataDir, Failure, FromData, Interrupt, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data,
-};
+use crate::pipeline::{DataDir, Failure, FromData, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data};
 
 /// Arguments of `runner start`.
 #[derive(Debug, clap::Args)]
@@ -25,6 +24,9 @@ pub(super) struct Args {
     /// The member's name; needed only if this node has several members
     #[arg(long)]
     name: Option<String>,
+    /// The data directory holds a snapshot that was restored by hand: take it as this node's member
+    #[arg(long)]
+    restored: bool,
     /// Time for the member to serve a read; after it, the member keeps running and waits for the other members
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "10s", help_heading = "Limits")]
     start_timeout: Duration,
@@ -37,17 +39,15 @@ After a power cut of all nodes, run this on each of them:
 It needs no quorum: it starts the member from this node's data, unless another member that it can \
 reach says that the member was replaced, and changes nothing in the cluster.
 
-Only if a majority of the voters has lost its data for good, make a new cluster by hand. Writes that \
-the chosen voter has not received are lost.
-  1. Stop etcd on every node, so that it stays stopped: old members could form a second cluster.
-  2. On the one voter with the newest data, copy the data directory to a safe place.
-  3. Start that etcd once with --force-new-cluster. When it serves, stop it and take the flag out.
-  4. Start it as usual. On the other nodes, move the old data aside, and join them again.";
+If a majority of the voters has lost its data for good, see `runner recover`.";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let name = folder.the_member(args.name)?;
     let state = folder.member(&name);
+    if args.restored {
+        adopt_restored(&state, context).await?;
+    }
     let held = state.member_journal()?;
     let journal = &held.journal;
     let (plan, run_config) = RunConfig::of_journal(journal)?;
@@ -62,7 +62,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let interrupt = signals::listen(context.printer);
     let client = plan.client_urls.first().cloned().unwrap_or_default();
-    match serving(&*launcher, cluster, &client, args.start_timeout, &interrupt).await {
+    match wait_until_serving(&*launcher, &*cluster, &client, args.start_timeout, &interrupt).await {
         Ok(()) => context.printer.say(&format!("{name} serves at {client}")),
         Err(failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
             context.printer.print_warning(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
@@ -72,7 +72,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
                 .printer
                 .say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
-        Err(failure) => return Err(failure),
+        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
+        Err(failure) => {
+            return Err(failure.hint("if it was removed, or its cluster was recovered without it, run `runner leave`"));
+        }
     }
     if context.global.output == Output::Json {
         let _ = context.printer.data(&serde_json::json!({ "name": name, "changed": is_started }).to_string());
@@ -102,46 +105,22 @@ pub(super) async fn from_data(
         }
         FromData::NoData(_) => {
             let text = format!("there is no member's data in {path}: runner cannot start a member from it");
-            Err(Failure::bad_input(text).hint("`runner status` shows whether the cluster still counts this member").hint(
-                "if a disk is not mounted, mount it; if the data is lost for good, run `runner leave`, and join again",
-            ))
+            Err(Failure::bad_input(text)
+                .hint("`runner status` shows whether the cluster still counts this member")
+                .hint("if a disk is not mounted, mount it; if the data is lost for good, run `runner leave`, and join again")
+                .hint("if no other voter is left, run `runner recover --snapshot FILE`"))
         }
         FromData::Others(theirs) => {
             let text = format!("{path} holds the data of member {}, not of {name}: not started", theirs.member_id);
-            refused(text, "leave its start to whatever set up that member; `runner rollback` closes an unfinished run")
+            Err(Failure::new(Outcome::CheckRefused, text)
+                .hint("if you have restored a snapshot there, run `runner start --restored`")
+                .hint(
+                    "otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run",
+                ))
         }
         FromData::Replaced(other) => {
             let text = format!("member {} ({}) now has {name}'s peer URL: not started", other.label(), other.id);
             refused(text, "that member has replaced the one in this data directory; `runner status` shows where it runs")
-        }
-    }
-}
-
-/// Waits until the member serves a linearizable read.
-pub(super) async fn serving(
-    launcher: &dyn Launcher,
-    cluster: Arc<dyn Cluster>,
-    endpoint: &str,
-    limit: Duration,
-    interrupt: &Interrupt,
-) -> Result<(), Failure> {
-    let deadline = tokio::time::Instant::now() + limit;
-    loop {
-        let error: ClusterError = match cluster.linearizable_read(endpoint).await {
-            Ok(()) => return Ok(()),
-            Err(error) => error,
-        };
-        if let Running::No { log } = launcher.running().await {
-            return Err(Failure::stopped(&log));
-        }
-        if tokio::time::Instant::now() >= deadline {
-            let limit = humantime::format_duration(limit);
-            let text = format!("the member does not serve after {limit}: {error}");
-            return Err(Problem { message: text, hints: launcher.where_to_look().await }.ends(Outcome::TimedOut));
-        }
-        tokio::select! {
-            () = interrupt.undo.cancelled() => return Err(Failure::interrupted()),
-            () = tokio::time::sleep(Duration::from_millis(20)) => {}
         }
     }
 }

@@ -5,11 +5,15 @@ use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use runner_recovery::Recovery;
+
 use super::defaults::Defaults;
 use super::paths::absolute;
 use crate::pipeline::{Failure, Journal, JournalError, Peeked};
 
 mod history;
+
+pub(super) use history::MemberRun;
 
 /// Arguments about the state folder.
 #[derive(Clone, Debug, clap::Args)]
@@ -176,16 +180,39 @@ impl MemberState {
         Journal::peek(&self.journal_path()).map_err(|error| unusable(&error))
     }
 
-    /// Opens the journal, whatever it contains.
+    /// Opens the journal, whatever it contains. Fails during a recovery.
     pub(super) fn journal(&self) -> Result<Journal, Failure> {
-        open(&self.journal_path())
+        let journal = open(&self.journal_path())?;
+        self.refuse_during_recovery().map(|()| journal)
+    }
+
+    /// Fails if a recovery is unfinished: the member may be stopped on purpose, with its data on the move.
+    pub(super) fn refuse_during_recovery(&self) -> Result<(), Failure> {
+        Recovery::find_unfinished(&self.folder)?.map_or(Ok(()), |recovery| Err(recovery.refuse_other_command()))
+    }
+
+    /// Opens an empty journal for the record of a recovered member, or returns `None` if that run's record is complete.
+    pub(super) fn journal_for_founding(&self, run: &str) -> Result<Option<Journal>, Failure> {
+        let path = self.journal_path();
+        let journal = open(&path)?;
+        if journal.state().begun.as_ref().is_none_or(|(plan, _)| plan.run != run) {
+            return self.archive_finished(journal).map(Some);
+        }
+        if !journal.state().unfinished() {
+            return Ok(None);
+        }
+        std::fs::remove_file(&path).map_err(|e| Failure::bad_input(format!("cannot remove {}: {e}", path.display())))?;
+        open(&path).map(Some)
     }
 
     /// Opens a journal for a new run. Renames the journal of a finished run after its run's id, and fails if the
     /// earlier run is unfinished.
     pub(super) fn fresh_journal(&self) -> Result<Journal, Failure> {
+        self.archive_finished(self.journal()?)
+    }
+
+    fn archive_finished(&self, journal: Journal) -> Result<Journal, Failure> {
         let path = self.journal_path();
-        let journal = self.journal()?;
         let state = journal.state();
         let Some((plan, _)) = &state.begun else { return Ok(journal) };
         if state.unfinished() {

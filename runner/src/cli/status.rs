@@ -1,99 +1,121 @@
 //! `runner status`
 
+use runner_recovery::Recovery;
+use serde::Serialize;
+
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
-use super::joins;
+use super::inquiry::Inquiry;
 use super::state_dir::StateArgs;
-use crate::clock;
-use crate::cluster::View;
-use crate::kubernetes::{self, Api};
-use crate::pipeline::{Failure, Outcome};
-use crate::report::status;
+use crate::pipeline::{Failure, Severity};
+use reading::Reading;
+
+mod reading;
+mod watch;
 
 /// Arguments of `runner status`.
 #[derive(Debug, clap::Args)]
+#[command(after_long_help = EXIT_STATUS)]
 pub(super) struct Args {
+    /// End with an exit status for monitoring: 0 if all is well, 4 after a warning, 5 after an error
+    #[arg(long)]
+    check: bool,
+    /// Keep looking until Ctrl-C: redraw on a terminal, and otherwise print each change
+    #[arg(long, conflicts_with = "check")]
+    watch: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
     state: StateArgs,
 }
 
+const EXIT_STATUS: &str = "\
+It needs no quorum, changes nothing, and names the next step for each problem.
+
+Exit status: 0 if the endpoints lead to one cluster with a quorum, whatever else is wrong; otherwise 13. With --check: 0 if \
+nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost quorum, and 13 if no member can be read.";
+
+/// An unfinished run of this node.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Run {
+    member: String,
+    run: String,
+    is_recovery: bool,
+}
+
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     // This node's own runs come first. They need neither etcd nor certificates, and matter most if etcd does not
     // answer.
-    let runs = unfinished(&args.state, context)?;
-    for (name, run) in runs.iter().filter(|_| context.global.output == Output::Text) {
-        context.printer.print_warning(&format!(
-            "the join of {name} (run {run}) is unfinished: `runner resume` continues it, `runner rollback` undoes it"
-        ));
+    let (runs, unreadable) = find_unfinished(&args.state, context)?;
+    unreadable.iter().for_each(|failure| context.printer.print_warning(&failure.message));
+    if args.watch {
+        return watch::run(&args, context).await;
     }
-    match cluster(args, &runs, context).await {
-        Err(failure) if context.global.output == Output::Json => {
-            let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": listed(&runs) });
+    let is_json = context.global.output == Output::Json;
+    for run in runs.iter().filter(|_| !is_json) {
+        context.printer.print_warning(&context.commands.complete(&describe_run(run)));
+    }
+
+    let inquiry = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await.inspect_err(|failure| {
+        if is_json {
+            let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": runs });
             let _ = context.printer.data(&format!("{known:#}"));
-            Err(failure)
         }
-        shown => shown,
-    }
-}
-
-/// Shows the cluster's members, and the joins that Kubernetes knows of.
-async fn cluster(mut args: Args, runs: &[(String, String)], context: &Context) -> CommandResult {
-    args.cluster.use_own_member(&args.state, &context.defaults).await?;
-    // Without a node's name, discovery leaves out no pod: this node is not joining.
-    let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
-    let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
-    let cluster = args.cluster.trust.reader(&context.defaults)?;
-    let view = View::observe(&*cluster, &endpoints)
-        .await
-        .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
-    let (now, names) = (clock::now(), &context.defaults.kubernetes);
-    let seen = match settings.map(|settings| Api::new(settings.kubeconfig)) {
-        Some(api) => kubernetes::joins(&api, names, now).await.map(Some),
-        None => Ok(None),
-    };
-    let shown = match context.global.output {
-        Output::Text => {
-            let (style, width) = (context.printer.stdout.style, context.printer.stdout.width);
-            let under_way = seen.as_ref().ok().and_then(Option::as_ref);
-            let under_way = under_way.map(|joins| joins::text(joins, names, now, style, width.unwrap_or(usize::MAX)));
-            let table = status::text(&view, style, width);
-            [table].into_iter().chain(under_way.into_iter().flatten()).collect::<Vec<_>>().join("\n")
-        }
-        Output::Json => {
-            let mut value = status::json(&view);
-            value["unfinishedRuns"] = listed(runs);
-            value["joins"] = serde_json::json!(seen.as_ref().ok());
-            format!("{value:#}")
-        }
-    };
+    })?;
+    let reading = Reading::take(&inquiry, runs, context).await;
+    let has_members = reading.diagnosis.view.is_some();
     // It is not an error if nothing reads stdout any more.
-    let _ = context.printer.data(&shown);
-    if let Err(error) = &seen {
-        context.printer.print_warning(&format!("cannot read from Kubernetes whether a join is in progress: {error}"));
+    if is_json {
+        let _ = context.printer.data(&format!("{:#}", reading.render_json()));
+    } else if has_members {
+        let _ = context.printer.data(&reading.render_text(context.printer.stdout, context));
     }
-    Ok(ExitStatus::Success)
+    if let Some(warning) = reading.describe_kubernetes_error() {
+        context.printer.print_warning(&warning);
+    }
+
+    if args.check && has_members {
+        return Ok(match reading.diagnosis.severity() {
+            Some(Severity::Error) => ExitStatus::Errors,
+            Some(Severity::Warning) => ExitStatus::Warnings,
+            Some(Severity::Info) | None => ExitStatus::Success,
+        });
+    }
+    reading.failure.map_or(Ok(ExitStatus::Success), Err)
 }
 
-fn listed(runs: &[(String, String)]) -> serde_json::Value {
-    runs.iter().map(|(name, run)| serde_json::json!({ "member": name, "run": run })).collect()
+fn describe_run(Run { member, run, is_recovery }: &Run) -> String {
+    match is_recovery {
+        true => {
+            format!("the recovery of {member} (run {run}) is unfinished: unless it still runs, `runner resume` finishes it")
+        }
+        false => format!(
+            "the join of {member} (run {run}) is unfinished: `runner resume` continues it, `runner rollback` undoes it"
+        ),
+    }
 }
 
-/// Returns this node's unfinished runs that no process is working on. Warns about a journal that cannot be read, and
-/// goes on with the others.
-fn unfinished(state: &StateArgs, context: &Context) -> Result<Vec<(String, String)>, Failure> {
+/// Returns this node's unfinished recoveries and the joins that no process is working on, and the errors of journals that cannot be read.
+fn find_unfinished(state: &StateArgs, context: &Context) -> Result<(Vec<Run>, Vec<Failure>), Failure> {
     let mut found = Vec::new();
+    let mut unreadable = Vec::new();
     let folder = state.resolve(&context.defaults)?;
     for name in folder.members() {
         match folder.member(&name).peek() {
             Ok(Some(seen)) if !seen.busy && seen.state.unfinished() => {
-                found.extend(seen.state.begun.map(|(plan, _)| (name, plan.run)));
+                found.extend(seen.state.begun.map(|(plan, _)| Run { member: name, run: plan.run, is_recovery: false }));
             }
             Ok(_) => {}
-            Err(failure) => context.printer.print_warning(&failure.message),
+            Err(failure) => unreadable.push(failure),
         }
     }
-    Ok(found)
+    for name in folder.members_with_recoveries() {
+        match Recovery::find_unfinished(folder.member(&name).folder()) {
+            Ok(recovery) => found.extend(recovery.map(|it| Run { member: name, run: it.plan.run, is_recovery: true })),
+            Err(failure) => unreadable.push(failure),
+        }
+    }
+    Ok((found, unreadable))
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::{Lines, LinesOptions, Printer, Terminal, TerminalOptions};
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::summary::RunSummary;
 use runner_core::terms::VerdictKind;
 
 /// How many events may wait for a slow reader before those that the next of their kind outdates are dropped.
@@ -115,6 +116,14 @@ impl Shared {
 impl EventSink for Fanout {
     fn mark_changed(&self) {
         self.0.iter().for_each(|sink| sink.mark_changed());
+    }
+
+    fn keeps_summary(&self) -> bool {
+        self.0.iter().any(|sink| sink.keeps_summary())
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.0.iter().for_each(|sink| sink.summarize(summary));
     }
 
     fn emit(&self, event: Event) {

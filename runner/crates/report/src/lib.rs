@@ -17,6 +17,10 @@ mod buffer;
 pub mod changes;
 mod detail;
 mod fanout;
+#[doc(hidden)]
+pub mod history;
+#[doc(hidden)]
+pub mod html;
 mod json;
 mod lines;
 mod phrases;

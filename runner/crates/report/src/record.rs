@@ -11,11 +11,15 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
+use self::summary::{LagSample, Summary, add_lag_sample};
 use super::text::shape;
 use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
+use runner_core::summary::RunSummary;
 use runner_core::terms::{self, Outcome, RunKind, Severity, VerdictKind};
+
+pub(crate) mod summary;
 
 /// How many differently worded verdicts of one plugin, or reasons for waiting, are told apart; further ones are counted
 /// with the last.
@@ -47,6 +51,8 @@ struct Record {
     changed: bool,
     message: Option<String>,
     hints: Vec<String>,
+    #[serde(flatten)]
+    summary: Summary,
     steps: Vec<Step>,
     findings: Vec<Finding>,
     forecasts: Vec<Told>,
@@ -54,6 +60,8 @@ struct Record {
     #[serde(skip_serializing_if = "Option::is_none")]
     copy: Option<CopyProgress>,
     sync: Option<Progress>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    lag_samples: Vec<LagSample>,
     #[serde(skip_serializing_if = "Option::is_none")]
     compared: Option<Compared>,
     plugins: BTreeMap<String, Plugin>,
@@ -202,6 +210,14 @@ impl EventSink for RunRecord {
         self.record.lock().unwrap_or_else(PoisonError::into_inner).changed = true;
     }
 
+    fn keeps_summary(&self) -> bool {
+        true
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner).summary = summary.into();
+    }
+
     fn emit(&self, event: Event) {
         self.record.lock().unwrap_or_else(PoisonError::into_inner).take(event);
     }
@@ -264,7 +280,10 @@ impl Record {
             }
             EventKind::MemberAdded { id } => self.member_id = Some(id),
             EventKind::CopyProgress(progress) => self.copy = Some(progress),
-            EventKind::SyncProgress(progress) => self.sync = Some(progress),
+            EventKind::SyncProgress(progress) => {
+                add_lag_sample(&mut self.lag_samples, LagSample { at, lag: progress.lag });
+                self.sync = Some(progress);
+            }
             EventKind::DataCompared { with, revision, duration } => {
                 self.compared = Some(Compared { with, revision, duration_ms: millis(duration) });
             }

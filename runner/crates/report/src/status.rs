@@ -10,6 +10,9 @@ use runner_core::cluster::{AlarmKind, MemberId, MemberView, View};
 use runner_core::pipeline::checks;
 use runner_core::terms::Severity;
 
+#[doc(hidden)]
+pub mod diagnosis;
+
 /// A column: its heading, whether it holds numbers, and its rank for being omitted if there is no room (highest first,
 /// 0 never).
 const COLUMNS: [(&str, bool, u8); 9] = [
@@ -30,14 +33,19 @@ const NARROWEST: usize = 16;
 /// Returns the table as text, with what is wrong below it. The table is aligned and no wider than `width`: names and
 /// endpoints are cut first, then columns omitted. Ends without a line break.
 pub fn text(view: &View, style: Style, width: Option<usize>) -> String {
-    // etcd sorts members by id, which tells the operator nothing.
-    let mut members: Vec<&MemberView> = view.members.iter().collect();
-    members.sort_by_key(|m| (m.member.name.is_empty(), &m.member.name));
-    let rows: Vec<[String; 9]> = members.iter().map(|m| row(view, m, style)).collect();
-    let mut lines = table(&rows, &members, view.leader, style, width);
+    let mut lines = render_table(view, &[], style, width);
     lines.push(String::new());
     lines.extend(sentences(view, style, width.unwrap_or(usize::MAX)));
     lines.join("\n")
+}
+
+/// `waiting` are the members that run, but serve no clients yet.
+fn render_table(view: &View, waiting: &[MemberId], style: Style, width: Option<usize>) -> Vec<String> {
+    // etcd sorts members by id, which tells the operator nothing.
+    let mut members: Vec<&MemberView> = view.members.iter().collect();
+    members.sort_by_key(|m| (m.member.name.is_empty(), &m.member.name));
+    let rows: Vec<[String; 9]> = members.iter().map(|m| row(view, m, waiting.contains(&m.member.id), style)).collect();
+    table(&rows, &members, view.leader, style, width)
 }
 
 /// Returns the same as JSON. Fields may be added, but none is removed.
@@ -96,7 +104,7 @@ fn lag(view: &View, m: &MemberView) -> Option<u64> {
     Some(leader.raft_index.saturating_sub(own.raft_applied_index))
 }
 
-fn row(view: &View, m: &MemberView, style: Style) -> [String; 9] {
+fn row(view: &View, m: &MemberView, is_waiting: bool, style: Style) -> [String; 9] {
     let none = || "-".to_owned();
     let status = m.status.as_ref().ok();
     let leader = view.leader == Some(m.member.id);
@@ -110,9 +118,11 @@ fn row(view: &View, m: &MemberView, style: Style) -> [String; 9] {
         Ok(_) if m.is_stalled() => "stalled",
         Ok(s) if !s.errors.is_empty() => "degraded",
         Ok(_) => "healthy",
+        Err(_) if is_waiting => "waiting",
         Err(_) if !m.member.started() => "not started",
         Err(_) => "unreachable",
     };
+    let progress = if view.leader.is_some() { lag(view, m) } else { status.map(|s| s.raft_index) };
     [
         if m.member.name.is_empty() { none() } else { style.clean(&m.member.name) },
         m.member.id.to_string(),
@@ -121,7 +131,7 @@ fn row(view: &View, m: &MemberView, style: Style) -> [String; 9] {
         status.map_or_else(none, |s| style.clean(&s.version)),
         status.map_or_else(none, |s| human::bytes(s.db_size)),
         status.map_or_else(none, |s| style.count(s.raft_applied_index)),
-        lag(view, m).map_or_else(none, |lag| style.count(lag)),
+        progress.map_or_else(none, |entries| style.count(entries)),
         m.endpoint.as_deref().map_or_else(none, |e| style.clean(e)),
     ]
 }
@@ -133,7 +143,9 @@ fn table(
     style: Style,
     width: Option<usize>,
 ) -> Vec<String> {
-    let mut widths = COLUMNS.map(|(heading, ..)| heading.len());
+    // Without a leader there is no lag, and the raft index shows who has the newest data.
+    let headings = COLUMNS.map(|(heading, ..)| if heading == "LAG" && leader.is_none() { "INDEX" } else { heading });
+    let mut widths = headings.map(str::len);
     for row in rows {
         for (width, cell) in widths.iter_mut().zip(row) {
             *width = (*width).max(measure_text_width(cell));
@@ -149,7 +161,7 @@ fn table(
         });
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
     };
-    let headings = COLUMNS.map(|(heading, ..)| heading.to_owned());
+    let headings = headings.map(str::to_owned);
     let mut lines = vec![line(&headings, &|_, cell| style.dim(cell))];
     for (row, member) in rows.iter().zip(members) {
         lines.push(line(row, &|column, cell| match column {
@@ -188,20 +200,28 @@ fn fit(widths: &mut [usize; 9], room: usize) -> Vec<usize> {
     }
 }
 
+/// Says how many voters work, and what the cluster survives. `out_of_reach` voters work, but do not answer this machine.
+fn summarize(view: &View, has_quorum: Option<bool>, out_of_reach: usize, style: Style, width: usize) -> Vec<String> {
+    let voters = view.voters().count();
+    let mut text = format!("{voters} voter{}, {} healthy", if voters == 1 { "" } else { "s" }, view.healthy_voters());
+    if out_of_reach > 0 {
+        text.push_str(&format!(", {out_of_reach} working out of this machine's reach"));
+    }
+    let spare = (view.healthy_voters() + out_of_reach).checked_sub(view.quorum());
+    let (verdict, dress): (String, fn(Style, &str) -> String) = match (has_quorum, spare) {
+        (Some(false), _) => ("the members that answer have no quorum and accept no writes".to_owned(), Style::alarm),
+        (None, _) => ("it is not known whether the cluster has a quorum".to_owned(), Style::alarm),
+        (_, None) => ("a quorum has answered, but too few voters are healthy as seen from here".to_owned(), Style::yellow),
+        (_, Some(0)) => ("the cluster loses its quorum if one more voter fails".to_owned(), Style::yellow),
+        (_, Some(more)) => (format!("the cluster survives the loss of {more} more"), |_, text| text.to_owned()),
+    };
+    wrap(&format!("{text}, quorum {}: {verdict}", view.quorum()), width).iter().map(|line| dress(style, line)).collect()
+}
+
 /// What the table does not say: quorum, alarms, and why a member is not healthy.
 fn sentences(view: &View, style: Style, width: usize) -> Vec<String> {
-    let (voters, healthy, quorum) = (view.voters().count(), view.healthy_voters(), view.quorum());
-    let counted = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
-    let text = format!("{}, {healthy} healthy, quorum {quorum}:", counted(voters, "voter"));
-    let more = view.fault_tolerance();
-    let (text, dress): (String, fn(Style, &str) -> String) = if healthy < quorum {
-        (format!("{text} the cluster has no quorum and accepts no writes"), Style::alarm)
-    } else if more == 0 {
-        (format!("{text} the cluster loses its quorum if one more voter fails"), Style::yellow)
-    } else {
-        (format!("{text} the cluster survives the loss of {more} more"), |_, text| text.to_owned())
-    };
-    let mut lines: Vec<String> = wrap(&text, width).iter().map(|l| dress(style, l)).collect();
+    // An observation has a leader only if a quorum has confirmed its member list.
+    let mut lines = summarize(view, Some(view.leader.is_some()), 0, style, width);
     for alarm in &view.alarms {
         let member = view.get(alarm.member).map_or_else(|| alarm.member.to_string(), |m| style.clean(&m.member.label()));
         let text = match alarm.kind {

@@ -150,6 +150,14 @@ impl<'a> Play<'a> {
         if let Some(settings) = settings {
             args.extend(["--plugin-settings".into(), settings.into()]);
         }
+        // Nor this node's policy, whose notifiers would tell real people.
+        if self.context.defaults.find_node_policy().is_some() {
+            let path = self.stage.folder().join("policy.yaml");
+            let empty = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: demo}\nspec: {}\n";
+            std::fs::write(&path, empty)
+                .map_err(|error| Failure::new(Outcome::RolledBack, format!("cannot write {}: {error}", path.display())))?;
+            args.extend(["--policy".into(), path.into()]);
+        }
         args.push("--plugins".into());
         args.extend(self.plugins.iter().map(|path| path.clone().into_os_string()));
         // Discards what was counted before this join.

@@ -70,7 +70,9 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
             (authoring::create(&project), "runner plugin build && runner plugin test .")
         }
         Written::Rules if !capabilities.is_empty() => {
-            return Err(Failure::bad_input("--capability: rules in CEL see the facts, and use nothing else"));
+            return Err(Failure::bad_input(
+                "--capability: rules in CEL take `requests` and `objects` in their settings instead",
+            ));
         }
         Written::Rules => (authoring::create_rules(&args.name, &dir, &roles), "runner plugin test ."),
     };

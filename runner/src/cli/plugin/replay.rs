@@ -9,13 +9,17 @@ use serde::Serialize;
 use crate::cli::builtins;
 use crate::cli::context::{CommandResult, Context, Output};
 use crate::cli::exit_status::ExitStatus;
-use crate::cli::state_dir::{RecordingFile, StateArgs};
+use crate::cli::state_dir::{RecordingFile, StateArgs, StateDir};
 use crate::pipeline::Failure;
 use crate::plugins::{StandalonePlugin, digest_of};
 use crate::recording::{self, Recorded, RecordedPlugin, Recording};
+use runner_core::user_file;
 
 /// The number of differences that are shown for each plugin. Further ones are only counted.
 const SHOWN: usize = 10;
+
+/// The largest record of a run that is read for its member's name, in bytes.
+const MAX_RECORD_SIZE: u64 = 16 << 20;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -104,8 +108,8 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
     let has_verdicts = |path: &Path| {
         recording::read(path).map_or(true, |read| read.calls.iter().any(|call| call.question.name() != "settings"))
     };
-    let of_member =
-        all.iter().rfind(|r| r.member == run && has_verdicts(&r.path)).or_else(|| all.iter().rfind(|r| r.member == run));
+    let runs: Vec<&RecordingFile> = all.iter().filter(|r| r.member == run || read_member(&state, r) == run).collect();
+    let of_member = runs.iter().rfind(|r| has_verdicts(&r.path)).or(runs.last());
     let mut by_id = all.iter().filter(|r| r.run.starts_with(run));
     match (of_member, by_id.next(), by_id.next()) {
         (Some(last), ..) => Ok(last.path.clone()),
@@ -116,6 +120,16 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
         (None, None, _) => Err(Failure::bad_input(format!("there is no recorded run {run} in {}", state.path.display()))
             .hint("`runner plugin replay` lists the recorded runs")),
     }
+}
+
+/// Returns the member that a run was about. Promotions and removals share a folder, so only the run's record tells.
+fn read_member(state: &StateDir, found: &RecordingFile) -> String {
+    let read = || {
+        let bytes = user_file::read(&state.member(&found.member).record_file(&found.run), MAX_RECORD_SIZE).ok()?;
+        let record: serde_json::Value = serde_json::from_slice(&bytes).ok()?;
+        record["member"].as_str().map(str::to_owned)
+    };
+    read().unwrap_or_else(|| found.member.clone())
 }
 
 /// Returns each plugin of the run with the component to ask: the recorded one, or the one given with `--plugin`.
@@ -236,7 +250,7 @@ fn list(state: &StateArgs, context: &Context) -> CommandResult {
         };
         let mut plugins = BTreeMap::new();
         recording.calls.iter().for_each(|call| *plugins.entry(call.plugin.name.clone()).or_insert(0) += 1);
-        runs.push((found, recording, plugins));
+        runs.push((RecordingFile { member: read_member(&state, &found), ..found }, recording, plugins));
     }
     let shown = match context.global.output {
         Output::Json => {

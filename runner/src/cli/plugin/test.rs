@@ -9,12 +9,13 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::authoring::{self, Project};
-use crate::cli::context::{CommandResult, Context, Output};
+use crate::cli::context::{CommandResult, Context};
 use crate::cli::exit_status::ExitStatus;
+use crate::cli::scenario_args::{ScenarioArgs, show_report};
 use crate::config::policy::{self, PolicyFile};
 use crate::pipeline::Failure;
 use crate::plugins::{PluginSource, StandalonePlugin};
-use crate::scenario::{self, Report, Scenario};
+use crate::scenario::{self, Report, Subject};
 
 /// How long to wait for further changes after one: editors and builds write several files.
 const QUIET: Duration = Duration::from_millis(200);
@@ -29,9 +30,8 @@ pub(in crate::cli) struct Args {
     plugin: PathBuf,
     /// Scenario files and folders of them [default: the folder `scenarios` of the project, or of the current folder]
     scenarios: Vec<PathBuf>,
-    /// Only the scenarios with this text in their name
-    #[arg(short = 'k', long, value_name = "TEXT")]
-    only: Option<String>,
+    #[command(flatten)]
+    test: ScenarioArgs,
     /// Use the settings that this policy gives the plugin, in each scenario that has none of its own
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
@@ -76,18 +76,11 @@ impl Args {
     }
 
     async fn once(&self, context: &Context) -> CommandResult {
-        let files = self.files()?;
-        let mut found = Vec::new();
-        for file in &files {
-            let shown = file.display().to_string();
-            found.extend(scenario::read(file).map_err(Failure::bad_input)?.into_iter().map(|s| (shown.clone(), s)));
-        }
-        if let Some(text) = &self.only {
-            found.retain(|(_, scenario)| scenario.name.contains(text.as_str()));
-            if found.is_empty() {
-                return Err(Failure::bad_input(format!("no scenario has {text:?} in its name")));
-            }
-        }
+        self.test.finish(&self.plugin, self.play_all(context).await, context)
+    }
+
+    async fn play_all(&self, context: &Context) -> Result<Vec<Report>, Failure> {
+        let mut found = self.test.read(Subject::Plugin, &self.scenarios, self.folder())?;
         if let Some(settings) = self.settings()? {
             let without = found.iter_mut().filter(|(_, scenario)| scenario.settings.is_empty());
             without.for_each(|(_, scenario)| scenario.settings.clone_from(&settings));
@@ -95,10 +88,9 @@ impl Args {
         let plugin = self.plugin(context).await?;
         let mut reports = Vec::new();
         for (file, scenario) in &found {
-            reports.push(play(scenario, file, &plugin, context).await);
+            reports.push(show_report(scenario::play(scenario, file, &plugin).await, context));
         }
-        finish(&reports, context);
-        Ok(if reports.iter().all(|r| r.passed) { ExitStatus::Success } else { ExitStatus::Differs })
+        Ok(reports)
     }
 
     /// Returns the plugin's settings in the policy, if one was given: those of the entry with this component.
@@ -118,32 +110,6 @@ impl Args {
             (Some(_), Some(_)) => Err(Failure::bad_input(format!("{} has several plugins {component}", path.display()))
                 .hint("test each with a policy of its own")),
         }
-    }
-
-    /// Returns the scenario files, sorted within each folder.
-    fn files(&self) -> Result<Vec<PathBuf>, Failure> {
-        let given = if self.scenarios.is_empty() { vec![self.folder()] } else { self.scenarios.clone() };
-        let mut files = Vec::new();
-        for path in given {
-            if !path.is_dir() {
-                if self.scenarios.is_empty() {
-                    return Err(Failure::bad_input(format!("there are no scenarios: {} is not a folder", path.display()))
-                        .hint("give scenario files as arguments after the plugin, or put them into that folder"));
-                }
-                files.push(path);
-                continue;
-            }
-            let entries =
-                std::fs::read_dir(&path).map_err(|e| Failure::bad_input(format!("cannot read {}: {e}", path.display())))?;
-            let yaml = |p: &PathBuf| p.extension().is_some_and(|e| e == "yaml" || e == "yml");
-            let mut inside: Vec<PathBuf> = entries.flatten().map(|e| e.path()).filter(yaml).collect();
-            if inside.is_empty() {
-                return Err(Failure::bad_input(format!("the folder {} has no scenario (*.yaml) in it", path.display())));
-            }
-            inside.sort();
-            files.extend(inside);
-        }
-        Ok(files)
     }
 
     fn folder(&self) -> PathBuf {
@@ -170,46 +136,6 @@ impl Args {
     }
 }
 
-async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin, context: &Context) -> Report {
-    let mut report = scenario::play(scenario, file, plugin).await;
-    if context.global.verbose == 0 && report.passed {
-        report.log.clear();
-    }
-    if context.global.output == Output::Text {
-        let style = context.printer.stdout.style;
-        for (n, line) in report.to_string().lines().enumerate() {
-            // The line may contain the plugin's own text.
-            let line = style.clean(line);
-            let _ = context.printer.data(&match (n, report.passed) {
-                (0, true) => style.green(&line),
-                (0, false) => style.red(&line),
-                _ => line,
-            });
-        }
-        for line in report.log.iter().filter(|_| report.passed) {
-            let _ = context.printer.data(&style.dim(&style.clean(&format!("      it logged {line}"))));
-        }
-    }
-    report
-}
-
-fn finish(reports: &[Report], context: &Context) {
-    let failed = reports.iter().filter(|r| !r.passed).count();
-    let _ = match context.global.output {
-        Output::Json => {
-            let all = serde_json::json!({ "passed": reports.len() - failed, "failed": failed, "scenarios": reports });
-            context.printer.data(&format!("{all:#}"))
-        }
-        Output::Text => {
-            let took: Duration = reports.iter().map(|r| r.took).sum();
-            let scenarios = if reports.len() == 1 { "scenario" } else { "scenarios" };
-            let passed = reports.len() - failed;
-            let ms = took.as_millis();
-            context.printer.data(&format!("{} {scenarios}: {passed} passed, {failed} failed ({ms} ms)", reports.len()))
-        }
-    };
-}
-
 /// Watches files for changes.
 struct Changes {
     told: mpsc::Receiver<()>,
@@ -223,8 +149,10 @@ impl Changes {
         let (tell, told) = mpsc::channel(1);
         let root = args.plugin.canonicalize().unwrap_or_else(|_| args.plugin.clone());
         let inside = root.clone();
+        // The report may lie in the project, and writing it must not start another test.
+        let report = args.test.locate_junit();
         let changed = move |event: notify::Result<notify::Event>| {
-            if event.is_ok_and(|event| matters(&event, &inside)) {
+            if event.is_ok_and(|event| matters(&event, &inside) && !is_about(&event, report.as_deref())) {
                 // If the channel is full, a change is already reported.
                 let _ = tell.try_send(());
             }
@@ -267,6 +195,11 @@ fn matters(event: &notify::Event, root: &Path) -> bool {
         _ => false,
     };
     written && event.paths.iter().any(|path| watched(path, root))
+}
+
+/// Whether the event is about nothing but this file, or a folder that was created for it.
+fn is_about(event: &notify::Event, file: Option<&Path>) -> bool {
+    file.is_some_and(|file| event.paths.iter().all(|path| file.starts_with(path)))
 }
 
 /// Whether this is a scenario, the component, or a source of the project, and not another file beside them.

@@ -25,6 +25,15 @@ fn a_command_gets_the_flags_that_it_accepts_and_never_a_yes() {
 }
 
 #[test]
+fn a_command_that_reads_the_journal_gets_only_its_folder() {
+    let commands = parse(&["runner", "join", "--state-dir=/s", "--endpoints=a"]);
+    for command in ["resume", "rollback --abandon", "start", "recover", "certs renew"] {
+        assert_eq!(commands.complete(&format!("`runner {command}`")), format!("`runner {command} --state-dir=/s`"));
+    }
+    assert_eq!(commands.complete("`runner start` on each node"), "`runner start` on each node");
+}
+
+#[test]
 fn a_resumed_run_prints_the_policy_that_it_began_with() {
     let mut setup = serde_json::json!({});
     let mut older = parse(&["runner", "resume"]);

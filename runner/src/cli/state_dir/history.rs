@@ -34,6 +34,13 @@ impl StateDir {
         names
     }
 
+    /// Returns the names under which a recovery was begun.
+    pub(in crate::cli) fn members_with_recoveries(&self) -> Vec<String> {
+        let mut names = list_names(&self.path);
+        names.retain(|name| !runner_recovery::Recovery::list_files(&self.path.join(name)).is_empty());
+        names
+    }
+
     /// Returns the names under which a member has left.
     pub(in crate::cli) fn former_members(&self) -> Vec<String> {
         let mut names = list_names(&self.path);

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::watch::{WatchEvent, WatchHost, WatchSettings, WatchedPromotion, watch};
+use runner_core::watch::{LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, watch};
+use runner_telemetry::WatchMetrics;
 use tokio::time::sleep;
 
 use super::Args;
@@ -15,6 +16,8 @@ use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::kubernetes::NodeReader;
 use crate::pipeline::{Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Outcome, Services, Wanted};
 use crate::report::Printer;
+use crate::terms::RunKind;
+use crate::tls::pem;
 
 /// How many records of promotions are kept. A learner that a plugin refuses for months makes one every ten minutes.
 const RECORDS: usize = 100;
@@ -31,6 +34,7 @@ pub(super) struct Watched {
     promotions: Promotions,
     settings: WatchSettings,
     health: Arc<Health>,
+    metrics: Arc<WatchMetrics>,
 }
 
 /// A cluster that was found.
@@ -62,7 +66,9 @@ impl Watched {
             replace_lost: wished.replace_lost.map(|time| time.0),
         };
         let health = Arc::new(Health::new(context.printer.cluster));
-        Ok(Self { context, promotions, settings, health })
+        let metrics = context.telemetry.watch.clone().expect("the command creates them first");
+        metrics.add_cluster(health.cluster, settings.wanted.voters);
+        Ok(Self { context, promotions, settings, health, metrics })
     }
 
     /// Returns what the probes see of this cluster.
@@ -94,6 +100,7 @@ impl Watched {
         let printer = self.printer();
         let mut told = None;
         loop {
+            self.read_certificate_expiry();
             let failure = match self.promotions.find().await.and_then(|()| self.promotions.trust.cluster()) {
                 Err(failure) if failure.outcome == Outcome::Unreachable || printer.cluster.is_some() => failure,
                 found => return found,
@@ -109,10 +116,20 @@ impl Watched {
         }
     }
 
+    /// Shows in the metrics when the client certificate ends, also if it has.
+    fn read_certificate_expiry(&self) {
+        let expiry = self.promotions.trust.cert.as_deref().and_then(|path| {
+            let chain = pem::certificates(path).ok()?;
+            Some(pem::parse(chain.first()?, path).ok()?.validity().not_after.timestamp())
+        });
+        self.metrics.set_certificate_expiry(self.health.cluster, expiry);
+    }
+
     fn show(&self, event: WatchEvent) {
         match event {
             WatchEvent::Looked { is_reachable: true } => self.health.set(State::Watching),
             WatchEvent::Looked { is_reachable: false } => self.health.set(State::Unreachable),
+            WatchEvent::Probed(health) => self.metrics.set_health(self.health.cluster, health),
             WatchEvent::PromotionFailed { endpoints } if self.printer().cluster.is_some() => {
                 self.say(&format!(
                     "any command for this cluster needs its certificates and --endpoints {}",
@@ -131,13 +148,16 @@ impl Watched {
     }
 
     /// Waits for a run. One that cannot even begin does not end the watcher either.
-    async fn await_run(&self, run: impl Future<Output = Result<Outcome, Failure>>) -> Outcome {
+    async fn await_run(&self, operation: RunKind, run: impl Future<Output = Result<Outcome, Failure>>) -> Outcome {
+        self.metrics.begin_run(self.health.cluster);
         let ended = self.health.during(run).await;
         self.promotions.state.keep_records(RECORDS);
-        ended.unwrap_or_else(|failure| {
+        let outcome = ended.unwrap_or_else(|failure| {
             self.printer().print_error(&failure.message, &failure.hints);
             failure.outcome
-        })
+        });
+        self.metrics.end_run(self.health.cluster, operation, outcome);
+        outcome
     }
 }
 
@@ -156,7 +176,12 @@ impl WatchHost for Host<'_> {
         Some(Arc::new(NodeReader::new(settings.kubeconfig.clone())))
     }
 
+    fn voter_notifiers(&self) -> Option<LoadNotifiers> {
+        self.watched.promotions.voter_notifiers(&self.watched.context)
+    }
+
     fn reconnect(&mut self) {
+        self.watched.read_certificate_expiry();
         if let Ok(client) = self.watched.promotions.trust.cluster() {
             self.client = client;
         }
@@ -173,11 +198,11 @@ impl WatchHost for Host<'_> {
             interrupt
         };
         let Watched { promotions, context, .. } = self.watched;
-        self.watched.await_run(promotions.promote(plan, learner_version, begins, context)).await
+        self.watched.await_run(RunKind::Promote, promotions.promote(plan, learner_version, begins, context)).await
     }
 
     async fn remove(&mut self, plan: JoinPlan, interrupt: Interrupt) -> Outcome {
         let Watched { promotions, context, .. } = self.watched;
-        self.watched.await_run(promotions.remove(plan, interrupt, context)).await
+        self.watched.await_run(RunKind::Remove, promotions.remove(plan, interrupt, context)).await
     }
 }

@@ -1,14 +1,17 @@
-//! Answers a kubelet's probes: `/livez` and `/readyz`.
+//! Answers a kubelet's probes, `/livez` and `/readyz`, and Prometheus' `/metrics`.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
+use runner_telemetry::WatchMetrics;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -24,7 +27,7 @@ const CONNECTIONS: usize = 64;
 
 /// What the watcher of one cluster has last said about itself, and when.
 pub(super) struct Health {
-    cluster: &'static str,
+    pub(super) cluster: &'static str,
     last: Mutex<(State, Instant)>,
 }
 
@@ -80,16 +83,17 @@ impl Health {
 pub(super) async fn serve(
     address: Option<SocketAddr>,
     clusters: Vec<Arc<Health>>,
+    metrics: Arc<WatchMetrics>,
 ) -> Result<Option<AbortOnDropHandle<()>>, Failure> {
     let Some(address) = address else { return Ok(None) };
     let listener = TcpListener::bind(address).await.map_err(|error| {
         Failure::bad_input(format!("--health-address: cannot listen at {address}: {error}"))
             .hint("give an address of this machine, with a free port")
     })?;
-    Ok(Some(AbortOnDropHandle::new(tokio::spawn(accept(listener, clusters.into())))))
+    Ok(Some(AbortOnDropHandle::new(tokio::spawn(accept(listener, clusters.into(), metrics)))))
 }
 
-async fn accept(listener: TcpListener, clusters: Arc<[Arc<Health>]>) {
+async fn accept(listener: TcpListener, clusters: Arc<[Arc<Health>]>, metrics: Arc<WatchMetrics>) {
     let mut connections = std::collections::VecDeque::new();
     loop {
         let Ok((stream, _)) = listener.accept().await else {
@@ -98,12 +102,25 @@ async fn accept(listener: TcpListener, clusters: Arc<[Arc<Health>]>) {
             continue;
         };
         let clusters = Arc::clone(&clusters);
-        let service =
-            service_fn(move |request| std::future::ready(Ok::<_, Infallible>(answer(request.uri().path(), &clusters))));
+        let metrics = Arc::clone(&metrics);
+        let service = service_fn(move |request| {
+            std::future::ready(Ok::<_, Infallible>(match request.uri().path() {
+                "/metrics" => render_metrics(&metrics, &clusters),
+                path => answer(path, &clusters),
+            }))
+        });
         let connection = http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
         connections.push_front(AbortOnDropHandle::new(tokio::spawn(timeout(DEADLINE, connection))));
         connections.truncate(CONNECTIONS);
     }
+}
+
+fn render_metrics(metrics: &WatchMetrics, clusters: &[Arc<Health>]) -> Response<String> {
+    let ready = clusters.iter().filter(|health| health.state() == State::Watching);
+    let ready: BTreeSet<&str> = ready.map(|health| health.cluster).collect();
+    let mut response = Response::new(metrics.render(|cluster| ready.contains(cluster)));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(runner_telemetry::CONTENT_TYPE));
+    response
 }
 
 /// A cluster that is away fails no liveness probe: a restart would not bring it back, and would lose its endpoints.
@@ -116,7 +133,7 @@ fn answer(path: &str, clusters: &[Arc<Health>]) -> Response<String> {
         ("/livez", _) => (status(!any(State::Hangs)), all()),
         ("/readyz", _) => (status(any(State::Watching)), all()),
         (_, Some(one)) => (status(one.state() == State::Watching), one.line()),
-        _ => (StatusCode::NOT_FOUND, "ask for /livez, /readyz or /readyz/CLUSTER\n".to_owned()),
+        _ => (StatusCode::NOT_FOUND, "ask for /livez, /readyz, /readyz/CLUSTER or /metrics\n".to_owned()),
     };
     let mut response = Response::new(text);
     *response.status_mut() = status;

@@ -2,12 +2,15 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
+
+use runner_telemetry::WatchMetrics;
 
 use self::cluster::Watched;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use super::promotions::PromotionArgs;
-use super::signals;
+use super::{signals, telemetry};
 use crate::config::policy::{HumanDuration, Watch};
 use crate::pipeline::{Failure, Selector};
 
@@ -50,7 +53,8 @@ pub(super) struct Args {
         conflicts_with_all = ["pki_dir", "CertificateArgs", "user", "password_file", "kubeconfig", "kubernetes", "node_name"]
     )]
     clusters: Option<PathBuf>,
-    /// Answer /livez and /readyz at this address, for example 127.0.0.1:2383; anybody who reaches it sees the clusters' names
+    /// Answer /livez, /readyz and /metrics at this address, for example 127.0.0.1:2383; anybody who reaches it sees the names
+    /// of clusters, members and plugins
     #[arg(long, value_name = "IP:PORT")]
     health_address: Option<SocketAddr>,
     #[command(flatten)]
@@ -70,15 +74,26 @@ It runs until Ctrl-C or SIGTERM. Each promotion is like that of `runner promote`
 It may run on several machines at the same time.";
 
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    if args.promotion.has_override() {
+        return Err(Failure::bad_input("--override-policy: a watcher would override the policy for as long as it runs")
+            .hint("give it to the one command that is urgent, such as `promote` or `replace`"));
+    }
+    let metrics = Arc::new(WatchMetrics::new(context.defaults.distribution.version()));
+    let mut context = context.clone();
+    context.telemetry.watch = Some(Arc::clone(&metrics));
+    let context = &context;
+    // A mistake in the variables must not first show when a voter is replaced.
+    telemetry::start_traces(context);
+
     let stop = signals::listen_for_watcher(context.printer);
     if let Some(file) = &args.clusters {
         let clusters = list::read(file, &args, context)?;
-        let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect()).await?;
+        let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect(), metrics).await?;
         list::watch(clusters, &stop).await?;
     } else {
         args.promotion.use_own_member(context).await?;
         let cluster = Watched::new(&args, args.promotion.prepare(context)?, false, context.clone())?;
-        let _probes = health::serve(args.health_address, vec![cluster.health()]).await?;
+        let _probes = health::serve(args.health_address, vec![cluster.health()], metrics).await?;
         cluster.watch(stop).await?;
     }
     context.printer.say("stopped");

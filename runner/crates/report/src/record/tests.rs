@@ -120,6 +120,12 @@ fn a_stuck_run() {
         "snapshot": true,
         "etaMs": 8122
       },
+      "lagSamples": [
+        {
+          "at": "2026-03-14T09:26:59.026Z",
+          "lag": 161803
+        }
+      ],
       "plugins": {
         "run-summary": {
           "roles": [

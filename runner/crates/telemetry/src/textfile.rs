@@ -1,0 +1,121 @@
+//! The metrics of one command, as a file for node_exporter's textfile collector.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use runner_core::event::EventSink;
+
+use crate::gauges::{Gauges, LastRunGauges, create_registry, encode};
+use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
+
+/// node_exporter runs as another user.
+const FILE_MODE: u32 = 0o644;
+
+/// Adds up the steps and plugin calls of a command, and writes them at its end.
+pub struct Textfile {
+    path: PathBuf,
+    totals: SharedTotals,
+}
+
+/// How a command has ended.
+pub struct FinishedCommand<'a> {
+    /// The command's name, such as `join`.
+    pub name: &'a str,
+    /// Its exit status.
+    pub exit_status: u8,
+    /// How long it took.
+    pub duration: Duration,
+}
+
+#[derive(Clone, Default)]
+struct SharedTotals(Arc<Mutex<Totals>>);
+
+#[derive(Default)]
+struct Totals {
+    steps: BTreeMap<String, Duration>,
+    /// The number of calls of each plugin, and their time.
+    plugins: BTreeMap<String, (u32, Duration)>,
+}
+
+impl Textfile {
+    /// Touches no file yet.
+    pub fn new(path: PathBuf) -> Self {
+        Self { path, totals: SharedTotals::default() }
+    }
+
+    /// Returns where it is written.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns a reader for the events of one run.
+    pub fn create_sink(&self) -> Arc<dyn EventSink> {
+        Arc::new(Timeline::new(self.totals.clone()))
+    }
+
+    /// Replaces the file in one step.
+    ///
+    /// # Errors
+    ///
+    /// Fails if its folder cannot be written to, or if something other than a file is in its place.
+    pub fn write(&self, command: &FinishedCommand<'_>) -> io::Result<()> {
+        // The rename would replace a device or a link itself.
+        if fs::symlink_metadata(&self.path).is_ok_and(|found| !found.is_file()) {
+            return Err(io::Error::other("it is not a regular file"));
+        }
+        let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        // Without this, the error would name the temporary file.
+        fs::metadata(folder)?;
+        // Its name does not end in `.prom`, so the collector does not read it.
+        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        file.write_all(self.render(command).as_bytes())?;
+        file.as_file().set_permissions(Permissions::from_mode(FILE_MODE))?;
+        file.persist(&self.path).map(drop).map_err(|failed| failed.error)
+    }
+
+    fn render(&self, command: &FinishedCommand<'_>) -> String {
+        let mut registry = create_registry();
+        let last_run = LastRunGauges::register(&mut registry);
+        let mut register = |name, help| Gauges::register(&mut registry, name, help);
+        let step_time = register("last_run_step_duration_seconds", "How long each step of the latest run took");
+        let plugin_calls = register("last_run_plugin_calls", "How often the latest run called each plugin");
+        let plugin_time = register("last_run_plugin_duration_seconds", "How long those calls took together");
+
+        let operation = ("operation", command.name.to_owned());
+        last_run.set(&vec![operation.clone()], command.exit_status, SystemTime::now(), command.duration);
+        let totals = self.totals.lock();
+        for (step, duration) in &totals.steps {
+            step_time.set(&vec![operation.clone(), ("step", step.clone())], duration.as_secs_f64());
+        }
+        for (plugin, (calls, duration)) in &totals.plugins {
+            let labels = vec![operation.clone(), ("plugin", plugin.clone())];
+            plugin_calls.set(&labels, *calls);
+            plugin_time.set(&labels, duration.as_secs_f64());
+        }
+        encode(&registry)
+    }
+}
+
+impl SharedTotals {
+    fn lock(&self) -> MutexGuard<'_, Totals> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Observer for SharedTotals {
+    fn end_step(&mut self, step: &EndedStep) {
+        *self.lock().steps.entry(step.name.clone()).or_default() += step.duration;
+    }
+
+    fn end_call(&mut self, call: &PluginCall) {
+        let mut totals = self.lock();
+        let (calls, duration) = totals.plugins.entry(call.plugin.clone()).or_default();
+        *calls += 1;
+        *duration += call.usage.wall;
+    }
+}
