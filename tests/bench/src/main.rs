@@ -1,11 +1,9 @@
-//! Measures joins and decisions in one run, in which all ways take turns: joins by the bare floor, by kubeadm's
-//! sequence and by the real `runner join`, with and without a copy of the database first; and decisions by a plugin and
-//! by exec hooks. Prints medians with their spread, ratios within the same round, and which goals are met.
+//! Measures joins beside kubeadm's order of calls, and decisions by a plugin beside exec hooks. All ways take turns in one
+//! run. Prints medians with their spread, and which goals are met.
 //!
 //! `cargo xtask bench` builds this program and calls it.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "the table is its output, the talk goes to stderr")]
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
@@ -13,22 +11,33 @@ use clap::Parser;
 use runner_harness::{EtcdBinary, Scratch, etcd_versions};
 
 use goals::Goal;
-use join::{Bench, Contender, RESTARTED};
+use join::Case;
 use machine::Machine;
-use report::{Report, Rows};
+use report::Report;
 
+mod chart;
 mod goals;
 mod join;
+mod joins;
 mod machine;
 mod plugin;
 mod report;
-mod results;
 mod rolling;
-mod starts;
 mod startup;
 mod stats;
 mod table;
 mod watcher;
+
+/// Smaller databases get fewer writes, unless `--writes` is given.
+const MIN_BUSY_MEBIBYTES: u64 = 512;
+
+/// What is measured.
+struct Bench {
+    runner: PathBuf,
+    plugins: Vec<PathBuf>,
+    /// A folder for compiled plugins that stays for the whole measurement.
+    warm_cache: PathBuf,
+}
 
 /// Measure joins and plugin calls.
 #[derive(Parser)]
@@ -37,18 +46,15 @@ struct Arguments {
     /// The runner to measure
     #[arg(long, value_name = "FILE")]
     runner: PathBuf,
-    /// The plugins to join with; `steady-sync.wasm` must be among them
+    /// The plugins to check with; `steady-sync.wasm` must be among them
     #[arg(long, value_name = "FILE", num_args = 1.., required = true)]
     plugins: Vec<PathBuf>,
     /// Further plugins that decide on promotions, to be measured beside wasmtime alone
     #[arg(long, value_name = "FILE", num_args = 1..)]
     languages: Vec<PathBuf>,
-    /// Rounds of joins on each etcd; each round joins once in every way
-    #[arg(long, value_name = "N", default_value_t = 10)]
+    /// Rounds of joins for each etcd and size; in each, every way has one turn
+    #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
-    /// Rounds of joins on each etcd that may itself stall for 7 s at each join (3.6 and later)
-    #[arg(long, value_name = "N", default_value_t = 3)]
-    stalling_rounds: usize,
     /// Rounds of decisions
     #[arg(long, value_name = "N", default_value_t = 300)]
     decisions: usize,
@@ -59,32 +65,32 @@ struct Arguments {
     #[arg(long)]
     no_joins: bool,
     /// Measure only `runner watch`, for 1 to 1000 clusters
-    #[arg(long, conflicts_with_all = ["short", "results", "json"])]
+    #[arg(long, conflicts_with_all = ["short", "chart", "json"])]
     watcher: bool,
     /// Measure only the replacement of all three voters in turn, under writes
-    #[arg(long, conflicts_with_all = ["short", "results", "json", "watcher"])]
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher"])]
     rolling: bool,
-    /// Megabytes in the database besides 400 small keys, in values of 1 KiB; may be given several times
-    #[arg(long, value_name = "N", default_values_t = [0])]
-    megabytes: Vec<usize>,
-    /// Voters before the join; with three or more a plain restart of the new member is measured too
-    #[arg(long, value_name = "N", default_value_t = 1)]
+    /// The size of the database; may be given several times
+    #[arg(long, value_name = "N", default_values_t = [100, 700, 2048])]
+    mebibytes: Vec<u64>,
+    /// Writes a second [default: 300, and 100 below 512 MiB]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    writes: Option<u32>,
+    /// Voters before the join
+    #[arg(long, value_name = "N", default_value_t = 3)]
     voters: usize,
-    /// Joins in each round by every way that copies first; more than one need three voters
-    #[arg(long, value_name = "N", default_value_t = 1)]
-    joins: usize,
-    /// Only these etcd versions, for example `3.5.35`; may be given several times [default: the newest patch of each minor]
+    /// The members' --snapshot-catchup-entries [default: etcd's]
+    #[arg(long, value_name = "N")]
+    catchup_entries: Option<u64>,
+    /// Only these etcd versions, for example `3.7.5`; may be given several times [default: the newest of 3.6 and 3.7]
     #[arg(long, value_name = "VERSION")]
     etcd: Vec<String>,
-    /// Only these ways to join, and the bare floor; may be given several times [default: all]
-    #[arg(long, value_name = "WAY")]
-    way: Vec<Contender>,
     /// Only a short look, for tests: one round on the newest etcd; fails for too much memory, never for a time
     #[arg(long)]
     short: bool,
-    /// Also write the table to `RESULTS.md` in this folder, with pictures of the joins' steps
-    #[arg(long, value_name = "DIR")]
-    results: Option<PathBuf>,
+    /// Also draw the joins into this SVG file
+    #[arg(long, value_name = "FILE")]
+    chart: Option<PathBuf>,
     /// Also write everything that was measured to this file, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -100,11 +106,7 @@ async fn main() -> Result<()> {
         arguments.shorten();
     }
     ensure!(arguments.voters > 0, "--voters: one at least");
-    ensure!(
-        arguments.joins == 1 || (arguments.joins > 1 && arguments.voters >= RESTARTED),
-        "--joins: several need three voters"
-    );
-    let rounds = [arguments.rounds, arguments.stalling_rounds, arguments.decisions, arguments.crowd_rounds];
+    let rounds = [arguments.rounds, arguments.decisions, arguments.crowd_rounds];
     ensure!(rounds.iter().all(|n| *n > 0), "at least one round of each");
     let machine = Machine::here();
     if arguments.watcher {
@@ -126,9 +128,8 @@ async fn main() -> Result<()> {
         runner: std::path::absolute(&arguments.runner)?,
         plugins: arguments.plugins.clone(),
         warm_cache: scratch.join("warm"),
-        voters: arguments.voters,
-        joins: arguments.joins,
     };
+    ensure!(binaries.iter().all(EtcdBinary::copies), "--etcd: joins are measured from etcd 3.6.4 on");
     let steady_sync = arguments.plugins.iter().find(|p| p.file_stem().is_some_and(|name| name == "steady-sync"));
     let steady_sync = steady_sync.context("--plugins: steady-sync.wasm is not among them")?;
     let hook = std::env::current_exe()?.with_file_name("exec-hook");
@@ -140,23 +141,16 @@ async fn main() -> Result<()> {
     let languages = plugin::languages::measure(&arguments.languages, &bench.warm_cache, arguments.decisions).await?;
     let mut joins = Vec::new();
     for binary in &binaries {
-        let stalls = binary.number() >= (3, 6, 0);
-        let rounds = if stalls { arguments.stalling_rounds } else { arguments.rounds };
-        // Fills the cache of compiled plugins, and the machine's file cache.
-        bench.joins(&[Contender::Runner], binary, 0).await?;
-        for megabytes in &arguments.megabytes {
-            joins.push(rows(&bench, &arguments.way, binary, stalls, *megabytes, rounds).await?);
+        for mebibytes in &arguments.mebibytes {
+            joins.push(join::measure(&bench.runner, binary, arguments.describe_case(*mebibytes), arguments.rounds).await?);
         }
     }
     let startup = match binaries.first() {
         Some(binary) => startup::measure(&bench, binary, arguments.crowd_rounds).await?,
         None => None,
     };
-    let mut goals: Vec<_> = joins.iter().flat_map(Rows::goals).collect();
-    goals.extend(Goal::linear(&crowds));
-    goals.extend(languages.iter().map(Goal::language));
+    let mut goals = joins::list_goals(&joins);
     if !cfg!(debug_assertions) {
-        goals.extend([Goal::decision(decisions.hook_by_plugin), Goal::webhook(decisions.webhook_by_plugin)]);
         goals.extend(startup.iter().map(|startup| Goal::check(startup.check_by_health)));
     }
     let missed = arguments.short && goals.iter().any(|goal| goal.far);
@@ -164,8 +158,8 @@ async fn main() -> Result<()> {
     let report =
         Report { command: arguments.called, machine, versions, joins, decisions, crowds, languages, startup, goals };
     println!("{}", table::render(&report));
-    if let Some(folder) = &arguments.results {
-        results::write(folder, &report)?;
+    if let Some(file) = &arguments.chart {
+        std::fs::write(file, chart::draw(&report.joins)).with_context(|| format!("cannot write {}", file.display()))?;
     }
     if let Some(file) = &arguments.json {
         let text = serde_json::to_vec_pretty(&report)?;
@@ -177,42 +171,24 @@ async fn main() -> Result<()> {
 
 impl Arguments {
     fn shorten(&mut self) {
-        let newest = runner_harness::newest();
-        (self.rounds, self.stalling_rounds, self.decisions, self.crowd_rounds) = (1, 1, 3, 1);
-        self.way = vec![if newest.copies() { Contender::Copy } else { Contender::Runner }];
-        self.etcd = vec![newest.version];
+        self.rounds = 1;
+        self.decisions = 3;
+        self.crowd_rounds = 1;
+        self.voters = 1;
+        self.mebibytes = vec![0];
+        self.etcd = vec![runner_harness::newest().version];
+    }
+
+    fn describe_case(&self, mebibytes: u64) -> Case {
+        let writes_per_second = self.writes.unwrap_or(if mebibytes < MIN_BUSY_MEBIBYTES { 100 } else { 300 });
+        Case { mebibytes, writes_per_second, voters: self.voters, kept_entries: self.catchup_entries }
     }
 }
 
-/// Measures every way of joining in turns: A B C, A B C, …
-async fn rows(
-    bench: &Bench,
-    ways: &[Contender],
-    binary: &EtcdBinary,
-    stalls: bool,
-    megabytes: usize,
-    rounds: usize,
-) -> Result<Rows> {
-    let mut raw: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for round in 1..=rounds {
-        eprintln!("bench: joins on etcd {} with {megabytes} MB, round {round} of {rounds}", binary.version);
-        let asked_for = |way: &Contender| *way == Contender::Floor || ways.is_empty() || ways.contains(way);
-        let ways: Vec<_> = Contender::of(binary).into_iter().filter(asked_for).collect();
-        for (way, measured) in bench.joins(&ways, binary, megabytes).await? {
-            raw.entry(way).or_default().push(measured);
-        }
-    }
-    Rows::new(&binary.version, stalls, bench.voters, megabytes, raw)
-}
-
-/// Returns the versions that were asked for, or else the newest patch of each minor version: first those that do not
-/// stall, the newest first, and then the others.
+/// Returns the versions that were asked for, or else the newest of those whose members can begin with a copy.
 fn chosen(asked: &[String]) -> Result<Vec<EtcdBinary>> {
     if asked.is_empty() {
-        let (stalling, mut fast): (Vec<_>, Vec<_>) =
-            runner_harness::every_minor().into_iter().partition(|binary| binary.number() >= (3, 6, 0));
-        fast.reverse();
-        return Ok(fast.into_iter().chain(stalling).collect());
+        return Ok(runner_harness::every_minor().into_iter().filter(EtcdBinary::copies).collect());
     }
     let all = etcd_versions();
     let find = |version: &String| {

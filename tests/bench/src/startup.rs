@@ -8,7 +8,8 @@ use anyhow::{Context, Result, ensure};
 use runner_harness::{EtcdBinary, etcd_versions};
 use serde::Serialize;
 
-use crate::join::Bench;
+use crate::Bench;
+use crate::join::Case;
 use crate::join::site::Site;
 use crate::stats::Spread;
 
@@ -30,7 +31,7 @@ pub(crate) struct Startup {
 /// Measures each command `rounds` times, in turns. Returns `None` if no etcdctl is here.
 pub(crate) async fn measure(bench: &Bench, binary: &EtcdBinary, rounds: usize) -> Result<Option<Startup>> {
     let Some(etcdctl) = etcdctl() else { return Ok(None) };
-    let site = Site::new(binary, bench.voters, 0).await?;
+    let site = Site::new(binary, Case { mebibytes: 0, writes_per_second: 0, voters: 1, kept_entries: None }).await?;
     let files = site.cluster.client_files().context("the cluster speaks TLS")?;
     let endpoints = site.cluster.endpoints().join(",");
 

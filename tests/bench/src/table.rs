@@ -1,12 +1,11 @@
 //! Formats the figures for people.
 
 use crate::goals::Goal;
-use crate::join::Contender;
+use crate::joins::format_table;
 use crate::plugin::Decisions;
 use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
-use crate::report::{Report, Rows};
-use crate::starts::Starts;
+use crate::report::Report;
 use crate::startup::Startup;
 use crate::stats::Spread;
 
@@ -15,8 +14,9 @@ const NAME: usize = 52;
 /// Formats the whole report.
 pub(crate) fn render(report: &Report) -> String {
     let mut lines = vec![report.machine.line(&report.versions), format!("command: {}", report.command), String::new()];
-    for rows in &report.joins {
-        joins(rows, &mut lines);
+    if !report.joins.is_empty() {
+        lines.extend(format_table(&report.joins));
+        lines.push(String::new());
     }
     decisions(&report.decisions, &mut lines);
     languages(&report.languages, &mut lines);
@@ -27,82 +27,6 @@ pub(crate) fn render(report: &Report) -> String {
     lines.push("goals (by medians; memory by the most)".to_owned());
     lines.extend(report.goals.iter().map(Goal::line));
     lines.join("\n")
-}
-
-fn joins(rows: &Rows, lines: &mut Vec<String>) {
-    let stall = if rows.stalls { "; here etcd itself may stall for 7 s after an add" } else { "" };
-    let (voters, after) = (rows.voters, rows.voters + 1);
-    lines.push(format!(
-        "etcd {}, {voters} to {after} voters, TLS, {} MB in values of 1 KiB, a client that writes all the time, {} rounds{stall}",
-        rows.version, rows.megabytes, rows.rounds
-    ));
-    lines.push("  median (min-max) in ms; megabytes sent".to_owned());
-    let line = |name: &str, cells: &[String]| {
-        let cells: Vec<_> = cells.iter().map(|cell| format!("{cell:>20}")).collect();
-        format!("  {name:40}{}", cells.join("")).trim_end().to_owned()
-    };
-    let head = ["add to voter", "add to read", "by the floor", "start to read", "plain restart", "all, with the copy"];
-    lines.push(line("", &head.map(str::to_owned)));
-    let some = |spread: Option<Spread>, digits| spread.map(|s| cell(s, digits)).unwrap_or_default();
-    for row in &rows.rows {
-        let cells = [
-            cell(row.voter, 0),
-            cell(row.read, 0),
-            some(row.by_floor, 2),
-            cell(row.start_to_read, 0),
-            some(row.restart, 0),
-            cell(row.command_and_read, 0),
-        ];
-        lines.push(line(row.contender.name(), &cells));
-    }
-    let head = [
-        "leader: processor",
-        "leader: sent",
-        "others: processor",
-        "others: sent",
-        "longest write",
-        "99 % of writes",
-        "failed writes",
-        "comparing the data",
-    ];
-    lines.push(line("", &head.map(str::to_owned)));
-    // The floor is left out: it asks for the promotion every millisecond, which costs the leader more than the join.
-    for row in rows.rows.iter().filter(|row| row.contender != Contender::Floor) {
-        let cells = [
-            cell(row.leader_cpu, 0),
-            cell(row.leader_sent, 1),
-            cell(row.others_cpu, 0),
-            cell(row.others_sent, 1),
-            cell(row.slowest_write, 0),
-            cell(row.write_p99, 1),
-            row.failed_writes.to_string(),
-            some(row.compared, 0),
-        ];
-        lines.push(line(row.contender.name(), &cells));
-    }
-    if !rows.steps.is_empty() {
-        let steps: Vec<_> = rows.steps.iter().map(|(name, ms)| format!("{name} {:.0}", ms.median)).collect();
-        lines.push(format!("  runner's steps, medians in ms: {}", steps.join(", ")));
-    }
-    if let Some(Starts { first, restart, more }) = Starts::of(&rows.raw) {
-        let count = first.count;
-        let [first, restart, more] = [first, restart, more].map(|ms| cell(ms, 0));
-        lines.push(format!("  {count} starts of etcd from a copy: {first}; restarts: {restart}; longer by: {more}"));
-    }
-    for (name, mib) in &rows.resident_mib {
-        lines.push(format!("  {:NAME$} {:>28}", format!("{name}: peak resident, MiB"), spread(*mib, 1)));
-    }
-    for row in &rows.rows {
-        if let (Some(processor), Some(off)) = (row.processor, row.estimate_off) {
-            lines.push(format!(
-                "  {}: uses {:.1} % of a processor while the data comes; its estimates are off by {:.0} % at most",
-                row.contender.name(),
-                processor.median,
-                off.max
-            ));
-        }
-    }
-    lines.push(String::new());
 }
 
 fn decisions(decisions: &Decisions, lines: &mut Vec<String>) {
@@ -166,11 +90,6 @@ fn startup(times: &Startup, lines: &mut Vec<String>) {
     ];
     lines.extend(rows.map(|(name, took)| format!("  {name:NAME$} {:>28}", spread(took, 1))));
     lines.push(String::new());
-}
-
-/// Formats a spread with the median first, so that a column is easy to read.
-fn cell(s: Spread, digits: usize) -> String {
-    format!("{:.digits$} ({:.digits$}-{:.digits$})", s.median, s.min, s.max)
 }
 
 fn spread(s: Spread, digits: usize) -> String {

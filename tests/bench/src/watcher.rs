@@ -14,7 +14,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::join::cost::cpu_ms;
 use crate::stats::Spread;
 
 /// How long the costs are measured, and how many promotions.
@@ -119,4 +118,13 @@ async fn promotion(cluster: &RealCluster, watcher: &Spawned, name: &str) -> Resu
     eventually("its removal", SOON, async || client.clone().member_remove(id).await.map_err(|error| error.to_string()))
         .await;
     Ok(took)
+}
+
+/// Returns the processor time of all threads of a process, in user space and in the kernel: fields 14 and 15 of
+/// proc_pid_stat(5). The second field is a name in parentheses.
+fn cpu_ms(process: u32) -> Result<f64> {
+    let line = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
+    let (_, fields) = line.rsplit_once(") ").context("a name in parentheses")?;
+    let ticks = fields.split(' ').skip(11).take(2).map(str::parse::<u64>).sum::<Result<u64, _>>()?;
+    Ok(ticks as f64 * 1000.0 / rustix::param::clock_ticks_per_second() as f64)
 }

@@ -108,6 +108,18 @@ impl Contents {
         members(&Database::open_preallocated(file)?)
     }
 
+    /// Reads only the index, from the same files as [`Self::read_members`]. Zero if etcd has not written one yet.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is not an etcd database, or is damaged.
+    pub fn read_index<F: ReadAt + ?Sized>(file: &F) -> Result<u64, ContentsError> {
+        let database = Database::open_preallocated(file)?;
+        let meta = database.bucket(b"meta")?.ok_or(ContentsError::Missing("bucket `meta`"))?;
+        let Some(value) = database.get(&meta, b"consistent_index")? else { return Ok(0) };
+        value.as_slice().try_into().map(u64::from_be_bytes).map_err(|_| ContentsError::Malformed("index"))
+    }
+
     /// Reads a database. The file may come from anyone.
     ///
     /// # Errors

@@ -4,14 +4,17 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
+use super::receive::Transfer;
 use super::source_watch::given_up;
-use super::{Contents, ContentsError, Disk, Draft, Prepared, SeedError, StreamCheck, StreamError};
+use super::start_hold::StartHold;
+use super::{Contents, ContentsError, Disk, Draft, Prepared, SeedError};
 use runner_core::Problem;
 use runner_core::cluster::{AlarmKind, Cluster, ClusterError, MemberStatus, Version, advice};
 use runner_core::human;
@@ -19,11 +22,6 @@ use runner_core::pipeline::checks::{ample_room, least_room};
 use runner_core::pipeline::{Comparison, Copied, CopyError, Identity, Seeder, Source, Tell};
 use runner_etcd::EtcdCluster;
 use runner_launch::{UNFINISHED, blocking, ensure, free_space};
-
-/// The most bytes that are written at once.
-const BATCH: u64 = 1 << 20;
-/// The fewest bytes that are written at once: the size of the pieces that etcd sends.
-const PIECE: u64 = 32 << 10;
 
 /// How long to wait before a follower is asked again for a revision that it has not reached. etcd's default heartbeat
 /// interval is 100 ms.
@@ -58,6 +56,11 @@ enum Held {
     Nothing,
     Coming(Draft),
     Here(Prepared),
+    /// The copy is complete, and the task puts it in place when etcd starts.
+    AwaitingStart {
+        prepared: Prepared,
+        _task: AbortOnDropHandle<()>,
+    },
 }
 
 impl Copier {
@@ -89,10 +92,10 @@ impl Copier {
         begun.await.map_err(|problem| CopyError { again: false, problem })
     }
 
-    async fn write(&self, number: u64, bytes: Vec<u8>) -> Result<(), CopyError> {
+    async fn write(&self, number: u64, bytes: Vec<u8>) -> Result<Vec<u8>, CopyError> {
         let written = self.on_disk(move |work, _, data_dir| {
             let written = work.coming(number).and_then(|draft| draft.append(&bytes));
-            written.map_err(|error| failed(data_dir, &error))
+            written.map(|()| bytes).map_err(|error| failed(data_dir, &error))
         });
         written.await.map_err(|problem| CopyError { again: false, problem })
     }
@@ -120,31 +123,12 @@ impl Copier {
 
     /// Receives the whole database, and returns its length. `before` is the source's status before the copy.
     async fn receive(&self, number: u64, source: &Source, before: &MemberStatus, tell: Tell<'_>) -> Result<u64, CopyError> {
-        let mut stream = self.cluster.snapshot(&source.endpoint).await.map_err(|error| unreached(&error))?;
-        let batch = self.rate.map_or(BATCH, |rate| (rate / 8).clamp(PIECE, BATCH)) as usize;
-        let (mut check, mut held, mut total) = (StreamCheck::default(), Vec::with_capacity(batch), 0);
-        let began = Instant::now();
-        while let Some(piece) = stream.next().await.map_err(|error| unreached(&error))? {
-            // The copy's state is that of a moment between the two calls.
-            if check.length() == 0 && self.proven(source).await?.raft_term != before.raft_term {
-                return Err(again("the cluster held an election as the copy began".to_owned()));
-            }
-            check.push(&piece.bytes, piece.remaining).map_err(|error| damaged(source, error))?;
-            total = total.max(check.length() + piece.remaining);
-            held.extend_from_slice(&piece.bytes);
-            if held.len() >= batch {
-                self.write(number, std::mem::replace(&mut held, Vec::with_capacity(batch))).await?;
-                tell(check.length(), total);
-                if let Some(rate) = self.rate {
-                    // The source waits while nothing is read: HTTP/2 sends no more than was asked for.
-                    tokio::time::sleep_until(began + Duration::from_secs_f64(check.length() as f64 / rate as f64)).await;
-                }
-            }
+        let transfer = Transfer::begin(&self.cluster, source).await?;
+        // The copy's state is that of a moment between the two calls.
+        if self.proven(source).await?.raft_term != before.raft_term {
+            return Err(again("the cluster held an election as the copy began".to_owned()));
         }
-        self.write(number, held).await?;
-        let length = check.finish().map_err(|error| damaged(source, error))?;
-        tell(length, length);
-        Ok(length)
+        transfer.write_all(self.rate, |bytes| self.write(number, bytes), tell).await
     }
 
     /// Returns the source's status once it has applied an entry that was written for this purpose. Every entry before
@@ -176,6 +160,18 @@ impl Work {
         match &mut self.held {
             Held::Coming(draft) if self.number == number => Ok(draft),
             _ => Err(io::Error::other("the copy was given up")),
+        }
+    }
+
+    /// Takes the copy, and writes the log that makes it this member's.
+    fn complete(&mut self, whose: Identity, data_dir: &Path) -> Result<Prepared, Problem> {
+        let Held::Here(mut prepared) = std::mem::replace(&mut self.held, Held::Nothing) else {
+            return Err(Problem::new("there is no copy that the member can start from"));
+        };
+        match prepared.write_log(whose.member_id, whose.cluster_id) {
+            Ok(()) => Ok(prepared),
+            Err(SeedError::Disk(error)) => Err(failed(data_dir, &error)),
+            Err(other) => Err(Problem::new(other.to_string())),
         }
     }
 
@@ -260,15 +256,30 @@ impl Seeder for Copier {
     async fn finish(&self, whose: &Identity) -> Result<(), Problem> {
         let whose = *whose;
         self.on_disk(move |work, _, data_dir| {
-            let Held::Here(prepared) = std::mem::replace(&mut work.held, Held::Nothing) else {
-                return Err(Problem::new("there is no copy that the member can start from"));
-            };
-            prepared.finish(whose.member_id, whose.cluster_id).map_err(|error| match error {
-                SeedError::Disk(error) => failed(data_dir, &error),
-                other => Problem::new(other.to_string()),
-            })
+            work.complete(whose, data_dir)?.put_in_place().map_err(|e| failed(data_dir, &e))
         })
         .await
+    }
+
+    async fn can_skip_initial_check(&self) -> bool {
+        self.on_disk(|_, _, data_dir| StartHold::is_possible(data_dir)).await
+    }
+
+    async fn finish_at_start(&self, whose: &Identity) -> Result<(), Problem> {
+        let whose = *whose;
+        let shared = Arc::downgrade(&self.work);
+        self.on_disk(move |work, _, data_dir| {
+            let prepared = work.complete(whose, data_dir)?;
+            let hold = StartHold::take(data_dir).map_err(|error| failed(data_dir, &error))?;
+            let task = tokio::spawn(put_in_place_at_start(hold, shared));
+            work.held = Held::AwaitingStart { prepared, _task: AbortOnDropHandle::new(task) };
+            Ok(())
+        })
+        .await
+    }
+
+    async fn read_kept_entries(&self, endpoint: &str) -> Option<u64> {
+        self.cluster.read_kept_entries(endpoint).await
     }
 
     async fn compare(&self, own: &str, other: &str, at_most: Duration) -> Result<Comparison, ClusterError> {
@@ -316,6 +327,22 @@ impl Seeder for Copier {
     }
 }
 
+async fn put_in_place_at_start(mut hold: StartHold, work: Weak<Mutex<Work>>) {
+    hold.wait_for_etcd().await;
+    let Some(work) = work.upgrade() else { return };
+    // Not awaited: taking the copy ends this task.
+    tokio::task::spawn_blocking(move || {
+        let mut work = work.lock().unwrap_or_else(PoisonError::into_inner);
+        if matches!(work.held, Held::AwaitingStart { .. })
+            && let Held::AwaitingStart { prepared, .. } = std::mem::replace(&mut work.held, Held::Nothing)
+            && let Err(error) = prepared.put_in_place()
+        {
+            tracing::warn!("cannot put the copy in place, so the leader may send the member all data: {error}");
+        }
+        drop(hold);
+    });
+}
+
 /// Checks by the source's own status whether it may still be copied from, and returns the status. A copy is not harmed
 /// if the source knows no leader for a moment, or if another member has an alarm.
 ///
@@ -352,22 +379,16 @@ fn failed(data_dir: &Path, error: &io::Error) -> Problem {
     }
 }
 
-fn again(text: String) -> CopyError {
+pub(crate) fn again(text: String) -> CopyError {
     CopyError { again: true, problem: Problem::new(text) }
 }
 
 pub(crate) fn unreached(error: &ClusterError) -> CopyError {
-    CopyError { again: true, problem: not_copied(error) }
-}
-
-/// Says why a database cannot be received.
-pub(crate) fn not_copied(error: &ClusterError) -> Problem {
     let problem = Problem::new(format!("cannot copy: {error}"));
-    advice(error.reason).into_iter().fold(problem, |problem, advice| problem.hint(advice))
-}
-
-fn damaged(source: &Source, error: StreamError) -> CopyError {
-    again(format!("{}: {error}", source.name))
+    CopyError {
+        again: true,
+        problem: advice(error.reason).into_iter().fold(problem, |problem, advice| problem.hint(advice)),
+    }
 }
 
 #[cfg(test)]

@@ -2,11 +2,12 @@
 //! a loss of power at any point.
 
 use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, Seek, Write};
+use std::num::NonZeroU64;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown, lchown};
 use std::path::Path;
 
-use rustix::fs::{FallocateFlags, OFlags, fallocate};
+use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate};
 use rustix::io::Errno;
 
 /// A disk. Before it is synced, nothing is sure to survive a loss of power: neither a file's bytes nor a folder's
@@ -115,7 +116,7 @@ impl Disk for LocalDisk {
 
 /// Gives what is new at this path to the user and the group of its folder, unless it is theirs. Only root can do that;
 /// anyone else starts etcd as themselves.
-fn give_to_owner(
+pub(crate) fn give_to_owner(
     new: &Metadata,
     path: &Path,
     chown: impl FnOnce(Option<u32>, Option<u32>) -> io::Result<()>,
@@ -132,7 +133,14 @@ fn give_to_owner(
 
 impl DiskFile for File {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.write_all(bytes)
+        let offset = self.stream_position()?;
+        self.write_all(bytes)?;
+        // Linux starts to write these pages, and keeps them because they are dirty. The disk then works while more
+        // arrives, and a later sync has little left to do.
+        if let Some(length) = NonZeroU64::new(bytes.len() as u64) {
+            let _ = fadvise(&*self, offset, Some(length), Advice::DontNeed);
+        }
+        Ok(())
     }
 
     fn cut(&mut self, length: u64) -> io::Result<()> {

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use super::disk::{Disk, DiskFile};
+use super::start_hold::StartHold;
 use super::{Contents, snap};
 use runner_core::cluster::MemberId;
 use runner_launch::wal::messages::Metadata;
@@ -102,6 +103,10 @@ impl Draft {
     pub fn discard(disk: &dyn Disk, data_dir: &Path, folder: bool) -> io::Result<bool> {
         let there = disk.remove_folder(&data_dir.join(UNFINISHED))?;
         if there {
+            // An etcd that has made its own folder may be testing the directory right now.
+            if !data_dir.join(MEMBER).exists() {
+                StartHold::remove_unused(data_dir)?;
+            }
             disk.sync_folder(data_dir)?;
         }
         Ok((folder && emptied(data_dir)?) || there)
@@ -154,6 +159,12 @@ impl Prepared {
     /// added, and its raft configuration is not the one with which the member begins. Fails with the disk's error, too:
     /// then there is no `member`, or a complete one that may not survive a loss of power.
     pub fn finish(mut self, member: MemberId, cluster: u64) -> Result<(), SeedError> {
+        self.write_log(member, cluster)?;
+        Ok(self.put_in_place()?)
+    }
+
+    /// The first half of [`Self::finish`].
+    pub(crate) fn write_log(&mut self, member: MemberId, cluster: u64) -> Result<(), SeedError> {
         if member.0 == 0 || cluster == 0 {
             return Err(SeedError::Nameless);
         }
@@ -166,9 +177,13 @@ impl Prepared {
         let whose = Metadata { member_id: member.0, cluster_id: cluster };
         let configuration = snap::conf_state(&self.contents);
         self.log.append(&first_segment(whose, self.contents.index, self.contents.term, configuration))?;
-        self.log.sync()?;
+        Ok(self.log.sync()?)
+    }
+
+    /// The second half of [`Self::finish`]. Fails if an etcd has begun to write its own data.
+    pub(crate) fn put_in_place(self) -> io::Result<()> {
         self.disk.rename_folder(&self.data_dir.join(UNFINISHED), &self.data_dir.join(MEMBER))?;
-        Ok(self.disk.sync_folder(&self.data_dir)?)
+        self.disk.sync_folder(&self.data_dir)
     }
 }
 

@@ -9,9 +9,11 @@ mod contents;
 mod copier;
 mod disk;
 mod draft;
+mod receive;
 mod save;
 mod snap;
 mod source_watch;
+mod start_hold;
 mod stream;
 #[cfg(test)]
 mod testing;

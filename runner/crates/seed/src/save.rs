@@ -1,15 +1,17 @@
 //! Saves a member's database in a file, as `etcdctl snapshot save` does.
 
 use std::fs::{self, DirEntry, File};
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tempfile::NamedTempFile;
 use tokio::time::timeout;
 
-use super::StreamCheck;
-use super::copier::{not_copied, unreached};
+use super::DiskFile;
+use super::copier::unreached;
+use super::receive::Transfer;
 use super::source_watch::given_up;
 use runner_core::cluster::{AlarmKind, MemberStatus};
 use runner_core::lockable_file::LockableFile;
@@ -17,9 +19,6 @@ use runner_core::pipeline::{CopyError, Source, Tell};
 use runner_core::{Problem, human};
 use runner_etcd::EtcdCluster;
 use runner_launch::blocking;
-
-/// The most bytes that are written at once.
-const BATCH: usize = 1 << 20;
 
 /// The end of an unfinished file's name.
 const UNFINISHED: &str = ".runner-unfinished";
@@ -102,29 +101,19 @@ async fn receive(
     cannot: &(dyn Fn(io::Error) -> Problem + Sync),
 ) -> Result<(NamedTempFile, u64), Problem> {
     let place = folder(file);
-    let mut draft = blocking(move || draft(&place)).await.map_err(cannot)?;
-    let mut stream = cluster.snapshot(&source.endpoint).await.map_err(|error| not_copied(&error))?;
-    let (mut check, mut held, mut all) = (StreamCheck::default(), Vec::with_capacity(BATCH), 0);
-    loop {
-        let piece = stream.next().await.map_err(|error| not_copied(&error))?;
-        let ended = piece.is_none();
-        if let Some(piece) = piece {
-            check.push(&piece.bytes, piece.remaining).map_err(|error| Problem::new(error.to_string()))?;
-            held.extend_from_slice(&piece.bytes);
-            all = all.max(check.length() + piece.remaining);
-        }
-        if ended || held.len() >= BATCH {
-            let bytes = std::mem::replace(&mut held, Vec::with_capacity(BATCH));
-            let written = timeout(HANGS, blocking(move || draft.write_all(&bytes).map(|()| draft))).await;
+    let draft = blocking(move || draft(&place)).await.map_err(cannot)?;
+    let shared = Arc::new(Mutex::new(draft.as_file().try_clone().map_err(cannot)?));
+    let write = |bytes: Vec<u8>| {
+        let file = Arc::clone(&shared);
+        async move {
+            let append = move || file.lock().unwrap_or_else(PoisonError::into_inner).append(&bytes).map(|()| bytes);
             let hangs = |_| io::Error::new(io::ErrorKind::TimedOut, "the disk has not answered for a minute");
-            draft = written.map_err(hangs).and_then(|written| written).map_err(cannot)?;
-            tell(check.length(), all);
+            let written = timeout(HANGS, blocking(append)).await.map_err(hangs).flatten();
+            written.map_err(|error| CopyError { again: false, problem: cannot(error) })
         }
-        if ended {
-            break;
-        }
-    }
-    let length = check.finish().map_err(|error| Problem::new(error.to_string()))?;
+    };
+    let transfer = Transfer::begin(cluster, source).await.map_err(|error| error.problem)?;
+    let length = transfer.write_all(None, write, tell).await.map_err(|error| error.problem)?;
     Ok((draft, length))
 }
 

@@ -50,10 +50,12 @@ impl StreamCheck {
         if piece.is_empty() || self.length > told.saturating_add(HASH as u64) {
             return Err(StreamError::Endless);
         }
-        self.tail.extend_from_slice(piece);
-        let sure = self.tail.len().saturating_sub(HASH);
+        let (body, end) = piece.split_at(piece.len().saturating_sub(HASH));
+        let sure = (self.tail.len() + end.len()).saturating_sub(HASH);
         self.hasher.update(&self.tail[..sure]);
+        self.hasher.update(body);
         self.tail.drain(..sure);
+        self.tail.extend_from_slice(end);
         Ok(())
     }
 

@@ -1,150 +1,122 @@
-//! A new cluster and the member that is to join it. Nearly every measurement has its own, so that none profits or suffers
-//! from the one before: a second add within 5 s, for example, is refused with `unhealthy cluster`. Joins that copy first
-//! share one, because their starts are compared with each other, and filling a cluster takes longer than joining it.
+//! A filled cluster with TLS and kubeadm's flags, and the member that joins it again and again.
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
-use etcd_client::{Client, GetOptions};
-use runner_harness::{ClientFiles, EtcdBinary, RealCluster, RealMember, Tls, connect, fill, running, write_member};
+use anyhow::{Context, Result};
+use etcd_client::{Client, Txn, TxnOp};
+use runner_harness::{
+    ClusterOptions, EtcdBinary, RealCluster, RealMember, SOON, Tls, connect, eventually, running, write_member,
+};
 use rustix::process::Signal;
-use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
 
-use super::millis;
-use super::resident::{Resident, Spare};
+use super::Case;
+use super::resident::Resident;
 
-/// The number of small writes to the cluster before the join.
-const WRITES: usize = 400;
-/// The longest time for one measurement. The known stall takes 7 s, and kubeadm's waits come on top.
-const LIMIT: Duration = Duration::from_secs(120);
-/// How long the voters run before the join. etcd adds no member until its voters have been connected to each other for
-/// 5 s (`HealthInterval`, server/etcdserver/server.go), and connecting takes a moment.
-const CONNECTED: Duration = Duration::from_secs(6);
-/// The memory that a new member's etcd takes, as a multiple of the values in it, and likewise the copy of the database.
-/// For 1 GB in values of 1 KiB, etcd takes 1.7 GB and the copy 1.4 GB.
-const MEMORY_PER_VALUE: usize = 2;
-/// How often the floor tries again.
-pub(crate) const MILLISECOND: Duration = Duration::from_millis(1);
+/// What kubeadm's manifest sets for etcd 3.6 and 3.7, besides addresses and files.
+const STATIC_POD_FLAGS: [&str; 3] =
+    ["--feature-gates=InitialCorruptCheck=true", "--snapshot-count=10000", "--watch-progress-notify-interval=5s"];
 
-/// A cluster in which one join is measured.
+/// With its key, such a value fills a page of the database.
+const VALUE_BYTES: usize = 3_800;
+const VALUES_PER_MEBIBYTE: u64 = 256;
+const VALUES_PER_TRANSACTION: u64 = 128;
+const FILLING_CLIENTS: usize = 4;
+
+/// More than a leader keeps by default: as in a cluster that has run for a while, its log no longer begins at the first entry.
+const SMALL_ENTRIES: u64 = 6_000;
+
+/// Larger databases are left to the kernel: three of them would not fit into the memory.
+const MAX_RESIDENT_MEBIBYTES: u64 = 4 << 10;
+
+/// etcd changes no member until its voters have been connected for 5 s (`HealthInterval`, server/etcdserver/server.go).
+const CONNECTION_TIME: Duration = Duration::from_secs(6);
+
 pub(crate) struct Site {
     pub(crate) newcomer: RealMember,
     pub(crate) cluster: RealCluster,
-    /// The databases of the voters, if there is much in them.
+    pub(super) case: Case,
+    /// The flags of all members.
+    pub(super) flags: Vec<String>,
     _resident: Vec<Resident>,
-    /// The bytes of the values in it.
-    filled: usize,
 }
 
 impl Site {
-    /// Starts the cluster, with TLS, and fills it.
-    pub(crate) async fn new(binary: &EtcdBinary, voters: usize, megabytes: usize) -> Result<Self> {
-        let cluster = RealCluster::start(voters, binary, Tls::On).await;
-        let serves = Instant::now();
-        let mut client = cluster.client().await;
-        for number in 0..WRITES {
-            client.put(format!("small/{number}"), "value", None).await?;
+    pub(crate) async fn new(binary: &EtcdBinary, case: Case) -> Result<Self> {
+        let mut flags = STATIC_POD_FLAGS.map(str::to_owned).to_vec();
+        flags.push(format!("--quota-backend-bytes={}", (2 * case.mebibytes).clamp(2 << 10, 10 << 10) << 20));
+        flags.extend(case.kept_entries.map(|entries| format!("--snapshot-catchup-entries={entries}")));
+        let options = ClusterOptions { members: case.voters, binary: binary.clone(), tls: Tls::On, extra: flags.clone() };
+        let cluster = RealCluster::with(options).await;
+        let serving_since = Instant::now();
+
+        let mut resident = Vec::new();
+        if case.mebibytes > 0 {
+            fill(&cluster.client().await, case.mebibytes).await?;
+            cluster.write_entries((SMALL_ENTRIES + case.kept_entries.unwrap_or(0)) as usize).await;
+            rustix::fs::sync();
+            for voter in cluster.members.iter().filter(|_| case.mebibytes <= MAX_RESIDENT_MEBIBYTES) {
+                resident.push(Resident::keep(&voter.data_dir)?);
+            }
         }
-        fill(&client, megabytes).await?;
-        // The kernel would go on writing during the join.
-        rustix::fs::sync();
-        if voters > 1 {
-            sleep(CONNECTED.saturating_sub(serves.elapsed())).await;
+        if case.voters > 1 {
+            sleep(CONNECTION_TIME.saturating_sub(serving_since.elapsed())).await;
         }
-        let filled = cluster.members.iter().filter(|_| megabytes > 0);
-        let resident = filled.map(|voter| Resident::keep(&voter.data_dir)).collect::<Result<_>>()?;
-        let newcomer = RealMember::plan("new", binary, cluster.scratch.path(), Tls::On, &[]);
+        let newcomer = RealMember::plan("new", binary, cluster.scratch.path(), Tls::On, &flags);
         if let (Some(tls), Some(pki)) = (&cluster.tls, &newcomer.pki) {
             write_member(tls, pki, &newcomer.name);
         }
-        Ok(Self { newcomer, cluster, _resident: resident, filled: megabytes * 1_000_000 })
+        Ok(Self { newcomer, cluster, case, flags, _resident: resident })
     }
 
-    /// Removes the new member, which does not run any more, so that another one can join the same cluster.
-    pub(crate) async fn clear(&mut self) -> Result<()> {
+    /// Takes the new member out again, with all its files.
+    pub(super) async fn clear(&mut self) -> Result<()> {
         let mut client = self.cluster.client().await;
-        let list = client.member_list().await?;
-        let joined = list.members().iter().find(|member| member.name() == self.newcomer.name);
-        client.member_remove(joined.context("the new member is in the list")?.id()).await?;
-        std::fs::remove_dir_all(&self.newcomer.data_dir)?;
-        std::fs::remove_dir_all(self.cluster.scratch.join("state"))?;
-        // etcd adds no member until the others have been without it for a while, either.
-        sleep(CONNECTED).await;
+        let remove = async || {
+            let list = client.member_list().await?;
+            match list.members().iter().find(|member| member.name() == self.newcomer.name) {
+                Some(joined) => client.member_remove(joined.id()).await.map(drop),
+                None => Ok(()),
+            }
+        };
+        eventually("the removal", SOON, remove).await;
+        self.newcomer.kill();
+        // A member that runner has started may have ended by itself.
+        let _ = running::end(&self.newcomer.data_dir, Signal::KILL).await;
+        let state_dir = self.cluster.scratch.join("state");
+        for folder in [&self.newcomer.data_dir, &state_dir].into_iter().filter(|folder| folder.exists()) {
+            std::fs::remove_dir_all(folder)?;
+        }
+        // The kernel would go on writing during the next measurement.
+        rustix::fs::sync();
         Ok(())
     }
 
-    /// Has the memory at hand for a copy of the database, and returns that for the new member's etcd, which must be
-    /// dropped right before the start: the machine takes back within seconds what nobody uses.
-    pub(crate) fn spare_memory(&self) -> Result<Option<Spare>> {
-        let bytes = self.filled * MEMORY_PER_VALUE;
-        let (_for_copy, for_etcd) = (Spare::take(bytes)?, Spare::take(bytes)?);
-        Ok(for_etcd)
-    }
-
     /// Opens a new connection to these endpoints.
-    pub(crate) async fn connect(&self, endpoints: &[String]) -> Result<Client> {
-        Ok(connect(endpoints, Some(&self.files()?)).await?)
+    pub(super) async fn connect(&self, endpoints: &[String]) -> Result<Client> {
+        Ok(connect(endpoints, Some(&self.cluster.client_files().context("the cluster speaks TLS")?)).await?)
     }
 
     /// Starts the new member's etcd with the correct member list: the cluster and itself.
-    pub(crate) fn start_newcomer(&mut self) {
+    pub(super) fn start_newcomer(&mut self) {
         let mut list = self.cluster.initial_cluster();
         list.push((self.newcomer.name.clone(), self.newcomer.peer_url.clone()));
         self.newcomer.bootstrap(&list, "existing");
         self.newcomer.start();
     }
-
-    /// Tries a linearizable read through the new member every millisecond until it succeeds.
-    pub(crate) async fn read_on_newcomer(&self) -> Result<()> {
-        let url = &self.newcomer.client_url;
-        let address = url.split_once("://").map_or(url.as_str(), |(_, address)| address);
-        let (files, began) = (self.files()?, Instant::now());
-        loop {
-            // A refused connection costs nothing, so the port is tried before a client is created.
-            if TcpStream::connect(address).await.is_ok() {
-                let read = async {
-                    let mut client = connect(std::slice::from_ref(url), Some(&files)).await?;
-                    client.get("small/0", Some(GetOptions::new().with_count_only())).await?;
-                    anyhow::Ok(())
-                };
-                if let Ok(Ok(())) = timeout(Duration::from_secs(1), read).await {
-                    return Ok(());
-                }
-            }
-            patience(began, "a linearizable read on the new member")?;
-            sleep(MILLISECOND).await;
-        }
-    }
-
-    /// Ends the new member's etcd, whichever program has started it, and starts it again with the same arguments.
-    /// Returns the time until it serves a read, in milliseconds.
-    ///
-    /// It does so only once: further restarts get the memory back that etcd has just freed, and loaded 1 GB in 2.7 s
-    /// instead of 3.1. A first start gets its memory anew.
-    pub(crate) async fn restart_newcomer(&self) -> Result<f64> {
-        // A start from a copy finds the data in memory, too: it was just written.
-        let _resident = Resident::keep(&self.newcomer.data_dir)?;
-        let arguments = running::end(&self.newcomer.data_dir, Signal::TERM).await?;
-        drop(self.spare_memory()?);
-        let began = Instant::now();
-        let mut etcd = running::begin(&self.newcomer.binary.path, &arguments, &self.newcomer.log)?;
-        let served = self.read_on_newcomer().await;
-        let took = millis(began);
-        etcd.kill()?;
-        etcd.wait()?;
-        served.map(|()| took)
-    }
-
-    fn files(&self) -> Result<ClientFiles> {
-        self.cluster.client_files().context("the cluster speaks TLS")
-    }
 }
 
-/// Fails when a measurement has taken too long.
-pub(crate) fn patience(began: Instant, what: &str) -> Result<()> {
-    if began.elapsed() > LIMIT {
-        bail!("waited {} s for {what}", LIMIT.as_secs());
+async fn fill(client: &Client, mebibytes: u64) -> Result<()> {
+    let mut running = JoinSet::new();
+    for batch in 0..mebibytes * VALUES_PER_MEBIBYTE / VALUES_PER_TRANSACTION {
+        if running.len() == FILLING_CLIENTS {
+            running.join_next().await.context("some are running")???;
+        }
+        let put = |number| TxnOp::put(format!("fill/{batch:06}/{number:03}"), vec![b'x'; VALUE_BYTES], None);
+        let transaction = Txn::new().and_then((0..VALUES_PER_TRANSACTION).map(put).collect::<Vec<_>>());
+        let mut store = client.kv_client();
+        running.spawn(async move { store.txn(transaction).await.map(drop) });
     }
-    Ok(())
+    Ok(running.join_all().await.into_iter().collect::<Result<(), _>>()?)
 }
