@@ -61,7 +61,10 @@ impl Part {
             Self::Simulated => simulated::run(until, arguments.runs, seed, tally),
             Self::Oracle => oracle::run(until, arguments.runs, seed, tally),
             Self::Inputs => inputs::run(until, arguments.runs, seed, tally),
-            Self::Hosts => hosts::run(until, arguments.runs, seed, hosts::ELECTION, tally),
+            Self::Hosts => {
+                print!("{}", hosts::run(until, arguments.runs, seed, hosts::Limits::STRICT, tally));
+                Ok(())
+            }
         }
     }
 }

@@ -1,31 +1,34 @@
-//! Faults on real hosts: a few runs, which are quick enough for every test run. `cargo xtask chaos --only hosts` makes
-//! many more.
+//! Faults on real hosts: one run for each kind of change, which is quick enough for every test run. `cargo xtask chaos
+//! --only hosts` makes many more.
 
 use std::time::{Duration, Instant};
 
-use runner_chaos::hosts;
+use runner_chaos::hosts::{self, Limits};
 use runner_chaos::tally::Tally;
 use runner_harness::in_a_network_of_its_own;
 
-/// The first seed of the quick set. Its runs have most kinds of faults.
-const SEED: u64 = 0;
+/// The first seed of the quick set: a join, a removal, a replacement, and a standby for the watcher, mostly in small clusters.
+const SEED: u64 = 1014;
 
 /// The number of runs.
-const RUNS: u64 = 12;
+const RUNS: u64 = 4;
 
-/// After how long writes count as stopped. `cargo xtask chaos` allows only the time of an election.
-const MAX_PAUSE: Duration = Duration::from_secs(60);
+/// No time is judged on a busy machine, unless the cluster has stopped. `cargo xtask chaos` has the strict limits.
+const LIMITS: Limits = Limits { max_pause: Duration::from_secs(60), max_unnoticed: Duration::from_secs(60) };
 
 #[test]
-fn whatever_is_done_to_the_hosts_nothing_is_lost_and_everybody_joins() {
+fn whatever_is_done_to_the_hosts_nothing_is_lost_and_every_change_is_made() {
     if !in_a_network_of_its_own() {
         return;
     }
     let mut tally = Tally::default();
     // The number of runs ends the test, not the time.
     let until = Instant::now() + Duration::from_hours(24);
-    hosts::run(until, Some(RUNS), SEED, MAX_PAUSE, &mut tally).expect("threads and a runtime");
+    let operations = hosts::run(until, Some(RUNS), SEED, LIMITS, &mut tally);
     let wrong: Vec<_> = tally.violations.iter().map(|v| format!("seed {}: {}", v.seed, v.what)).collect();
-    assert!(wrong.is_empty(), "{tally}\n{}", wrong.join("\n"));
+    assert!(wrong.is_empty(), "{operations}{tally}\n{}", wrong.join("\n"));
     assert_eq!(tally.runs, RUNS, "{tally}");
+    for command in ["join:", "remove:", "replace:", "watch:"] {
+        assert!(operations.commands.keys().any(|name| name.starts_with(command)), "no {command}\n{operations}");
+    }
 }

@@ -104,6 +104,12 @@ pub fn every_minor() -> Vec<EtcdBinary> {
     all
 }
 
+/// An `etcdutl`, which only Debian's etcd comes with. Panics if there is none.
+pub fn find_etcdutl() -> PathBuf {
+    let mut tools = etcd_versions().into_iter().map(|etcd| etcd.path.with_file_name("etcdutl"));
+    tools.find(|tool| tool.exists()).unwrap_or_else(|| panic!("there is no etcdutl: {SETUP}"))
+}
+
 /// The runner that belongs to this test program, rebuilt first if it is out of date; `RUNNER_BIN` names another one.
 ///
 /// Panics with cargo's output if the build fails.
@@ -118,6 +124,14 @@ pub fn guest(name: &str) -> PathBuf {
     let path = target_dir().join("guests").join(format!("{name}.wasm"));
     assert!(path.is_file(), "{} is missing: run `cargo xtask guests`", path.display());
     path
+}
+
+/// The server that `variable` names, or else the one at `path` in `<target>/tools`. Panics if it is missing; the message
+/// names the command that installs it.
+pub(crate) fn find_service(variable: &str, path: &str) -> PathBuf {
+    let program = env::var_os(variable).map_or_else(|| target_dir().join("tools").join(path), PathBuf::from);
+    assert!(program.is_file(), "{} is missing: {SETUP}", program.display());
+    program
 }
 
 fn find_etcd() -> Vec<EtcdBinary> {

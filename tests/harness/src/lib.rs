@@ -9,8 +9,8 @@ pub mod running;
 
 pub use at_once::at_once;
 pub use binaries::{
-    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, guest, newest, of_minor,
-    reference, repository, runner_bin, target_dir,
+    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, find_etcdutl, guest, newest,
+    of_minor, reference, repository, runner_bin, target_dir,
 };
 pub use cluster::{ClusterOptions, RealCluster, connect};
 pub use control_plane::{ControlPlane, Parts, RealNode, note};
@@ -21,10 +21,14 @@ pub use kubelet::{Kubelet, KubeletOptions, OnPod};
 pub use load::{Load, LoadReport, fill};
 pub use member::{RealMember, log_tail};
 pub use metrics::{http_get, metrics};
+pub use mock_proxy::MockProxy;
+pub use mock_server::{MockServer, Reply};
+pub use monitoring::{Alertmanager, Prometheus, run_promtool};
 pub use node::Node;
 pub use own_process::in_a_process_of_its_own;
 pub use ports::free_port;
 pub use registry::Registry;
+pub use request::Request;
 pub use running::running_on;
 pub use scratch::Scratch;
 pub use spawn::{Finished, Spawned, spawn_runner, trust_no_ca};
@@ -44,11 +48,15 @@ mod kubelet;
 mod load;
 mod member;
 mod metrics;
+mod mock_proxy;
+mod mock_server;
+mod monitoring;
 mod node;
 mod own_process;
 mod pod;
 mod ports;
 mod registry;
+mod request;
 mod scratch;
 mod spawn;
 mod stage;

@@ -72,6 +72,11 @@ impl RealMember {
         self.initial = vec![format!("--initial-cluster={}", list.join(",")), format!("--initial-cluster-state={state}")];
     }
 
+    /// Adds a flag for its next start. etcd takes the last of two equal flags.
+    pub fn add_flag(&mut self, flag: String) {
+        self.extra.push(flag);
+    }
+
     /// Starts the process, without waiting until it serves.
     pub fn start(&mut self) {
         self.start_as(|command| command);

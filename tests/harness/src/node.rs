@@ -192,7 +192,8 @@ impl Node {
     /// As [`command`](Self::command), for a subcommand that has no state.
     pub fn stateless(&self, subcommand: &str) -> Command {
         let mut command = Command::new(runner_bin());
-        let ours = |name: &str| ["ETCDCTL_", "ETCD_", "RUNNER_", "KUBE"].iter().any(|prefix| name.starts_with(prefix));
+        let ours =
+            |name: &str| ["ETCDCTL_", "ETCD_", "RUNNER_", "KUBE", "OTEL_"].iter().any(|prefix| name.starts_with(prefix));
         for (name, _) in std::env::vars_os().filter(|(name, _)| ours(&name.to_string_lossy())) {
             command.env_remove(name);
         }

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::{Scratch, Tls, eventually, free_port, target_dir, write_ca, write_member};
+use crate::binaries::find_service;
+use crate::{Scratch, Tls, eventually, free_port, write_ca, write_member};
 
 /// How long the registry may take to start on a machine that is busy with other tests.
 const START: Duration = Duration::from_secs(60);
@@ -63,7 +64,7 @@ impl Registry {
         fs::write(&config, configuration(&folder, &host, tls, with_password)).expect("the folder can be written");
         let docker_config = docker_config(&folder.join("docker"), &host, AUTH);
         let log = fs::File::create(folder.join("log")).expect("the folder can be written");
-        let mut command = Command::new(program());
+        let mut command = Command::new(find_service("RUNNER_REGISTRY", "registry/docker-registry"));
         // The folder's path is among the arguments, so that the scratch's watchdog finds the process.
         command.arg("serve").arg(&config).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("REGISTRY_")) {
@@ -116,15 +117,6 @@ fn docker_config(folder: &Path, host: &str, auth: &str) -> PathBuf {
     let text = format!(r#"{{"auths":{{"{host}":{{"auth":"{auth}"}}}}}}"#);
     fs::write(folder.join("config.json"), text).expect("the folder can be written");
     folder.to_owned()
-}
-
-/// The installed registry; `RUNNER_REGISTRY` names another one. Panics if it is missing; the message names the command
-/// that installs it.
-fn program() -> PathBuf {
-    let program = env::var_os("RUNNER_REGISTRY").map(PathBuf::from);
-    let program = program.unwrap_or_else(|| target_dir().join("tools/registry/docker-registry"));
-    assert!(program.is_file(), "{} is missing: run `cargo xtask setup`", program.display());
-    program
 }
 
 fn configuration(folder: &Path, host: &str, tls: Tls, with_password: bool) -> String {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use etcd_client::GetOptions;
 
 use crate::running::running_on;
-use crate::{ClusterOptions, EtcdBinary, Finished, Node, RealCluster, Scratch, Spawned, Tls};
+use crate::{ClusterOptions, EtcdBinary, Finished, Node, RealCluster, Scratch, Spawned, Tls, eventually};
 
 /// After how long a test takes something to hang. It is no measure of speed: what a test waits for
 /// takes a fraction of it, even on a busy machine.
@@ -33,6 +33,11 @@ impl Stage {
         let cluster = RealCluster::with(options.clone()).await;
         let node = joiner(&cluster.scratch, "new", &options.binary, options.tls);
         cluster.client().await.put("written-before", "by an old member", None).await.expect("it takes writes");
+        // A test may copy any member's database next, and only the one that answered is known to have the value.
+        for member in 0..cluster.members.len() {
+            let read = async || cluster.client_of(member).await.get("written-before", None).await;
+            eventually("the value on each member", SOON, read).await;
+        }
         Self { node, cluster }
     }
 

@@ -1,11 +1,15 @@
 //! A stand-in systemd: a `systemctl` and a `journalctl` that know one unit, for a test's own `PATH`.
 //!
-//! It has as much of the real programs as a launcher needs: units are read only at `daemon-reload`, a failed unit is
-//! started again after its `RestartSec`, and the journal contains systemd's own lines beside the program's. It was not
-//! run beside a real systemd, because none runs on the test machines. Its answers follow the manuals systemctl(1),
-//! systemd.service(5) and journalctl(1), and what systemd 252 was seen to do: a queued start leaves
-//! the unit inactive, `NRestarts` stays after a recovery, and a start fails while a directory in
-//! `ReadWritePaths` is missing.
+//! It has as much of the real programs as a launcher needs, and enforces no hardening. `cargo xtask machine` checks that
+//! systemd 252 does these things, too:
+//!
+//! - A unit's file is read when it is first needed, and again only at a reload. `enable` and `disable` reload, unless
+//!   they have `--no-reload`. Reading a unit that only its owner can read logs a warning.
+//! - A `Type=notify` unit is activating until etcd is ready, and the system is `starting` meanwhile.
+//! - An unknown `User=`, also in a drop-in, fails the start with status 217, and only systemd's own lines say why.
+//!
+//! As in systemd, a failed unit is started again, a queued start leaves the unit inactive, `NRestarts` stays after a
+//! recovery, and a start fails while a directory in `ReadWritePaths` is missing.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -17,6 +21,7 @@ use std::process::Command;
 const SYSTEMCTL: &str = r#"#!/bin/bash
 base=$(dirname "$(dirname "$(readlink -f "$0")")")
 units=$base/units; loaded=$base/loaded; state=$base/state
+echo "$*" >> "$base/calls"
 verb=$1; shift
 [ -e "$base/broken" ] && { echo "Failed to connect to bus: No such file or directory" >&2; exit 1; }
 unit=
@@ -25,14 +30,38 @@ get() { cat "$state/$unit.$1" 2>/dev/null || echo "$2"; }
 put() { local new=$state/.$BASHPID; echo "$2" > "$new"; mv "$new" "$state/$unit.$1"; }
 need() { [ -e "$loaded/$unit" ] || { echo "Failed to $verb $unit: Unit $unit not found." >&2; exit 5; }; }
 setting() { sed -n "s/^$1=//p" "$loaded/$unit"; }
+own() { echo "$unit: $1" >> "$state/$unit.own"; }
+load() {
+  local unit=$1 new=$state/.$BASHPID
+  [ -f "$units/$unit" ] || return 0
+  [ -n "$(find "$units/$unit" -perm -044)" ] || own "Configuration file $units/$unit is marked world-inaccessible."
+  cat "$units/$unit" "$units/$unit.d"/*.conf > "$new" 2>/dev/null; mv "$new" "$loaded/$unit"
+}
+reload() {
+  echo reloading >> "$base/calls"
+  for file in "$loaded"/*; do [ -f "$units/${file##*/}" ] || rm -f "$file"; done
+  for file in "$units"/*.service "$units"/*.mount; do load "${file##*/}"; done
+}
+is_unready() {
+  grep -qsx Type=notify "$loaded/$unit" && [ "$(get sub)" = running ] &&
+    ! tail -c "+$(get offset 1)" "$state/$unit.log" | grep -q 'ready to serve client requests'
+}
+[ -z "$unit" ] || [ -e "$loaded/$unit" ] || load "$unit"
 # Never of nothing, or of 0: that would be the whole process group, the tests with it.
 end() { [ "${2:-0}" -gt 1 ] && kill "$1" "$2" 2>/dev/null; }
 running() { end -0 "$(get pid)"; }
 serve() {
   while [ -e "$base/held" ] && [ ! -e "$state/$unit.stopping" ]; do sleep 0.05; done
   while [ ! -e "$state/$unit.stopping" ]; do
-    put active activating; put sub start; put job ""
+    put active activating; put sub start; put job ""; put exit "0 0"
+    put offset $(($(stat -c %s "$state/$unit.log" 2>/dev/null || echo 0) + 1))
     (
+      user=$(setting User)
+      [ -z "$user" ] || id "$user" > /dev/null 2>&1 || {
+        own "Failed to determine user credentials: No such process"
+        own "Failed at step USER spawning $(setting ExecStart | cut -d' ' -f1): No such process"
+        exit 217
+      }
       for path in $(setting ReadWritePaths); do [ -e "$path" ] || exit 226; done
       while IFS= read -r line; do
         case $line in ''|'#'*) continue;; esac
@@ -44,9 +73,10 @@ serve() {
     main=$!
     put main $main; put active active; put sub running
     wait $main; code=$?; put main 0
+    if [ $code -gt 128 ] && [ $code -lt 200 ]; then put exit "2 $((code - 128))"; else put exit "1 $code"; fi
     [ -e "$state/$unit.stopping" ] && break
     [ $code = 0 ] && { put active inactive; put sub dead; put pid 0; exit; }
-    echo "$unit: Main process exited, code=exited, status=$code/FAILURE" >> "$state/$unit.own"
+    own "Main process exited, code=exited, status=$code/FAILURE"
     put active activating; put sub auto-restart
     sleep 0.5
     put restarts $(($(get restarts 0) + 1))
@@ -54,9 +84,12 @@ serve() {
   put active inactive; put sub dead; put pid 0
 }
 case $verb in
-  daemon-reload) rm -f "$loaded"/*; cp "$units"/*.service "$units"/*.mount "$loaded"/ 2>/dev/null; true;;
-  enable) need; ln -sf "$loaded/$unit" "$state/$unit.enabled";;
-  disable) rm -f "$state/$unit.enabled";;
+  daemon-reload) reload;;
+  enable) need; ln -sf "$loaded/$unit" "$state/$unit.enabled"; [ "$1" = --no-reload ] || reload;;
+  disable) rm -f "$state/$unit.enabled"; [ "$1" = --no-reload ] || reload;;
+  is-system-running)
+    for file in "$state"/*.enabled; do unit=$(basename "$file" .enabled); is_unready && { echo starting; exit; }; done
+    echo running;;
   start) need; running && exit 0
     case $unit in *.mount) put active active; put sub mounted; exit;; esac
     rm -f "$state/$unit.stopping"; put restarts 0; put job 1
@@ -69,8 +102,12 @@ case $verb in
     put active inactive; put sub dead; put job "";;
   reset-failed) [ -e "$loaded/$unit" ] || exit 1; rm -f "$state/$unit.restarts";;
   show)
-    echo "Job=$(get job)"; echo "LoadState=$([ -e "$loaded/$unit" ] && echo loaded || echo not-found)"
-    echo "ActiveState=$(get active inactive)"; echo "SubState=$(get sub dead)"; echo "NRestarts=$(get restarts 0)"
+    [ -n "$unit" ] || { echo "UnitPath=$units"; exit; }
+    job=$(get job); active=$(get active inactive); sub=$(get sub dead); read -r code status <<< "$(get exit "0 0")"
+    is_unready && { job=1; active=activating; sub=start; }
+    echo "Job=$job"; echo "LoadState=$([ -e "$loaded/$unit" ] && echo loaded || echo not-found)"
+    echo "ActiveState=$active"; echo "SubState=$sub"; echo "NRestarts=$(get restarts 0)"
+    echo "ExecMainCode=$code"; echo "ExecMainStatus=$status"
     echo "FragmentPath=$([ -e "$loaded/$unit" ] && echo "$units/$unit")";;
   *) echo "Unknown command verb $verb." >&2; exit 1;;
 esac
@@ -136,6 +173,16 @@ impl Systemd {
     /// Ends [`Systemd::hold_starts`].
     pub fn release_starts(&self) {
         fs::remove_file(self.base.join("held")).expect("starts are held");
+    }
+
+    /// The arguments of each call of `systemctl` so far, and `reloading` for each reload.
+    pub fn calls(&self) -> Vec<String> {
+        fs::read_to_string(self.base.join("calls")).unwrap_or_default().lines().map(str::to_owned).collect()
+    }
+
+    /// What systemd itself has logged about a unit.
+    pub fn own_log(&self, unit: &str) -> String {
+        fs::read_to_string(self.base.join(format!("state/{unit}.own"))).unwrap_or_default()
     }
 
     /// The units that are enabled.

@@ -3,12 +3,19 @@
 use std::fs;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 
 use etcd_client::{Certificate, Identity, TlsOptions};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose as Eku, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
 };
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// Whether a cluster uses TLS; if it does, both ports require client certificates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +53,20 @@ impl Tls {
             Self::On => "https",
             Self::Off => "http",
         }
+    }
+}
+
+impl TlsFiles {
+    /// Replaces `file`.crt in the folder by one for the same key and 127.0.0.1 that expires within this many days.
+    pub fn reissue_for_days(&self, folder: &Path, file: &str, days: u64) {
+        let key = fs::read_to_string(folder.join(format!("{file}.key"))).expect("the key exists");
+        let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a valid name");
+        params.distinguished_name.push(DnType::CommonName, file);
+        params.extended_key_usages = vec![Eku::ServerAuth, Eku::ClientAuth];
+        let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
+        params.not_after = rcgen::date_time_ymd(1970, 1, 1) + now + Duration::from_secs(days * 24 * 3600 - 1);
+        let cert = params.signed_by(&KeyPair::from_pem(&key).expect("a key"), &self.issuer).expect("parameters that work");
+        fs::write(folder.join(format!("{file}.crt")), cert.pem()).expect("the folder can be written");
     }
 }
 
@@ -105,6 +126,19 @@ pub fn write_node(ca: &Path, folder: &Path, name: &str, addresses: &[IpAddr]) {
         write_leaf(&issuer, folder, pair, name, &[Eku::ServerAuth, Eku::ClientAuth], addresses);
     }
     write_leaf(&issuer, folder, "healthcheck-client", "kube-etcd-healthcheck-client", &[Eku::ClientAuth], &[]);
+}
+
+/// Writes a CA and a server certificate for this address into the folder, and returns the server's side of TLS.
+pub(crate) fn create_acceptor(folder: &Path, name: &str, address: IpAddr) -> TlsAcceptor {
+    let tls = write_ca(folder);
+    write_member_at(&tls, folder, name, &[address]);
+    let chain = CertificateDer::pem_file_iter(folder.join("server.crt")).expect("it was written").flatten().collect();
+    let key = PrivateKeyDer::from_pem_file(folder.join("server.key")).expect("it was written");
+    #[expect(deprecated, reason = "ring is the one crypto library that runner builds")]
+    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
+    TlsAcceptor::from(Arc::new(config.expect("a pair of files that fit")))
 }
 
 fn write_leaf(

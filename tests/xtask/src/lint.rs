@@ -4,12 +4,12 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{builtins, context::Context, crates, features, links, linters, process, say, silenced};
+use crate::{builtins, context::Context, crates, features, links, linters, process, say, setup, silenced};
 
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 13] = [
+    let checks: [Check; 14] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
             // No other build turns this feature on.
@@ -17,7 +17,8 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
             process::stream(context.cargo(&flags).args(["--", "-D", "warnings"]))
         }),
         ("documentation (cargo doc)", |context| {
-            let mut cargo = context.cargo(&["doc", "--workspace", "--no-deps"]);
+            // With clippy's features, so that what it has checked is not checked again.
+            let mut cargo = context.cargo(&["doc", "--workspace", "--no-deps", "--features", "runner/test-support"]);
             process::stream(cargo.env("RUSTDOCFLAGS", "-D warnings"))
         }),
         ("one choice of features", features::check),
@@ -25,6 +26,12 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
         ("the table of crates", crates::check),
         ("links of the pages", links::check),
         ("built-in plugins match their sources", builtins::check),
+        ("clippy of rego, which is built for WebAssembly only", |context| {
+            setup::require_guest_target(context)?;
+            // With the guests' profile, whose macros are compiled already.
+            let mut cargo = context.cargo(&["clippy", "--package", "rego", "--no-deps", "--profile", "plugin"]);
+            process::stream(cargo.args(["--target", setup::wasm_target::GUEST, "--", "-D", "warnings"]))
+        }),
         ("lock files name no host", lock_files),
         ("new Go files (gofmt, go vet)", linters::go::check),
         ("new JavaScript and TypeScript files (Biome, tsc)", linters::javascript::check),

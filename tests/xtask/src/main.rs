@@ -5,6 +5,7 @@
 
 mod bench;
 mod bindings;
+mod browser;
 mod builtins;
 mod chaos;
 mod context;
@@ -21,6 +22,7 @@ mod links;
 mod lint;
 mod linters;
 mod lock;
+mod machine;
 mod node;
 mod process;
 mod say;
@@ -94,8 +96,12 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Run runner from its .deb on real systemd, in emulated guests that are rebooted and lose their power; as root.
+    Machine(machine::Arguments),
     /// Test signatures against the real cosign 3 and oras, from the PATH or installed with micromamba.
     Cosign,
+    /// Open the reports of runs in headless Chromium, from the PATH or unpacked from Debian's package.
+    Browser,
     /// Check formatting, clippy, documentation and the tools' lock files.
     Lint {
         /// Only the checks with this word in their name, for example `links`.
@@ -136,7 +142,9 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Soak { arguments } => soak::run(&context, &arguments),
         Command::Node { build: Some(minor), .. } => node::build_only(&context, &minor),
         Command::Node { build: None, arguments } => node::run(&context, &arguments),
+        Command::Machine(arguments) => machine::run(&context, &arguments),
         Command::Cosign => cosign::run(&context),
+        Command::Browser => browser::run(&context),
         Command::Lint { only } => lint::run(&context, only.as_deref().unwrap_or_default()),
         Command::Setup => setup::everything(&context)?.require_all(),
         Command::Guests => {

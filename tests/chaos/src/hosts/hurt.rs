@@ -1,18 +1,22 @@
 //! Inflicts faults on hosts, and ends them.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use runner_harness::Host;
 use rustix::fs::FallocateFlags;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::joiner::Joiner;
-use super::schedule::{Hurt, Planned, When};
-use super::site::{ASK, Site};
+use super::planned::{Actor, Hurt, Planned, When, Who};
+use super::schedule::Departure;
+use super::site::{ASK, Site, find};
 
-/// How often is checked whether a fault is due. A step of a join takes a few milliseconds.
-const LOOK: Duration = Duration::from_millis(1);
+/// How often is checked whether a fault is due. The shortest steps take a few milliseconds.
+const LOOK: Duration = Duration::from_millis(4);
 
 /// The speed of a slow host, in kilobits per second: enough for the members to hear from each other, and far too little
 /// to send a snapshot in a second.
@@ -33,132 +37,154 @@ pub(super) struct Happened {
 #[derive(Default)]
 pub(super) struct Hurts {
     pub(super) happened: RefCell<Vec<Happened>>,
-    /// Whether the joins are over. A fault that waits for one of their steps then never happens.
-    over: Cell<bool>,
+    /// The first voters that are never started again.
+    lost: RefCell<BTreeSet<String>>,
 }
 
 impl Hurts {
-    /// Waits until the fault is due, inflicts it, and ends it after its duration. Does nothing if it never becomes due.
-    pub(super) async fn inflict(&self, planned: &Planned, site: &Site) {
-        if !self.its_time(planned.when, site).await {
+    /// Waits until the fault is due, inflicts it, and ends it after its duration. Does nothing if the changes are over
+    /// before that.
+    pub(super) async fn inflict(&self, planned: &Planned, site: &Site, is_over: &Cell<bool>) {
+        if !wait_for(planned.when, site, is_over).await {
             return;
         }
-        let from = Instant::now();
-        let Some((hosts, end)) = begin(planned.hurt, site).await else { return };
-        let number = self.happened.borrow().len();
-        self.happened.borrow_mut().push(Happened { hurt: planned.hurt, from, to: None, hosts });
+        if !planned.delay.is_zero() {
+            tokio::time::sleep(planned.delay).await;
+        }
+        let Some((hosts, end)) = self.begin(planned.hurt, site).await else { return };
+        let number = self.note(planned.hurt, hosts);
         tokio::time::sleep(planned.lasts).await;
-        end(site);
+        end();
         self.happened.borrow_mut()[number].to = Some(Instant::now());
     }
 
-    /// Notes that no further step of a join will come.
-    pub(super) fn joins_are_over(&self) {
-        self.over.set(true);
+    /// Kills the voter for good, if it is to leave as a lost one.
+    pub(super) async fn prepare(&self, departure: Departure, site: &Site) {
+        let hurt = Hurt::LoseVoter(departure.voter);
+        if departure.is_lost
+            && let Some((hosts, _)) = self.begin(hurt, site).await
+        {
+            self.note(hurt, hosts);
+        }
     }
 
-    async fn its_time(&self, when: When, site: &Site) -> bool {
-        match when {
-            When::After(time) => tokio::time::sleep(time).await,
-            When::Says(joiner, kind, step) => {
-                while !site.joiners[joiner].says(kind, step) {
-                    if self.over.get() {
-                        return false;
-                    }
-                    tokio::time::sleep(LOOK).await;
-                }
+    pub(super) fn is_lost(&self, host: &str) -> bool {
+        self.lost.borrow().contains(host)
+    }
+
+    fn note(&self, hurt: Hurt, hosts: Vec<String>) -> usize {
+        let mut happened = self.happened.borrow_mut();
+        happened.push(Happened { hurt, from: Instant::now(), to: None, hosts });
+        happened.len() - 1
+    }
+
+    /// Inflicts a fault. Returns the hosts whose members cannot take part because of it, and the function that ends it, or
+    /// `None` if there is nothing to inflict it on.
+    async fn begin<'a>(&'a self, hurt: Hurt, site: &'a Site) -> Option<(Vec<String>, End<'a>)> {
+        let nothing: End<'a> = Box::new(|| ());
+        let only = |host: &Host| vec![host.name.clone()];
+        match hurt {
+            Hurt::CutOff(who) => {
+                let host = site.host(who).await?;
+                host.partition();
+                Some((only(host), Box::new(move || host.heal())))
             }
+            Hurt::OneWay(from, to) => {
+                let has_member = |who| !matches!(who, Who::Actor(Actor::Remover | Actor::Watcher));
+                let is_between_members = has_member(from) && has_member(to);
+                let from = site.host(from).await?;
+                let to = site.host(to).await?;
+                from.lose_to(to);
+                let hosts = if is_between_members { [only(from), only(to)].concat() } else { Vec::new() };
+                Some((hosts, Box::new(move || from.find_again(to))))
+            }
+            Hurt::Slow(who) => {
+                let host = site.host(who).await?;
+                host.slow_down(SLOW);
+                Some((only(host), Box::new(move || host.speed_up())))
+            }
+            Hurt::KillVoter(who) => {
+                let voter = site.voter(who).await?;
+                // It may be lost, or have ended after its removal.
+                voter.member.borrow_mut().id()?;
+                voter.member.borrow_mut().kill();
+                let restart = move || {
+                    if !self.is_lost(voter.name()) {
+                        voter.member.borrow_mut().start_on(&voter.host);
+                    }
+                };
+                Some((only(&voter.host), Box::new(restart)))
+            }
+            Hurt::LoseVoter(number) => {
+                let voter = &site.voters[number];
+                voter.member.borrow_mut().kill();
+                self.lost.borrow_mut().insert(voter.name().to_owned());
+                Some((only(&voter.host), nothing))
+            }
+            Hurt::Freeze(who) => {
+                let voter = site.voter(who).await?;
+                voter.member.borrow_mut().id()?;
+                voter.member.borrow_mut().pause();
+                Some((only(&voter.host), Box::new(move || voter.member.borrow_mut().resume())))
+            }
+            Hurt::MoveLeader => {
+                move_leader(site).await.ok()?;
+                Some((Vec::new(), nothing))
+            }
+            Hurt::KillLearner(number) | Hurt::WipeLearner(number) => {
+                let joiner = &site.joiners[number];
+                kill_learner(joiner, site, matches!(hurt, Hurt::WipeLearner(_))).await?;
+                Some((only(&joiner.caller.host), nothing))
+            }
+            Hurt::FillDisk(number) => {
+                let joiner = &site.joiners[number];
+                let path = ballast(joiner);
+                // It can take seconds, in which the clients on this thread must go on.
+                tokio::task::spawn_blocking(move || fill(&path)).await.expect("the disk can be filled");
+                Some((only(&joiner.caller.host), Box::new(move || drop(fs::remove_file(ballast(joiner))))))
+            }
+            Hurt::KillRunner(actor) => site.caller(actor).signal(Signal::KILL).then_some((Vec::new(), nothing)),
         }
-        true
     }
 }
 
 /// The function that ends a fault.
-type End = Box<dyn FnOnce(&Site)>;
+type End<'a> = Box<dyn FnOnce() + 'a>;
 
-/// Inflicts a fault. Returns the hosts whose members cannot take part because of it, and the function that ends it, or
-/// `None` if there is nothing to inflict it on.
-async fn begin(hurt: Hurt, site: &Site) -> Option<(Vec<String>, End)> {
-    let nothing: End = Box::new(|_| ());
-    match hurt {
-        Hurt::CutOff(who) => {
-            let host = site.host(who).await;
-            host.partition();
-            let name = host.name.clone();
-            Some((vec![name.clone()], Box::new(move |site| named(site, &name).heal())))
+/// Waits for this moment. Returns `false` if it is a step that has not come when `is_over` is set.
+pub(super) async fn wait_for(when: When, site: &Site, is_over: &Cell<bool>) -> bool {
+    match when {
+        When::After(time) => tokio::time::sleep(time).await,
+        When::Says(actor, kind, step) => {
+            while site.caller(actor).count_events(kind, step) == 0 {
+                if is_over.get() {
+                    return false;
+                }
+                tokio::time::sleep(LOOK).await;
+            }
         }
-        Hurt::OneWay(from, to) => {
-            let (from, to) = (site.host(from).await, site.host(to).await);
-            from.lose_to(to);
-            let names = (from.name.clone(), to.name.clone());
-            let hosts = vec![names.0.clone(), names.1.clone()];
-            Some((hosts, Box::new(move |site| named(site, &names.0).find_again(named(site, &names.1)))))
-        }
-        Hurt::Slow(who) => {
-            let host = site.host(who).await;
-            host.slow_down(SLOW);
-            let name = host.name.clone();
-            Some((vec![name.clone()], Box::new(move |site| named(site, &name).speed_up())))
-        }
-        Hurt::KillVoter(who) => {
-            let number = site.voter(who).await;
-            let voter = &site.voters[number];
-            // Two faults may have chosen the same voter.
-            voter.member.borrow_mut().kill()?;
-            let end: End = Box::new(move |site| {
-                let voter = &site.voters[number];
-                voter.member.borrow_mut().start_on(&voter.host);
-            });
-            Some((vec![voter.host.name.clone()], end))
-        }
-        Hurt::Freeze(who) => {
-            let number = site.voter(who).await;
-            site.voters[number].member.borrow_mut().pause();
-            let end: End = Box::new(move |site| site.voters[number].member.borrow_mut().resume());
-            Some((vec![site.voters[number].host.name.clone()], end))
-        }
-        Hurt::MoveLeader => {
-            move_leader(site).await.ok()?;
-            Some((Vec::new(), nothing))
-        }
-        Hurt::KillLearner(joiner) | Hurt::WipeLearner(joiner) => {
-            let joiner = &site.joiners[joiner];
-            kill_learner(joiner, site, matches!(hurt, Hurt::WipeLearner(_))).await?;
-            Some((vec![joiner.host.name.clone()], nothing))
-        }
-        Hurt::FillDisk(number) => {
-            fill(&site.joiners[number]);
-            let end: End = Box::new(move |site| {
-                let _ = fs::remove_file(ballast(&site.joiners[number]));
-            });
-            Some((vec![site.joiners[number].host.name.clone()], end))
-        }
-        Hurt::KillRunner(joiner) => site.joiners[joiner].kill_runner().then_some((Vec::new(), nothing)),
     }
+    true
 }
 
 /// Kills a joiner's etcd, but only if it is a learner for sure. It is stopped first, so that its own progress cannot
-/// get it promoted between the check and the kill. A promotion may still have been under way: then a wiped joiner is
-/// marked as spoiled.
+/// get it promoted between the check and the kill. A promotion may still have been under way.
 async fn kill_learner(joiner: &Joiner, site: &Site, wipe: bool) -> Option<()> {
-    let id = Pid::from_raw(i32::try_from(joiner.process()?).ok()?)?;
-    kill_process(id, Signal::STOP).ok()?;
-    let is_learner = async || {
-        let list = site.list().await?;
-        list.into_iter().find(|(_, url, _)| *url == joiner.node.peer_url()).map(|(_, _, learner)| learner)
-    };
-    if is_learner().await != Some(true) {
-        let _ = kill_process(id, Signal::CONT);
+    let process = Pid::from_raw(i32::try_from(joiner.process()?).ok()?)?;
+    kill_process(process, Signal::STOP).ok()?;
+    let list = site.list().await.unwrap_or_default();
+    let Some(learner) = find(&list, joiner.name()).filter(|member| member.is_learner) else {
+        let _ = kill_process(process, Signal::CONT);
         return None;
-    }
-    kill_process(id, Signal::KILL).ok()?;
+    };
+    kill_process(process, Signal::KILL).ok()?;
     if wipe {
+        joiner.wiped.set(Some(learner.id));
         // The data is removed only once the process is gone, because it may still write.
-        while joiner.process().is_some() {
+        while joiner.process().is_some_and(|id| id == process.as_raw_nonzero().get().unsigned_abs()) {
             tokio::time::sleep(LOOK).await;
         }
-        let _ = fs::remove_dir_all(joiner.host.path(&joiner.node.data_dir));
-        joiner.spoiled.set(is_learner().await == Some(false));
+        let _ = fs::remove_dir_all(joiner.caller.host.path(&joiner.caller.node.data_dir));
     }
     Some(())
 }
@@ -177,20 +203,14 @@ async fn move_leader(site: &Site) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn named<'a>(site: &'a Site, name: &str) -> &'a runner_harness::Host {
-    let hosts = site.voters.iter().map(|v| &v.host).chain(site.joiners.iter().map(|j| &j.host));
-    hosts.into_iter().find(|host| host.name == name).expect("it was there when it was hurt")
-}
-
 /// Returns the path of the file that fills a joiner's small disk.
-fn ballast(joiner: &Joiner) -> std::path::PathBuf {
-    joiner.host.path(joiner.node.data_dir.with_file_name("ballast").as_path())
+fn ballast(joiner: &Joiner) -> PathBuf {
+    joiner.caller.host.path(joiner.caller.node.data_dir.with_file_name("ballast").as_path())
 }
 
 /// Allocates all the space that is left at once, because writing it takes longer than a join.
-fn fill(joiner: &Joiner) {
-    let path = ballast(joiner);
-    let taken = fs::File::create(&path).and_then(|file| {
+fn fill(path: &Path) {
+    let taken = fs::File::create(path).and_then(|file| {
         loop {
             let free = rustix::fs::fstatvfs(&file)?;
             let length = free.f_bavail * free.f_frsize;

@@ -1,197 +1,200 @@
-//! What a seed determines: the cluster, the nodes that join, and the faults with their times.
+//! What a seed determines: the cluster, the changes of its members, and the faults with their times.
 
 use std::fmt;
-use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use runner_harness::{EtcdBinary, Tls, etcd_versions};
 
-/// The plan of one run.
+use super::planned::{Actor, Hurt, Planned, When};
+
+/// The plan of one run. All its changes are under way at the same time.
 #[derive(Clone, Debug)]
-pub struct Schedule {
+pub(super) struct Schedule {
+    pub(super) seed: u64,
+    pub(super) theme: Theme,
     /// The etcd that all members run.
-    pub binary: EtcdBinary,
-    /// Whether the members use TLS.
-    pub tls: Tls,
-    /// The number of voters before the joins.
-    pub voters: usize,
-    /// The number of nodes that join at the same time.
-    pub joiners: usize,
-    /// The size of the database before the joins, in megabytes.
-    pub megabytes: usize,
-    /// The faults.
-    pub hurts: Vec<Planned>,
+    pub(super) binary: EtcdBinary,
+    pub(super) tls: Tls,
+    /// The number of voters before the changes.
+    pub(super) voters: usize,
+    /// How each new node becomes a voter.
+    pub(super) joiners: Vec<Entry>,
+    /// The voter that `runner remove` is called for, and when.
+    pub(super) removal: Option<(Departure, When)>,
+    /// The size of the database before the changes, in megabytes.
+    pub(super) megabytes: usize,
+    pub(super) hurts: Vec<Planned>,
     /// Whether a run that was killed is rolled back before the next try. Otherwise it is resumed.
-    pub roll_back: bool,
+    pub(super) roll_back: bool,
 }
 
-/// A fault, and when it happens.
-#[derive(Clone, Copy, Debug)]
-pub struct Planned {
-    /// When it begins.
-    pub when: When,
-    /// The fault.
-    pub hurt: Hurt,
-    /// How long it lasts.
-    pub lasts: Duration,
-}
-
-/// When a fault begins.
-#[derive(Clone, Copy, Debug)]
-pub enum When {
-    /// As soon as this joiner's runner reports an event of this kind, for this step.
-    Says(usize, &'static str, &'static str),
-    /// This long after the joins were started.
-    After(Duration),
-}
-
-/// A fault.
+/// The changes that a run makes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hurt {
-    /// Nothing that the host sends or is sent arrives.
-    CutOff(Who),
-    /// What the first host sends to the second one is lost. The other direction works.
-    OneWay(Who, Who),
-    /// The host can send no more than 2 Mbit/s.
-    Slow(Who),
-    /// A voter's etcd is killed, and started again at the end.
-    KillVoter(Who),
-    /// A voter's etcd keeps its connections and answers no request.
-    Freeze(Who),
-    /// The leader hands its leadership over.
-    MoveLeader,
-    /// The joiner's etcd is killed while it is a learner.
-    KillLearner(usize),
-    /// The joiner's etcd is killed while it is a learner, and its data is removed.
-    WipeLearner(usize),
-    /// The joiner's disk is full.
-    FillDisk(usize),
-    /// The joiner's runner is killed with SIGKILL.
-    KillRunner(usize),
+pub(super) enum Theme {
+    Joins,
+    Removal,
+    Replacement,
+    Watcher,
+    Mixed,
 }
 
-/// A host.
+/// Consecutive seeds take these in turn.
+const THEMES: [Theme; 6] = [Theme::Joins, Theme::Removal, Theme::Replacement, Theme::Watcher, Theme::Mixed, Theme::Mixed];
+
+/// How a new node becomes a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Who {
-    /// The voter that leads when the fault begins.
-    Leader,
-    /// The voter with this number.
-    Voter(usize),
-    /// The joiner with this number.
-    Joiner(usize),
+pub(super) enum Entry {
+    /// By `runner join`.
+    Join,
+    /// By `runner replace`.
+    Replace(Departure),
+    /// By `runner join --standby`, and then `runner watch`.
+    Standby,
 }
 
-/// The steps of a join, as its events name them.
-const STEPS: [&str; 8] = ["discover", "check", "lock", "add-learner", "start-member", "sync", "promote", "verify"];
-
-/// Most joins take no longer than this if nothing goes wrong.
-const JOIN: Duration = Duration::from_secs(8);
+/// One of the first voters, which is to leave.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Departure {
+    pub(super) voter: usize,
+    /// Whether its etcd is killed for good before runner is called.
+    pub(super) is_lost: bool,
+}
 
 impl Schedule {
     /// Returns the schedule of this seed, with one of the installed versions.
-    pub fn of_seed(seed: u64) -> Self {
+    pub(super) fn of_seed(seed: u64) -> Self {
         let mut rng = SmallRng::seed_from_u64(seed);
-        let versions = etcd_versions();
-        let binary = versions.choose(&mut rng).expect("there is an etcd").clone();
-        let tls = if rng.random_bool(0.5) { Tls::On } else { Tls::Off };
-        let voters = *[1, 3, 3, 5].choose(&mut rng).expect("a number");
-        let joiners = *[1, 1, 2, 3].choose(&mut rng).expect("a number");
-        let megabytes = *[0, 0, 0, 20].choose(&mut rng).expect("a number");
-        let count = *[1, 1, 2, 3].choose(&mut rng).expect("a number");
-        let mut hurts: Vec<Planned> = Vec::new();
-        while hurts.len() < count {
-            let drawn = Planned::draw(&mut rng, voters, joiners);
-            // There is only one fault of each kind, because the end of one would also end the other. Only a runner can
-            // be killed any number of times.
-            let same = |h: &Planned| std::mem::discriminant(&h.hurt) == std::mem::discriminant(&drawn.hurt);
-            if matches!(drawn.hurt, Hurt::KillRunner(_)) || !hurts.iter().any(same) {
-                hurts.push(drawn);
-            }
-        }
-        Self { binary, tls, voters, joiners, megabytes, hurts, roll_back: rng.random_bool(0.3) }
+        let theme = THEMES[(seed % THEMES.len() as u64) as usize];
+        let sizes: &[usize] = if theme == Theme::Removal { &[3, 3, 5] } else { &[1, 3, 3, 3, 5] };
+        let mut schedule = Self {
+            seed,
+            theme,
+            binary: pick(&mut rng, &etcd_versions()),
+            tls: pick(&mut rng, &[Tls::On, Tls::Off]),
+            voters: pick(&mut rng, sizes),
+            joiners: Vec::new(),
+            removal: None,
+            megabytes: pick(&mut rng, &[0, 0, 0, 20]),
+            hurts: Vec::new(),
+            roll_back: rng.random_bool(0.3),
+        };
+        schedule.draw_changes(&mut rng);
+        schedule.draw_hurts(&mut rng);
+        schedule
+    }
+
+    /// Returns the voters that are named in a removal or a replacement.
+    pub(super) fn departures(&self) -> impl Iterator<Item = Departure> {
+        let replaced = self.joiners.iter().filter_map(|entry| entry.replaced());
+        replaced.chain(self.removal.map(|(departure, _)| departure))
+    }
+
+    /// Returns the number of voters after all changes.
+    pub(super) fn final_voters(&self) -> usize {
+        self.voters + self.joiners.len() - self.departures().count()
+    }
+
+    pub(super) fn has_watcher(&self) -> bool {
+        self.joiners.contains(&Entry::Standby)
+    }
+
+    /// Returns everybody who calls runner.
+    pub(super) fn actors(&self) -> Vec<Actor> {
+        let joiners = (0..self.joiners.len()).map(Actor::Joiner);
+        joiners.chain(self.removal.map(|_| Actor::Remover)).chain(self.has_watcher().then_some(Actor::Watcher)).collect()
     }
 
     /// Whether this joiner's disk is filled at some time.
-    pub fn fills_disk_of(&self, joiner: usize) -> bool {
+    pub(super) fn fills_disk_of(&self, joiner: usize) -> bool {
         self.hurts.iter().any(|h| h.hurt == Hurt::FillDisk(joiner))
     }
-}
 
-impl Planned {
-    fn draw(rng: &mut SmallRng, voters: usize, joiners: usize) -> Self {
-        let joiner = rng.random_range(0..joiners);
-        let when = match rng.random_range(0..3) {
-            0 => When::After(JOIN.mul_f64(rng.random())),
-            1 => When::Says(joiner, "step-started", STEPS.choose(rng).expect("a step")),
-            _ => When::Says(joiner, "step-finished", STEPS.choose(rng).expect("a step")),
-        };
-        let voter = match rng.random_range(0..=voters) {
-            0 => Who::Leader,
-            number => Who::Voter(number - 1),
-        };
-        let anybody = if rng.random_bool(0.5) { Who::Joiner(joiner) } else { voter };
-        let hurt = match rng.random_range(0..14) {
-            0 | 1 => Hurt::CutOff(anybody),
-            2 if rng.random_bool(0.5) => Hurt::OneWay(voter, Who::Joiner(joiner)),
-            2 => Hurt::OneWay(Who::Joiner(joiner), voter),
-            3 => Hurt::Slow(anybody),
-            4 | 5 => Hurt::KillVoter(voter),
-            6 => Hurt::Freeze(voter),
-            7 => Hurt::MoveLeader,
-            8 => Hurt::KillLearner(joiner),
-            9 => Hurt::WipeLearner(joiner),
-            10 => Hurt::FillDisk(joiner),
-            _ => Hurt::KillRunner(joiner),
-        };
-        // A joiner is a learner for a moment only.
-        let when = match hurt {
-            Hurt::KillLearner(joiner) | Hurt::WipeLearner(joiner) => {
-                let (kind, step) = *[("step-finished", "start-member"), ("step-started", "sync")].choose(rng).expect("one");
-                When::Says(joiner, kind, step)
+    fn draw_changes(&mut self, rng: &mut SmallRng) {
+        let replaced =
+            Departure { voter: rng.random_range(0..self.voters), is_lost: self.voters > 1 && rng.random_bool(0.4) };
+        self.joiners = match self.theme {
+            Theme::Joins => vec![Entry::Join; pick(rng, &[1, 1, 2, 3])],
+            Theme::Removal => Vec::new(),
+            Theme::Replacement => vec![Entry::Replace(replaced)],
+            Theme::Watcher => vec![Entry::Standby],
+            // A standby would take the only place for a learner, which the successor of a lost voter needs.
+            Theme::Mixed if replaced.is_lost => vec![Entry::Replace(replaced), Entry::Join],
+            Theme::Mixed => {
+                let entries = [Entry::Join, Entry::Replace(replaced), Entry::Standby];
+                let count = pick(rng, &[2, 2, 3]);
+                entries.choose_multiple(rng, count).copied().collect()
             }
-            _ => when,
         };
-        Self { when, hurt, lasts: Duration::from_millis(rng.random_range(200..6_000)) }
+
+        let removes = match self.theme {
+            Theme::Joins | Theme::Replacement => false,
+            Theme::Removal => true,
+            Theme::Watcher | Theme::Mixed => self.voters > 1 && rng.random_bool(0.8),
+        };
+        if removes {
+            let is_lost = !self.departures().any(|other| other.is_lost) && rng.random_bool(0.3);
+            let when = match self.theme {
+                Theme::Watcher => When::Says(Actor::Joiner(0), "step-finished", "sync"),
+                _ => When::draw_time(rng),
+            };
+            self.removal = Some((Departure { voter: (replaced.voter + 1) % self.voters, is_lost }, when));
+        }
+    }
+
+    fn draw_hurts(&mut self, rng: &mut SmallRng) {
+        let count = pick(rng, &[1, 2, 2, 3]);
+        while self.hurts.len() < count {
+            let drawn = Planned::draw(rng, self);
+            // There is only one fault of each kind, because the end of one would also end the other. Only a runner can
+            // be killed any number of times.
+            let same = |h: &Planned| std::mem::discriminant(&h.hurt) == std::mem::discriminant(&drawn.hurt);
+            if matches!(drawn.hurt, Hurt::KillRunner(_)) || !self.hurts.iter().any(same) {
+                self.hurts.push(drawn);
+            }
+        }
     }
 }
 
-impl Hurt {
-    /// Returns the kind of fault, for statistics.
-    pub fn kind(self) -> &'static str {
+/// Returns one of the choices, of which there must be some.
+pub(super) fn pick<T: Clone>(rng: &mut SmallRng, choices: &[T]) -> T {
+    choices.choose(rng).expect("there are choices").clone()
+}
+
+impl Entry {
+    pub(super) fn replaced(self) -> Option<Departure> {
         match self {
-            Self::CutOff(Who::Joiner(_)) => "joiner cut off",
-            Self::CutOff(_) => "voter cut off",
-            Self::OneWay(Who::Joiner(_), _) => "loss from the joiner to a voter",
-            Self::OneWay(..) => "loss from a voter to the joiner",
-            Self::Slow(Who::Joiner(_)) => "joiner slow",
-            Self::Slow(_) => "voter slow",
-            Self::KillVoter(Who::Leader) => "leader killed",
-            Self::KillVoter(_) => "voter killed",
-            Self::Freeze(Who::Leader) => "leader frozen",
-            Self::Freeze(_) => "voter frozen",
-            Self::MoveLeader => "leader moved",
-            Self::KillLearner(_) => "learner killed",
-            Self::WipeLearner(_) => "learner killed and wiped",
-            Self::FillDisk(_) => "disk full",
-            Self::KillRunner(_) => "runner killed",
+            Self::Replace(departure) => Some(departure),
+            Self::Join | Self::Standby => None,
+        }
+    }
+}
+
+impl Theme {
+    /// Returns its name, for statistics.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Joins => "joins",
+            Self::Removal => "a removal",
+            Self::Replacement => "a replacement",
+            Self::Watcher => "a standby and the watcher",
+            Self::Mixed => "several kinds of changes",
         }
     }
 }
 
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { binary, tls, voters, joiners, megabytes, hurts, roll_back } = self;
+        let Self { binary, tls, voters, joiners, megabytes, .. } = self;
         let tls = if *tls == Tls::On { "TLS" } else { "no TLS" };
-        write!(f, "etcd {}, {tls}, {voters} voters, {joiners} joiners, {megabytes} MB", binary.version)?;
-        for Planned { when, hurt, lasts } in hurts {
-            write!(f, "; {hurt:?} for {} ms ", lasts.as_millis())?;
-            match when {
-                When::After(time) => write!(f, "after {} ms", time.as_millis())?,
-                When::Says(joiner, kind, step) => write!(f, "at {kind} {step} of {joiner}")?,
-            }
+        write!(f, "etcd {}, {tls}, {voters} voters, {megabytes} MB, joiners {joiners:?}", binary.version)?;
+        if let Some((departure, when)) = self.removal {
+            write!(f, ", remove {departure:?} {when}")?;
         }
-        if *roll_back { write!(f, "; killed runs are rolled back") } else { Ok(()) }
+        for planned in &self.hurts {
+            write!(f, "; {planned}")?;
+        }
+        if self.roll_back { write!(f, "; killed runs are rolled back") } else { Ok(()) }
     }
 }

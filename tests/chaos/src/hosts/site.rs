@@ -1,21 +1,20 @@
-//! The hosts of one run: those of the voters with their etcds, and those of the joiners, which are still empty.
+//! The hosts of one run: those of the voters with their etcds, and those on which runner is called.
 
 use std::cell::RefCell;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
 use etcd_client::{Client, ConnectOptions};
 use runner_harness::{
-    ClientFiles, Family, Host, Network, Node, RealMember, Scratch, Tls, TlsFiles, eventually, running_on, write_ca,
-    write_member_at,
+    ClientFiles, Family, Host, Network, Node, RealMember, Scratch, Tls, TlsFiles, eventually, write_ca, write_member_at,
 };
 
+use super::caller::Caller;
 use super::joiner::Joiner;
-use super::schedule::{Schedule, Who};
+use super::planned::{Actor, Who};
+use super::schedule::Schedule;
 
 /// The longest time until an etcd serves, on a busy machine.
-const SERVE: Duration = Duration::from_secs(60);
+pub(super) const SERVE: Duration = Duration::from_secs(60);
 
 /// The longest time for one request to one member.
 pub(super) const ASK: Duration = Duration::from_secs(1);
@@ -29,19 +28,40 @@ const SMALL_DISK: u64 = 200;
 pub(super) struct Site {
     pub(super) voters: Vec<Voter>,
     pub(super) joiners: Vec<Joiner>,
-    /// The joiners' members that this program had to start again, as a supervisor does.
-    supervised: RefCell<Vec<Child>>,
+    pub(super) remover: Option<Caller>,
+    pub(super) watcher: Option<Caller>,
+    pub(super) schedule: Schedule,
     files: Option<TlsFiles>,
     _network: Network,
     _scratch: Scratch,
 }
 
-/// A voter and its host.
+/// One of the first voters, and its host.
 pub(super) struct Voter {
     pub(super) member: RefCell<RealMember>,
     pub(super) client_url: String,
-    pub(super) peer_url: String,
+    peer_url: String,
     pub(super) host: Host,
+}
+
+/// An entry of a member list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Listed {
+    pub(super) id: u64,
+    /// The name of the host with its peer URL, or that URL if no host has it.
+    pub(super) host: String,
+    pub(super) is_learner: bool,
+}
+
+/// Returns the member on the host of this name.
+pub(super) fn find<'a>(list: &'a [Listed], host: &str) -> Option<&'a Listed> {
+    list.iter().find(|member| member.host == host)
+}
+
+impl Voter {
+    pub(super) fn name(&self) -> &str {
+        &self.host.name
+    }
 }
 
 impl Site {
@@ -66,9 +86,9 @@ impl Site {
             member.bootstrap(&list, "new");
             member.start_on(&voter.host);
         }
-        let endpoints: Vec<_> = voters.iter().map(|v| v.client_url.clone()).collect();
+
         let mut joiners = Vec::new();
-        for number in 0..schedule.joiners {
+        for (number, entry) in schedule.joiners.iter().enumerate() {
             let mut host = network.host(&scratch, &format!("new-{}", number + 1));
             let mut node = Node::on(&host, &scratch, &schedule.binary, schedule.tls);
             if schedule.tls == Tls::On {
@@ -79,37 +99,99 @@ impl Site {
                 host.small_disk(&disk, SMALL_DISK);
                 node.data_dir = disk.join("data");
             }
-            joiners.push(Joiner::new(host, node, &endpoints));
+            joiners.push(Joiner::new(Caller::new(host, node), *entry));
         }
-        let site = Self { voters, joiners, supervised: RefCell::default(), files, _network: network, _scratch: scratch };
+        let mut add_caller = |name: &str| {
+            let host = network.host(&scratch, name);
+            let node = Node::on(&host, &scratch, &schedule.binary, schedule.tls);
+            Caller::new(host, node)
+        };
+        let remover = schedule.removal.map(|_| add_caller("remover"));
+        let watcher = schedule.has_watcher().then(|| add_caller("watcher"));
+
+        let schedule = schedule.clone();
+        let site = Self { voters, joiners, remover, watcher, schedule, files, _network: network, _scratch: scratch };
         for voter in &site.voters {
             site.serves(&voter.client_url).await;
         }
-        site.fill(schedule.megabytes).await?;
+        site.fill().await;
         Ok(site)
+    }
+
+    /// Returns the name and the client URL of every host that has a member at some time, the first voters first.
+    pub(super) fn members(&self) -> Vec<(&str, String)> {
+        let voters = self.voters.iter().map(|voter| (voter.name(), voter.client_url.clone()));
+        voters.chain(self.joiners.iter().map(|joiner| (joiner.name(), joiner.caller.node.client_url()))).collect()
+    }
+
+    /// Returns the same for the members that remain after all changes.
+    pub(super) fn final_members(&self) -> Vec<(&str, String)> {
+        let mut members = self.members();
+        members.retain(|(name, _)| !self.is_named(name));
+        members
+    }
+
+    /// Whether a removal or a replacement names the member on this host.
+    pub(super) fn is_named(&self, host: &str) -> bool {
+        self.schedule.departures().any(|departure| self.voters[departure.voter].name() == host)
+    }
+
+    /// Returns the endpoints for runner: the first voters, even those that have left, and the new ones.
+    pub(super) fn endpoints(&self) -> Vec<String> {
+        let joined = self.joiners.iter().filter(|joiner| joiner.known.borrow().as_ref().is_some_and(|own| !own.is_learner));
+        let voters = self.voters.iter().map(|voter| voter.client_url.clone());
+        voters.chain(joined.map(|joiner| joiner.caller.node.client_url())).collect()
+    }
+
+    pub(super) fn callers(&self) -> impl Iterator<Item = &Caller> {
+        self.joiners.iter().map(|joiner| &joiner.caller).chain(&self.remover).chain(&self.watcher)
+    }
+
+    /// Returns the host of one of the schedule's actors.
+    pub(super) fn caller(&self, actor: Actor) -> &Caller {
+        match actor {
+            Actor::Joiner(number) => &self.joiners[number].caller,
+            Actor::Remover => self.remover.as_ref().expect("the schedule has a removal"),
+            Actor::Watcher => self.watcher.as_ref().expect("the schedule has a watcher"),
+        }
+    }
+
+    pub(super) fn client_files(&self) -> Option<&ClientFiles> {
+        self.files.as_ref().map(|files| &files.client)
     }
 
     /// Creates a client for one member, which soon reconnects after the member was away.
     pub(super) async fn client(&self, url: &str) -> anyhow::Result<Client> {
         let mut options = ConnectOptions::new().with_connect_timeout(ASK).with_timeout(10 * ASK);
         options = options.with_keep_alive(ASK, ASK).with_keep_alive_while_idle(true);
-        if let Some(files) = self.files.as_ref().map(|files| -> &ClientFiles { &files.client }) {
+        if let Some(files) = self.client_files() {
             options = options.with_tls(files.options());
         }
         Ok(Client::connect([url], Some(options)).await?)
     }
 
-    /// Waits until the member at this URL serves a linearizable read.
-    pub(super) async fn serves(&self, url: &str) {
-        eventually(&format!("{url} to serve"), SERVE, async || {
-            let mut client = self.client(url).await?;
-            client.get("is-it-there", None).await.context("a read")?;
-            anyhow::Ok(())
-        })
-        .await;
+    /// Creates a client for each of the [`members`](Self::members).
+    pub(super) async fn clients(&self) -> anyhow::Result<Vec<(&str, Client)>> {
+        let mut clients = Vec::new();
+        for (name, url) in self.members() {
+            clients.push((name, self.client(&url).await?));
+        }
+        Ok(clients)
     }
 
-    /// Returns the number of the voter that says it leads, or `None` if no voter does.
+    /// Repeats a request until the member at this URL answers it: on a busy machine, a connection can miss its
+    /// keep-alive. Panics if the member does not answer at all.
+    pub(super) async fn ask<T>(&self, url: &str, request: impl AsyncFn(&mut Client) -> Result<T, etcd_client::Error>) -> T {
+        eventually(&format!("{url} to answer"), SERVE, async || anyhow::Ok(request(&mut self.client(url).await?).await?))
+            .await
+    }
+
+    /// Waits until the member at this URL serves a linearizable read.
+    pub(super) async fn serves(&self, url: &str) {
+        self.ask(url, async |client| client.get("is-it-there", None).await).await;
+    }
+
+    /// Returns the number of the first voter that says it leads, or `None` if none does.
     pub(super) async fn leader(&self) -> Option<usize> {
         for (number, voter) in self.voters.iter().enumerate() {
             let asked = async {
@@ -123,75 +205,56 @@ impl Site {
         None
     }
 
-    /// Returns the member list of a quorum: each member's id and peer URL, and whether it is a learner. `None` if no
-    /// voter answers.
-    pub(super) async fn list(&self) -> Option<Vec<(u64, String, bool)>> {
-        for voter in &self.voters {
+    /// Returns the member list of a quorum, or `None` if no voter answers.
+    pub(super) async fn list(&self) -> Option<Vec<Listed>> {
+        for (_, url) in self.members() {
             let asked = async {
-                let mut client = self.client(&voter.client_url).await?;
-                // A linearizable read comes first, because 3.4 answers with the list that the member has, which may be
-                // old.
-                client.get("is-it-there", None).await?;
-                anyhow::Ok(client.member_list().await?)
+                let mut client = self.client(&url).await.ok()?;
+                // A linearizable read comes first, because a member answers with the list that it has, which may be old.
+                client.get("is-it-there", None).await.ok()?;
+                self.read_list(&mut client).await
             };
-            if let Ok(Ok(answer)) = tokio::time::timeout(2 * ASK, asked).await {
-                let one = |m: &etcd_client::Member| (m.id(), m.peer_urls().join(","), m.is_learner());
-                return Some(answer.members().iter().map(one).collect());
+            if let Ok(Some(list)) = tokio::time::timeout(2 * ASK, asked).await {
+                return Some(list);
             }
         }
         None
     }
 
-    /// Returns the host. For the leader, this is the host of the voter that leads now; another one may lead a moment
-    /// later.
-    pub(super) async fn host(&self, who: Who) -> &Host {
+    /// Returns the list that this member has, or `None` if it does not answer.
+    pub(super) async fn read_list(&self, client: &mut Client) -> Option<Vec<Listed>> {
+        let answer = tokio::time::timeout(ASK, client.member_list()).await.ok()?.ok()?;
+        let entry = |member: &etcd_client::Member| {
+            let url = member.peer_urls().join(",");
+            let voter = self.voters.iter().find(|voter| voter.peer_url == url).map(Voter::name);
+            let joiner = self.joiners.iter().find(|joiner| joiner.caller.node.peer_url() == url).map(Joiner::name);
+            Listed { id: member.id(), host: voter.or(joiner).unwrap_or(&url).to_owned(), is_learner: member.is_learner() }
+        };
+        Some(answer.members().iter().map(entry).collect())
+    }
+
+    /// Returns the host, or `None` for the leader if none of the first voters leads now.
+    pub(super) async fn host(&self, who: Who) -> Option<&Host> {
         match who {
-            Who::Joiner(number) => &self.joiners[number].host,
-            Who::Voter(number) => &self.voters[number].host,
-            Who::Leader => &self.voters[self.leader().await.unwrap_or(0)].host,
+            Who::Actor(actor) => Some(&self.caller(actor).host),
+            Who::Voter(_) | Who::Leader => Some(&self.voter(who).await?.host),
         }
     }
 
-    /// Returns the voter's number. For the leader and for a joiner this is the voter that leads now, or the first one
-    /// if none leads.
-    pub(super) async fn voter(&self, who: Who) -> usize {
+    /// Returns the one of the first voters that is meant, if there is one.
+    pub(super) async fn voter(&self, who: Who) -> Option<&Voter> {
         match who {
-            Who::Voter(number) => number,
-            Who::Leader | Who::Joiner(_) => self.leader().await.unwrap_or(0),
+            Who::Voter(number) => self.voters.get(number),
+            Who::Leader => self.voters.get(self.leader().await?),
+            Who::Actor(_) => None,
         }
     }
 
-    /// Starts a joiner's etcd again, if it does not run, with the arguments that the runner gave it. A supervisor would
-    /// do the same.
-    pub(super) fn supervise(&self, joiner: &Joiner) -> anyhow::Result<()> {
-        if !running_on(&joiner.node.data_dir).is_empty() {
-            return Ok(());
-        }
-        let arguments = joiner.etcd.borrow().clone();
-        ensure!(!arguments.is_empty(), "{} is a voter whose etcd was never seen", joiner.node.name);
-        let mut command = Command::new(&arguments[0]);
-        command.args(&arguments[1..]);
-        let mut command = joiner.host.command(&command);
-        let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-        self.supervised.borrow_mut().push(child);
-        Ok(())
-    }
-
-    async fn fill(&self, megabytes: usize) -> anyhow::Result<()> {
-        let mut client = self.client(&self.voters[0].client_url).await?;
+    async fn fill(&self) {
         let value = vec![b'x'; 1_000_000];
-        for number in 0..megabytes {
-            client.put(format!("fill/{number}"), value.clone(), None).await?;
-        }
-        Ok(())
-    }
-}
-
-impl Drop for Site {
-    fn drop(&mut self) {
-        for mut child in self.supervised.borrow_mut().drain(..) {
-            let _ = child.kill();
-            let _ = child.wait();
+        for number in 0..self.schedule.megabytes {
+            let key = format!("fill/{number}");
+            self.ask(&self.voters[0].client_url, async |client| client.put(key.as_str(), value.clone(), None).await).await;
         }
     }
 }

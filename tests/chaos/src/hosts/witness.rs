@@ -1,19 +1,23 @@
-//! An independent client, which writes all the time, reads every voter's member list all the time, and reports what it
-//! has seen.
+//! An independent client, which writes all the time, reads every member's list all the time, and reports what it has
+//! seen.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use etcd_client::Client;
+use futures::future::{join, join_all};
 
-use super::site::{ASK, Site};
+use super::site::{ASK, Listed, Site, find};
 
 /// The pause between two writes.
-const PAUSE: Duration = Duration::from_millis(20);
+const WRITE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The pause between two reads of a member list.
-const LOOK: Duration = Duration::from_millis(100);
+/// The pause before a failed write goes to the next member.
+const RETRY_DELAY: Duration = Duration::from_millis(20);
+
+/// The pause between two reads of one member's list.
+const LIST_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The prefix of its keys.
 pub(super) const KEYS: &str = "witness/";
@@ -26,28 +30,38 @@ pub(super) struct Witness {
     pub(super) lists: Cell<u64>,
     /// Descriptions of lists that must not exist.
     pub(super) wrong: RefCell<Vec<String>>,
-    stop: Cell<bool>,
+    /// Each set of voters, in the order in which they were first seen.
+    pub(super) voter_sets: RefCell<Vec<VoterSet>>,
+    /// The host of every member that was ever listed, by id.
+    pub(super) hosts: RefCell<BTreeMap<u64, String>>,
 }
 
-/// A member list from one voter: each member's id and peer URL, and whether it is a learner.
-type List = Vec<(u64, String, bool)>;
+/// The voters of some time.
+#[derive(Debug)]
+pub(super) struct VoterSet {
+    /// Their hosts, by id.
+    pub(super) hosts: BTreeMap<u64, String>,
+    pub(super) first_seen: Instant,
+}
 
 impl Witness {
     /// Creates a client that has not seen anything yet.
     pub(super) fn new() -> Self {
-        let (acknowledged, wrong) = (RefCell::new(vec![(0, Instant::now())]), RefCell::default());
-        Self { acknowledged, lists: Cell::new(0), wrong, stop: Cell::new(false) }
+        Self {
+            acknowledged: RefCell::new(vec![(0, Instant::now())]),
+            lists: Cell::new(0),
+            wrong: RefCell::default(),
+            voter_sets: RefCell::default(),
+            hosts: RefCell::default(),
+        }
     }
 
-    /// Ends [`watch`](Self::watch).
-    pub(super) fn stop(&self) {
-        self.stop.set(true);
-    }
-
-    /// Writes, and reads the member lists, until it is stopped.
-    pub(super) async fn watch(&self, site: &Site) {
-        let looks = site.voters.iter().map(|voter| self.look(site, &voter.client_url));
-        futures::future::join(self.write(site), futures::future::join_all(looks)).await;
+    /// Writes, and reads the member lists, until `is_over` is set.
+    pub(super) async fn watch(&self, site: &Site, is_over: &Cell<bool>) -> anyhow::Result<()> {
+        let clients = site.clients().await?;
+        let looks = clients.iter().map(|(name, client)| self.look(site, name, client.clone(), is_over));
+        join(self.write(&clients, is_over), join_all(looks)).await;
+        Ok(())
     }
 
     /// Returns the keys whose writes were acknowledged.
@@ -67,44 +81,50 @@ impl Witness {
         self.gaps(Duration::ZERO).into_iter().map(|(from, to)| to - from).max().unwrap_or_default()
     }
 
-    async fn write(&self, site: &Site) {
-        let mut clients = Vec::new();
-        for voter in &site.voters {
-            clients.push(site.client(&voter.client_url).await.expect("a client for a valid URL and files"));
-        }
+    async fn write(&self, clients: &[(&str, Client)], is_over: &Cell<bool>) {
         let mut turn = 0;
         for number in 1.. {
             let value = number.to_string().repeat(20);
             // Repeats the write until a member acknowledges it. Writing the same value again does no harm.
             loop {
-                if self.stop.get() {
+                if is_over.get() {
                     return;
                 }
-                let put = clients[turn].put(key(number), value.clone(), None);
-                if matches!(tokio::time::timeout(ASK, put).await, Ok(Ok(_))) {
+                let mut client = clients[turn].1.kv_client();
+                if matches!(tokio::time::timeout(ASK, client.put(key(number), value.clone(), None)).await, Ok(Ok(_))) {
                     break;
                 }
                 turn = (turn + 1) % clients.len();
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
             self.acknowledged.borrow_mut().push((number, Instant::now()));
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(WRITE_INTERVAL).await;
         }
     }
 
-    async fn look(&self, site: &Site, url: &str) {
-        let mut client = site.client(url).await.expect("a client for a valid URL and files");
-        let mut before = None;
-        while !self.stop.get() {
-            if let Some(list) = ask(&mut client).await {
+    async fn look(&self, site: &Site, name: &str, mut client: Client, is_over: &Cell<bool>) {
+        let mut before = Vec::new();
+        while !is_over.get() {
+            if let Some(list) = site.read_list(&mut client).await {
                 self.lists.set(self.lists.get() + 1);
-                if before.as_ref() != Some(&list) {
-                    let wrong = judge(site, before.as_ref(), &list);
-                    self.wrong.borrow_mut().extend(wrong.map(|what| format!("{what}: {before:?}, then {list:?} by {url}")));
-                    before = Some(list);
+                if before != list {
+                    let wrong = judge(site, &before, &list);
+                    self.wrong.borrow_mut().extend(wrong.map(|what| format!("{what}: {before:?}, then {list:?} by {name}")));
+                    self.note(&list);
+                    before = list;
                 }
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(LIST_INTERVAL).await;
+        }
+    }
+
+    fn note(&self, list: &[Listed]) {
+        let entry = |member: &Listed| (member.id, member.host.clone());
+        self.hosts.borrow_mut().extend(list.iter().map(entry));
+        let hosts = list.iter().filter(|member| !member.is_learner).map(entry).collect();
+        let mut sets = self.voter_sets.borrow_mut();
+        if !sets.iter().any(|set| set.hosts == hosts) {
+            sets.push(VoterSet { hosts, first_seen: Instant::now() });
         }
     }
 }
@@ -114,26 +134,23 @@ fn key(number: u64) -> String {
     format!("{KEYS}{number:06}")
 }
 
-async fn ask(client: &mut Client) -> Option<List> {
-    let answer = tokio::time::timeout(ASK, client.member_list()).await.ok()?.ok()?;
-    let one = |m: &etcd_client::Member| (m.id(), m.peer_urls().join(","), m.is_learner());
-    Some(answer.members().iter().map(one).collect())
-}
-
 /// Returns what is wrong with a member's list, if anything is. `before` is the list that the same member had before.
-fn judge(site: &Site, before: Option<&List>, list: &List) -> Option<&'static str> {
-    let url_of_joiner = |url: &str| site.joiners.iter().any(|j| j.node.peer_url() == url);
-    let spoiled = |url: &str| site.joiners.iter().any(|j| j.spoiled.get() && j.node.peer_url() == url);
-    if !site.voters.iter().all(|v| list.iter().any(|(_, url, learner)| *url == v.peer_url && !learner)) {
-        return Some("a voter is gone that nobody added here");
+fn judge(site: &Site, before: &[Listed], list: &[Listed]) -> Option<&'static str> {
+    let is_voter = |host: &str| find(list, host).is_some_and(|member| !member.is_learner);
+    if !site.voters.iter().all(|voter| is_voter(voter.name()) || site.is_named(voter.name())) {
+        return Some("a voter is gone that nobody named");
     }
-    if list.iter().filter(|(_, _, learner)| *learner).count() > 1 {
+    if list.iter().filter(|member| member.is_learner).count() > 1 {
         return Some("two learners");
     }
-    if list.iter().any(|(_, url, _)| !url_of_joiner(url) && !site.voters.iter().any(|v| v.peer_url == *url)) {
+    if list.iter().any(|member| !site.members().iter().any(|(name, _)| *name == member.host)) {
         return Some("a member that nobody knows");
     }
-    let stays = |id: &u64| list.iter().any(|(now, _, learner)| now == id && !learner);
-    let mut voters = before.into_iter().flatten().filter(|(_, url, learner)| !learner && !spoiled(url));
-    (!voters.all(|(id, _, _)| stays(id))).then_some("a voter is gone that had been promoted")
+    let may_leave = |member: &Listed| {
+        member.is_learner
+            || site.is_named(&member.host)
+            || site.joiners.iter().any(|joiner| joiner.wiped.get() == Some(member.id))
+    };
+    (!before.iter().all(|member| may_leave(member) || list.contains(member)))
+        .then_some("a voter is gone that had been promoted")
 }

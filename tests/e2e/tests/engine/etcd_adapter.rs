@@ -29,6 +29,13 @@ fn reason<T>(result: Result<T, ClusterError>) -> Reason {
     result.err().expect("an error").reason
 }
 
+/// Returns why etcd refuses a change of the members, and asks again if there is no answer. raft drops
+/// a change without a word while it has not finished the one before.
+async fn await_refusal<T>(change: impl AsyncFn() -> Result<T, ClusterError>) -> Reason {
+    let ask = async || Some(reason(change().await)).filter(|reason| *reason != Reason::DeadlineExceeded).ok_or("no answer");
+    eventually("a refusal", LONG, ask).await
+}
+
 /// Returns the gRPC code that etcd sends with a refusal, as a client without the adapter sees it.
 fn code<T>(result: Result<T, etcd_client::Error>) -> Code {
     match result.err().expect("an error") {
@@ -95,34 +102,38 @@ async fn a_proposal_is_an_entry(etcd: &EtcdCluster, cluster: &mut RealCluster, a
 async fn refusals_of_changes(etcd: &EtcdCluster, at: &str, voter: MemberId, used: &str) {
     let url = |port: u16| vec![format!("http://127.0.0.1:{port}")];
     let unknown = MemberId(0xdead);
-    assert_eq!(reason(etcd.add_learner(at, &[used.to_owned()]).await), Reason::PeerUrlExists);
-    assert_eq!(reason(etcd.add_learner(at, &["nonsense".to_owned()]).await), Reason::BadUrls);
-    assert_eq!(reason(etcd.promote(at, unknown).await), Reason::MemberNotFound);
-    assert_eq!(reason(etcd.promote(at, voter).await), Reason::MemberNotLearner);
-    assert_eq!(reason(etcd.remove(at, unknown).await), Reason::MemberNotFound);
+    assert_eq!(await_refusal(async || etcd.add_learner(at, &[used.to_owned()]).await).await, Reason::PeerUrlExists);
+    assert_eq!(await_refusal(async || etcd.add_learner(at, &["nonsense".to_owned()]).await).await, Reason::BadUrls);
+    assert_eq!(await_refusal(async || etcd.promote(at, unknown).await).await, Reason::MemberNotFound);
+    assert_eq!(await_refusal(async || etcd.promote(at, voter).await).await, Reason::MemberNotLearner);
+    assert_eq!(await_refusal(async || etcd.remove(at, unknown).await).await, Reason::MemberNotFound);
 
     let phantom = url(free_port());
+    // An entry after a change is applied only when raft has finished that change.
+    etcd.propose(at).await.unwrap();
     let id = etcd.add_learner(at, &phantom).await.unwrap();
     let list = etcd.member_list(at).await.unwrap();
     let added = list.get(id).unwrap();
     assert!(added.learner && !added.started() && added.client_urls.is_empty() && added.has_peer_urls(&phantom), "{added:?}");
     // etcd computes the id from the URLs and the current second, and checks the id first. The same add within one
     // second is therefore refused because of the id.
-    let same_second = reason(etcd.add_learner(at, &phantom).await);
+    let same_second = await_refusal(async || etcd.add_learner(at, &phantom).await).await;
     assert!(matches!(same_second, Reason::MemberExists | Reason::PeerUrlExists), "{same_second:?}");
     tokio::time::sleep(Duration::from_millis(1100)).await;
-    assert_eq!(reason(etcd.add_learner(at, &phantom).await), Reason::PeerUrlExists);
-    assert_eq!(reason(etcd.add_learner(at, &url(free_port())).await), Reason::TooManyLearners);
-    assert_eq!(reason(etcd.promote(at, id).await), Reason::LearnerNotReady);
+    assert_eq!(await_refusal(async || etcd.add_learner(at, &phantom).await).await, Reason::PeerUrlExists);
+    assert_eq!(await_refusal(async || etcd.add_learner(at, &url(free_port())).await).await, Reason::TooManyLearners);
+    assert_eq!(await_refusal(async || etcd.promote(at, id).await).await, Reason::LearnerNotReady);
+    etcd.propose(at).await.unwrap();
     etcd.remove(at, id).await.unwrap();
     assert!(etcd.member_list(at).await.unwrap().get(id).is_none());
-    assert_eq!(reason(etcd.remove(at, id).await), Reason::MemberNotFound);
-    assert_eq!(reason(etcd.promote(at, id).await), Reason::MemberNotFound);
+    assert_eq!(await_refusal(async || etcd.remove(at, id).await).await, Reason::MemberNotFound);
+    assert_eq!(await_refusal(async || etcd.promote(at, id).await).await, Reason::MemberNotFound);
 }
 
 /// Starts a real learner, asserts what it refuses, and promotes it.
 async fn a_learner_joins(etcd: &EtcdCluster, cluster: &mut RealCluster, mut learner: RealMember, at: &str) {
     let version = learner.binary.number();
+    etcd.propose(at).await.unwrap();
     let id = etcd.add_learner(at, &[learner.peer_url.clone()]).await.unwrap();
     if let (Some(files), Some(pki)) = (&cluster.tls, &learner.pki) {
         runner_harness::write_member(files, pki, &learner.name);

@@ -263,7 +263,8 @@ async fn a_member_whose_log_is_elsewhere_is_nobodys_to_stop_or_discard() {
             assert!(matches!(launcher.stop(&asked).await.unwrap(), Guarded::NotOurs(_)), "etcd {}", etcd.version);
         }
         assert!(by_hand.try_wait().unwrap().is_none(), "it runs on");
-        by_hand.kill().unwrap();
+        // Not killed: etcd commits its database every 100 ms, and before the first time it lists no member.
+        kill_process(Pid::from_child(&by_hand), Signal::TERM).unwrap();
         by_hand.wait().unwrap();
         for asked in [its, NOBODY] {
             let left = launcher.discard_data(&asked, REMOVED).await.unwrap();

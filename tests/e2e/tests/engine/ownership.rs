@@ -110,7 +110,7 @@ async fn a_member_that_somebody_else_promoted_is_never_removed() {
     let back = stage.node.rollback().finish(SOON).await.expect_code(16);
     stage.assert_joined().await;
     let end = back.events().pop().expect("events");
-    assert!(end["hints"][0].as_str().is_some_and(|hint| hint.contains("`runner resume`")), "{end}");
+    assert!(end["hints"][0].as_str().is_some_and(|hint| hint.contains("`runner resume --state-dir=")), "{end}");
     stage.node.resume().finish(SOON).await.expect_code(0);
     stage.assert_joined().await;
 }

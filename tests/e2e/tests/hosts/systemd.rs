@@ -2,9 +2,12 @@
 
 use std::process::Command;
 
+use runner::cluster::MemberId;
+use runner::launch::{SystemdConfig, SystemdLauncher};
+use runner::pipeline::{Identity, Launcher as _, MemberSpec};
 use runner_harness::{
-    EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, every_minor, newest,
-    of_minor,
+    EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, eventually,
+    every_minor, newest, of_minor,
 };
 use rustix::process::Signal;
 
@@ -66,6 +69,8 @@ async fn grow_to_three(etcd: &EtcdBinary) {
         assert_serves(&node).await;
         assert_eq!(systemd.files(), ["etcd.env", "etcd.service"]);
         assert_eq!(systemd.enabled(), ["etcd.service"]);
+        assert_eq!(systemd.calls().iter().filter(|call| *call == "reloading").count(), 1);
+        assert_eq!(systemd.own_log("etcd.service").matches("world-inaccessible").count(), 0);
         endpoints.push(node.client_url());
     }
 }
@@ -86,6 +91,71 @@ async fn a_unit_that_fails_is_told_with_its_last_words_and_undone() {
         assert!(failed.stderr.contains(words), "etcd {}: {}", etcd.version, failed.stderr);
         assert_baseline(&stage, &systemd).await;
     }
+}
+
+#[tokio::test]
+async fn a_drop_in_is_named_and_so_is_systemds_reason_for_not_starting() {
+    let (stage, systemd) = stage(&newest()).await;
+    let folder = systemd.units.join("etcd.service.d");
+    std::fs::create_dir(&folder).unwrap();
+    std::fs::write(folder.join("old.conf"), "[Service]\nUser=no-such-user\n").unwrap();
+
+    let failed = done(launching(&systemd, stage.node.join_for_people(&stage.cluster.endpoints())), 15).await;
+    for words in ["etcd.service.d/old.conf", "Failed to determine user credentials", "Failed at step USER"] {
+        assert!(failed.stderr.contains(words), "no {words:?} in:\n{}", failed.stderr);
+    }
+    std::fs::remove_dir_all(folder).unwrap();
+    assert_baseline(&stage, &systemd).await;
+}
+
+#[tokio::test]
+async fn a_node_finishes_booting_without_a_quorum() {
+    let (mut stage, systemd) = stage(&newest()).await;
+    done(launching(&systemd, stage.command()), 0).await;
+    systemd.systemctl(&["stop", "etcd.service"]);
+    stage.cluster.kill(0);
+
+    systemd.systemctl(&["start", "etcd.service"]);
+    eventually("the unit to be active", SOON, async || {
+        let state = systemd.systemctl(&["show", "etcd.service"]);
+        if state.contains("ActiveState=active\n") { Ok(()) } else { Err(state) }
+    })
+    .await;
+    assert_eq!(systemd.systemctl(&["is-system-running"]), "running\n");
+}
+
+/// A power cut in the middle of a restart must not leave the unit disabled.
+#[tokio::test]
+async fn a_restart_keeps_the_unit_enabled() {
+    const UNIT_DIR: &str = "RUNNER_TEST_UNIT_DIR";
+    // The launcher finds `systemctl` on the PATH, so it runs in a second process of this test.
+    if let Some(unit_dir) = std::env::var_os(UNIT_DIR) {
+        let mut config = SystemdConfig { unit_dir: unit_dir.into(), ..SystemdConfig::default() };
+        config.member.data_dir = config.unit_dir.with_file_name("data");
+        let spec = MemberSpec {
+            identity: Some(Identity { cluster_id: 7, member_id: MemberId(1) }),
+            started: true,
+            seeded: false,
+            name: "n1".into(),
+            peer_urls: Vec::new(),
+            client_urls: Vec::new(),
+            initial_cluster: Vec::new(),
+            existing: true,
+        };
+        assert!(SystemdLauncher::new(config).restart(&spec).await.unwrap());
+        return;
+    }
+
+    let scratch = Scratch::new();
+    let systemd = Systemd::under(&scratch.join("systemd"));
+    let unit = "# Written by runner for the etcd member n1\n[Service]\nEnvironmentFile=/dev/null\nExecStart=/bin/true\n";
+    std::fs::write(systemd.units.join("etcd.service"), unit).unwrap();
+    let mut inner = Command::new(std::env::current_exe().unwrap());
+    inner.args(["--exact", "systemd::a_restart_keeps_the_unit_enabled"]).env(UNIT_DIR, &systemd.units);
+    systemd.serve(&mut inner);
+    let output = inner.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(systemd.calls(), ["stop etcd.service", "start --no-block etcd.service"]);
 }
 
 async fn interrupted(step: &str) {

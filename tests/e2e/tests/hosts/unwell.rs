@@ -92,6 +92,10 @@ fn a_voter_that_answers_but_lags_counts_for_no_quorum() {
         });
         let status: Value = serde_json::from_str(&status.await).unwrap();
         assert_eq!((&status["healthyVoters"], &status["faultTolerance"]), (&2.into(), &0.into()));
+        assert!(
+            status["problems"].as_array().unwrap().iter().any(|problem| problem["code"] == "voter-stalled"),
+            "{status:#}"
+        );
     });
 }
 

@@ -12,6 +12,7 @@ mod joins;
 mod members;
 mod orders;
 mod printed_line;
+mod recovery;
 mod standins;
 
 use runner_harness::{ControlPlane, Parts};

@@ -145,7 +145,7 @@ async fn a_reset_node_says_what_is_unfinished_and_ends_it() {
     let status = node.runner(&["status"]).await;
     assert!(status.stderr.contains("is unfinished"), "{}", text(&status));
     let resumed = node.runner(&["resume"]).await.expect_code(2);
-    assert!(resumed.stderr.contains("close the run with `runner rollback`"), "{}", text(&resumed));
+    assert!(resumed.stderr.contains("close the run with `runner rollback"), "{}", text(&resumed));
     let back = node.runner(&["rollback"]).await.expect_code(17);
     assert!(back.stderr.contains("the run is closed"), "{}", text(&back));
     let again = node.runner(&["rollback"]).await.expect_code(2);

@@ -19,6 +19,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
+use crate::tls::create_acceptor;
 use crate::{Scratch, eventually};
 use faults::{Rule, Rules};
 use store::{Key, Store};
@@ -97,7 +98,7 @@ impl KubeApi {
         let listener = TcpListener::bind((address, 0)).await.expect("a port of the address");
         let address = listener.local_addr().expect("it is bound");
         let folder = scratch.join(format!("kube-api-{}", address.port()));
-        let acceptor = files::certificates(&folder, address.ip());
+        let acceptor = create_acceptor(&folder, "kube-apiserver", address.ip());
         let url = format!("https://{address}");
         let kubeconfig = files::kubeconfig(&folder, &folder.join("ca.crt"), &url, ADMIN, TOKEN);
         let admin = access::User { name: ADMIN.into(), groups: vec!["system:masters".into()] };

@@ -32,9 +32,7 @@ pub(crate) fn run(context: &Context) -> Result<()> {
     let output = Scratch::new(&context.target.join("dist"), "package")?;
     let staging = Scratch::new(&context.target.join("dist"), "contents")?;
     let contents = staging.path();
-    process::stream(tools.command("cp", contents).arg("-R").arg(context.source("runner/packaging/.")).arg("."))?;
-    fs::copy(context.source("LICENSE"), contents.join("LICENSE"))?;
-    write_manuals(&tools, &built_program(context, std::env::consts::ARCH), contents)?;
+    write_common_files(context, &tools, &built_program(context, std::env::consts::ARCH), contents)?;
     inventory::write(context, &tools, contents)?;
     for file in [inventory::SBOM_FILE, inventory::NOTICES_FILE] {
         fs::copy(contents.join(file), output.path().join(file))?;
@@ -46,9 +44,7 @@ pub(crate) fn run(context: &Context) -> Result<()> {
         split_debug_information(&tools, &built_program(context, architecture), output.path(), &name)?;
         fs::copy(&program, contents.join("runner"))?;
         for format in ["deb", "rpm"] {
-            let mut nfpm = tools.command("nfpm", contents);
-            nfpm.env("VERSION", VERSION).env("ARCHITECTURE", package_architecture);
-            process::stream(nfpm.args(["package", "--packager", format, "--target"]).arg(output.path()))?;
+            pack(&tools, contents, format, package_architecture, output.path())?;
         }
         image::write(&tools, contents, package_architecture, &output.path().join(format!("{name}.oci.tar")))?;
     }
@@ -58,6 +54,31 @@ pub(crate) fn run(context: &Context) -> Result<()> {
     output.publish(output.path(), &output_folder(context))?;
     say::plain(&format!("{}:\n{sums}", output_folder(context).display()));
     Ok(())
+}
+
+/// Packs any x86_64 program as a release's is packed, but without the list of its crates' licences.
+pub(crate) fn write_test_deb(context: &Context, program: &Path, package: &Path) -> Result<()> {
+    let tools = Tools::install_packager(context)?;
+    let staging = Scratch::new(&context.target.join("dist"), "test-contents")?;
+    let contents = staging.path();
+    process::stream(tools.command("rust-objcopy", contents).arg("--strip-all").arg(program).arg("runner"))?;
+    write_common_files(context, &tools, &contents.join("runner"), contents)?;
+    fs::write(contents.join(inventory::NOTICES_FILE), "This package is for tests. Do not distribute it.\n")?;
+    pack(&tools, contents, "deb", "amd64", package)
+}
+
+/// Writes the files that are the same for every architecture.
+fn write_common_files(context: &Context, tools: &Tools<'_>, program: &Path, contents: &Path) -> Result<()> {
+    process::stream(tools.command("cp", contents).arg("-R").arg(context.source("runner/packaging/.")).arg("."))?;
+    fs::copy(context.source("LICENSE"), contents.join("LICENSE"))?;
+    write_manuals(tools, program, contents)
+}
+
+/// Writes a package to `target`, which is its file or its folder.
+fn pack(tools: &Tools<'_>, contents: &Path, format: &str, architecture: &str, target: &Path) -> Result<()> {
+    let mut nfpm = tools.command("nfpm", contents);
+    nfpm.env("VERSION", VERSION).env("ARCHITECTURE", architecture);
+    process::stream(nfpm.args(["package", "--packager", format, "--target"]).arg(target))
 }
 
 fn target_name(architecture: &str) -> String {

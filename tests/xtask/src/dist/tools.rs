@@ -16,6 +16,7 @@ use crate::{context::Context, process, say, setup::python};
 const PYTHON_PACKAGES: [&str; 3] = ["ziglang==0.17.1", "cargo-zigbuild==0.24.1", "certifi==2026.10.19.post1"];
 /// The module that pins nfpm and umoci.
 const GO_MODULE: &str = "tests/tools/packaging";
+const NFPM_PACKAGE: &str = "github.com/goreleaser/nfpm/v2/cmd/nfpm";
 const SBOM_CRATE: &str = "cargo-sbom@0.10.0";
 
 /// Runs programs with the tools first on the PATH.
@@ -36,7 +37,19 @@ impl<'a> Tools<'a> {
             say::timed("packaging tools", || download(context, &folder))?;
             fs::write(stamp, wanted)?;
         }
+        Self::in_folder(context, &folder)
+    }
 
+    /// Installs only nfpm, which is enough to pack a program that is built already.
+    pub(super) fn install_packager(context: &'a Context) -> Result<Self> {
+        let _held = context.lock.hold()?;
+        let folder = context.tools.join("dist");
+        ensure!(process::on_path("go").is_some(), "the packaging tools need go, which is not on the PATH");
+        say::timed("nfpm", || install_go_tools(context, &folder, NFPM_PACKAGE))?;
+        Self::in_folder(context, &folder)
+    }
+
+    fn in_folder(context: &'a Context, folder: &Path) -> Result<Self> {
         // Rust's own objcopy reads programs of every architecture.
         let libraries = process::output(context.command("rustc").args(["--print", "target-libdir"]))?;
         let own = [folder.join("bin"), Path::new(libraries.trim()).with_file_name("bin")];
@@ -57,8 +70,12 @@ fn download(context: &Context, folder: &Path) -> Result<()> {
     }
     let mut pip = python::environment(context, Path::new("python3"), folder)?;
     process::stream(pip.args(["install", "--no-user", "--quiet", "--only-binary", ":all:"]).args(PYTHON_PACKAGES))?;
-    let mut go = Command::new("go");
-    go.args(["install", "-trimpath", "-buildvcs=false", "tool"]).current_dir(context.source(GO_MODULE));
-    process::stream(go.env("GOBIN", folder.join("bin")).env("CGO_ENABLED", "0").env("GOWORK", "off"))?;
+    install_go_tools(context, folder, "tool")?;
     process::stream(context.cargo(&["install", "--quiet", "--locked", "--debug", SBOM_CRATE, "--root"]).arg(folder))
+}
+
+fn install_go_tools(context: &Context, folder: &Path, pattern: &str) -> Result<()> {
+    let mut go = Command::new("go");
+    go.args(["install", "-trimpath", "-buildvcs=false", pattern]).current_dir(context.source(GO_MODULE));
+    process::stream(go.env("GOBIN", folder.join("bin")).env("CGO_ENABLED", "0").env("GOWORK", "off"))
 }

@@ -59,6 +59,20 @@ impl<'a> PrivateApt<'a> {
         Ok(table.lines().filter_map(|line| line.split('|').nth(1)).map(|version| version.trim().to_owned()).collect())
     }
 
+    /// Returns the packages that an installation of this one would add to this machine.
+    pub(crate) fn list_missing_for(&self, package: &str) -> Result<Vec<String>> {
+        let mut simulation = self.command("apt-get");
+        simulation.args([
+            "install",
+            "--simulate",
+            "--no-install-recommends",
+            "-o",
+            "Dir::State::status=/var/lib/dpkg/status",
+        ]);
+        let plan = process::output(simulation.arg(package))?;
+        Ok(plan.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next()).map(str::to_owned).collect())
+    }
+
     /// Downloads packages (`name` or `name=version`) and unpacks them together. Returns the folder that stands for `/`.
     pub(crate) fn unpack(&self, packages: &[&str]) -> Result<PathBuf> {
         let debs = self.scratch.path().join("debs");
@@ -114,7 +128,7 @@ APT::Sandbox::User "root";
 }
 
 /// Returns the mirror in the machine's apt configuration, because this repository names no host.
-fn mirror() -> Result<String> {
+pub(crate) fn mirror() -> Result<String> {
     if let Ok(mirror) = std::env::var(MIRROR_VARIABLE) {
         return Ok(mirror);
     }

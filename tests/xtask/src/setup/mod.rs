@@ -10,11 +10,12 @@ mod etcd_debian;
 mod etcd_go;
 pub(crate) mod go;
 pub(crate) mod javascript;
+mod porcupine;
 pub(crate) mod python;
-mod registry;
+mod services;
 pub(crate) mod wasm_target;
 
-use std::{thread, time::Duration};
+use std::{path::PathBuf, thread, time::Duration};
 
 use anyhow::{Result, anyhow, bail};
 
@@ -116,12 +117,13 @@ pub(crate) fn everything(context: &Context) -> Result<Outcome> {
         let rust = scope.spawn(|| [wasm_target::guest_target(context), wasm_target::wasi_target(context)]);
         let servers = etcd::obtain_all(context)?;
         // This comes after etcd's packages, because both read the lists of the same Debian release.
-        let registry = registry::obtain(context);
+        let services = services::obtain(context, &services::ALL);
         let died = |_| anyhow!("a set-up step panicked");
         let mut items = Vec::new();
         items.extend(rust.join().map_err(died)?);
         items.extend(servers);
-        items.push(registry);
+        items.extend(services);
+        items.push(porcupine::obtain(context));
         items.push(javascript.join().map_err(died)?);
         items.push(python.join().map_err(died)?);
         crates.join().map_err(died)?;
@@ -167,10 +169,28 @@ pub(crate) fn for_soak(context: &Context) -> Result<()> {
     Ok(())
 }
 
+/// Obtains what the faults on real hosts need: every etcd, and the checker of histories.
+pub(crate) fn for_host_faults(context: &Context) -> Result<()> {
+    let _held = begin(context)?;
+    let mut items = etcd::obtain_all(context)?;
+    items.push(porcupine::obtain(context));
+    Outcome(items).require_all()
+}
+
+/// Obtains the newest etcd, and returns it with the path of an `etcdctl`, which only Debian's servers bring.
+pub(crate) fn for_machine(context: &Context) -> Result<(etcd::Server, PathBuf)> {
+    let _held = begin(context)?;
+    let server = etcd::newest(context)?;
+    etcd::obtain(context, &etcd_debian::SOURCES[1])?;
+    let clients = etcd::at_hand(context)?.into_iter().map(|server| server.program.with_file_name("etcdctl"));
+    let client = clients.rev().find(|client| client.exists()).ok_or_else(|| anyhow!("no etcd has an etcdctl beside it"))?;
+    Ok((server, client))
+}
+
 /// Obtains the registry for the test with the real cosign.
 pub(crate) fn for_cosign(context: &Context) -> Result<()> {
     let _held = begin(context)?;
-    Outcome(vec![registry::obtain(context)]).require_all()
+    Outcome(services::obtain(context, &[services::REGISTRY])).require_all()
 }
 
 /// Takes the lock, and removes what killed runs left behind.

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, Tls, etcd_versions, of_minor};
+use runner_harness::{ClusterOptions, Finished, SOON, Scratch, Spawned, Stage, Tls, find_etcdutl, of_minor};
 use serde_json::Value;
 
 use super::copied as copy_of;
@@ -53,7 +53,7 @@ async fn it_copies_where_the_log_reaches_back() {
 #[tokio::test]
 async fn it_does_not_where_the_copy_would_be_too_old() {
     let stage = stage(1, &of_minor("3.6"), Tls::Off).await;
-    stage.cluster.fill(8).await;
+    stage.cluster.fill(16).await;
     let load = stage.cluster.load().await;
     // The copy would take minutes at this rate, while the cluster's log reaches back about 50 s at this rate of writes.
     let joined = stage.joined_with(&["--seed", "auto", "--copy-rate", "64Ki"]).await.expect_code(0);
@@ -61,10 +61,23 @@ async fn it_does_not_where_the_copy_would_be_too_old() {
     let (copies, told) = choice(&joined);
     assert!(!copies && !copied(&joined), "{told}");
     assert!(
-        told.contains("MiB would take about ") && told.contains("more than half of the 5000 that a leader keeps; "),
+        told.contains("MiB would take at least ")
+            && told.contains("keeps 5000; the voters would need --snapshot-catchup-entries="),
         "{told}"
     );
     stage.assert_joined().await;
+}
+
+#[tokio::test]
+async fn a_longer_log_of_the_leader_counts() {
+    for (minor, tls) in [("3.6", Tls::On), ("3.7", Tls::Off)] {
+        let extra = vec!["--snapshot-catchup-entries=70000".to_owned()];
+        let stage = Stage::with(ClusterOptions { members: 1, binary: of_minor(minor), tls, extra }).await;
+        let mut check = stage.node.check(&stage.cluster.endpoints());
+        check.args(["--output", "json"]);
+        let (copies, told) = choice(&Spawned::start(check).finish(SOON).await.expect_code(0));
+        assert!(copies && told.ends_with("a leader keeps 70000"), "{told}");
+    }
 }
 
 /// A member of a version that is not proved to begin with a copy joins without one. Nothing is reported about it,
@@ -96,8 +109,7 @@ async fn restore(stage: &mut Stage) {
     let first = &mut stage.cluster.members[0];
     first.kill();
     std::fs::remove_dir_all(&first.data_dir).expect("its data goes");
-    let tools = etcd_versions().into_iter().map(|etcd| etcd.path.with_file_name("etcdutl"));
-    let mut command = Command::new(tools.into_iter().find(|tool| tool.exists()).expect("Debian's comes with it"));
+    let mut command = Command::new(find_etcdutl());
     command.args(["snapshot", "restore", "--skip-hash-check", "--name", &first.name]).arg("--data-dir").arg(&first.data_dir);
     command.args(["--initial-advertise-peer-urls", &first.peer_url]);
     command.arg(format!("--initial-cluster={}={}", first.name, first.peer_url)).arg(&file);

@@ -100,7 +100,7 @@ async fn another_run_with_the_same_data_directory_is_refused() {
     };
     assert!(refused().await.contains("wait until that join has ended"));
     join.kill();
-    assert!(refused().await.contains("`runner rollback --name new`"));
+    assert!(refused().await.contains("`runner rollback --name new --state-dir="));
     stage.node.rollback().finish(SOON).await.expect_code(0);
     Spawned::start(other.join(&stage.cluster.endpoints())).finish(SOON).await.expect_code(0);
 }

@@ -6,6 +6,7 @@ mod contents;
 mod diverged;
 mod faults;
 mod files;
+mod first_start;
 mod joins;
 mod soak;
 mod wrong_term;

@@ -51,7 +51,7 @@ async fn is_said_and_closed(log_apart: bool) {
     std::fs::rename(&machine.node.pki_dir, &aside).expect("it is the test's");
 
     let resumed = site.on(joiner, "resume").await.expect_code(2);
-    assert!(resumed.stderr.contains("close the run with `runner rollback`"), "{}", resumed.stderr);
+    assert!(resumed.stderr.contains("close the run with `runner rollback"), "{}", resumed.stderr);
     let closed = site.on(joiner, "rollback").await.expect_code(17);
     assert!(closed.stderr.contains("the run is closed"), "{}", closed.stderr);
     assert!(!log.exists());

@@ -1,0 +1,79 @@
+//! A control plane that loses two of its three nodes for good.
+
+use std::collections::BTreeSet;
+
+use etcd_client::GetOptions;
+use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, runner_bin};
+
+use crate::{NEWEST, begun};
+
+const MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
+
+/// Returns the printed command that begins with `start`.
+fn find_printed<'a>(run: &'a Finished, start: &str) -> &'a str {
+    run.stderr.split('`').find(|text| text.starts_with(start)).unwrap_or_else(|| panic!("no `{start}` in {}", run.stderr))
+}
+
+/// Pastes a line into a shell, again while it fails: the API server is starting.
+async fn paste(node: &RealNode, line: &str) -> String {
+    let script = format!("export KUBECONFIG=/etc/kubernetes/admin.conf; {line}");
+    eventually(line, SOON, async || {
+        let run = node.run("sh", &["-c", &script]).await;
+        if run.status.success() { Ok(run.stdout) } else { Err(run.stderr) }
+    })
+    .await
+}
+
+/// Returns the keys of the test's writer and Kubernetes' secrets and roles, which nothing deletes. Needs no quorum.
+async fn read_keys(node: &RealNode) -> BTreeSet<Vec<u8>> {
+    let mut keys = BTreeSet::new();
+    for prefix in ["load/", "/registry/clusterroles/", "/registry/configmaps/"] {
+        let options = GetOptions::new().with_prefix().with_keys_only().with_serializable();
+        let answer = node.etcd().await.unwrap().get(prefix, Some(options)).await.unwrap();
+        keys.extend(answer.kvs().iter().map(|pair| pair.key().to_vec()));
+    }
+    keys
+}
+
+/// The survivor is the node of `kubeadm init`, on which runner has never run.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn two_of_three_nodes_are_lost_and_the_printed_steps_bring_back_three() {
+    let mut plane = begun(NEWEST, 5).await;
+    plane.runner_join(1, &[]).await;
+    plane.runner_join(2, &[]).await;
+    let load = Load::start_with_timeout(plane.nodes[0].etcd().await.unwrap(), Load::MAX_WRITE_TIME);
+    let has_writes = async || read_keys(&plane.nodes[0]).await.contains(&b"load/20"[..]).then_some(()).ok_or("too few");
+    eventually("some writes", SOON, has_writes).await;
+    plane.nodes[1].switch_off();
+    plane.nodes[2].switch_off();
+    load.stop().await;
+
+    let survivor = &plane.nodes[0];
+    let keys = read_keys(survivor).await;
+    let manifest = survivor.read(MANIFEST);
+    let status = survivor.runner(&["status"]).await;
+    assert!(format!("{}{}", status.stdout, status.stderr).contains("`runner recover"), "{status:?}");
+    let recovered = survivor.runner(&["recover", "--yes"]).await.expect_code(0);
+    assert_eq!(survivor.read(MANIFEST), manifest);
+
+    // One of the three may be between two restarts.
+    survivor.run("sh", &["-c", find_printed(&recovered, "pkill ")]).await;
+    paste(survivor, find_printed(&recovered, "kubectl delete ")).await;
+    // Without its configuration file, kubeadm takes the node's address from the default route.
+    plane.add_default_route(0).await;
+    let uploaded = paste(survivor, find_printed(&recovered, "kubeadm init ")).await;
+    let key = uploaded.lines().last().unwrap();
+    let line = paste(survivor, &find_printed(&recovered, "kubeadm token ").replace("KEY", key)).await;
+    let line = line.trim().replace("kubeadm join", &format!("'{}' kubeadm-join", runner_bin().display()));
+    for node in &plane.nodes[3..] {
+        let script = format!("{line} {} --apiserver-advertise-address {}", ControlPlane::preflight_flag(), node.address());
+        node.run("sh", &["-c", &script]).await.expect_code(0);
+    }
+
+    plane.assert_voters(&[0, 3, 4]).await;
+    for number in [0, 3, 4] {
+        let lost: Vec<_> = keys.difference(&read_keys(&plane.nodes[number]).await).cloned().collect();
+        assert_eq!(lost, Vec::<Vec<u8>>::new());
+    }
+}
