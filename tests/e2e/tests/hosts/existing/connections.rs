@@ -210,7 +210,8 @@ impl Site {
     /// Makes a handshake with the first server, with the TLS settings that runner would use.
     async fn shake_hands(&self) -> std::io::Result<()> {
         let client = Some(self.scratch.join("p256"));
-        let files = ClientTls { ca: Some(self.scratch.join("bundle")), cert: client.clone(), key: client, server_name: None };
+        let files =
+            ClientTls { ca: Some(self.scratch.join("bundle")), cert: client.clone(), key: client, server_name: None };
         let connector = TlsConnector::from(files.load().unwrap().config);
         let tcp = TcpStream::connect((self.host.address(), 2379)).await?;
         connector.connect(Ipv4Addr::LOCALHOST.into(), tcp).await.map(drop)
