@@ -12,6 +12,8 @@ use runner_harness::{EtcdBinary, Scratch, etcd_versions};
 
 use goals::Goal;
 use join::Case;
+use join::link::Link;
+use join::site::Placement;
 use machine::Machine;
 use report::Report;
 
@@ -82,6 +84,12 @@ struct Arguments {
     /// The members' --snapshot-catchup-entries [default: etcd's]
     #[arg(long, value_name = "N")]
     catchup_entries: Option<u64>,
+    /// Put the new member behind a link of 1 Gbit/s with a round trip of 2 ms; as root
+    #[arg(long, conflicts_with_all = ["watcher", "rolling"])]
+    link: bool,
+    /// Keep the new member's data in this folder, for example on another disk [default: beside the voters']
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["watcher", "rolling"])]
+    disk: Option<PathBuf>,
     /// Only these etcd versions, for example `3.7.5`; may be given several times [default: the newest of 3.6 and 3.7]
     #[arg(long, value_name = "VERSION")]
     etcd: Vec<String>,
@@ -99,9 +107,18 @@ struct Arguments {
     called: String,
 }
 
+fn main() -> Result<()> {
+    let arguments = Arguments::parse();
+    if let Some(folder) = &arguments.disk {
+        ensure!(folder.is_dir(), "--disk: {} is not a folder", folder.display());
+    }
+    // The runtime's threads must start at the link's near end.
+    let placement = Placement { link: arguments.link.then(Link::enter).transpose()?, disk: arguments.disk.clone() };
+    measure(arguments, &placement)
+}
+
 #[tokio::main]
-async fn main() -> Result<()> {
-    let mut arguments = Arguments::parse();
+async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> {
     if arguments.short {
         arguments.shorten();
     }
@@ -142,7 +159,8 @@ async fn main() -> Result<()> {
     let mut joins = Vec::new();
     for binary in &binaries {
         for mebibytes in &arguments.mebibytes {
-            joins.push(join::measure(&bench.runner, binary, arguments.describe_case(*mebibytes), arguments.rounds).await?);
+            let case = arguments.describe_case(*mebibytes);
+            joins.push(join::measure(&bench.runner, binary, case, placement, arguments.rounds).await?);
         }
     }
     let startup = match binaries.first() {

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::Bench;
 use crate::join::Case;
-use crate::join::site::Site;
+use crate::join::site::{Placement, Site};
 use crate::stats::Spread;
 
 /// The times of whole commands, in milliseconds.
@@ -31,7 +31,9 @@ pub(crate) struct Startup {
 /// Measures each command `rounds` times, in turns. Returns `None` if no etcdctl is here.
 pub(crate) async fn measure(bench: &Bench, binary: &EtcdBinary, rounds: usize) -> Result<Option<Startup>> {
     let Some(etcdctl) = etcdctl() else { return Ok(None) };
-    let site = Site::new(binary, Case { mebibytes: 0, writes_per_second: 0, voters: 1, kept_entries: None }).await?;
+    let case = Case { mebibytes: 0, writes_per_second: 0, voters: 1, kept_entries: None };
+    let placement = Placement::default();
+    let site = Site::new(binary, case, &placement).await?;
     let files = site.cluster.client_files().context("the cluster speaks TLS")?;
     let endpoints = site.cluster.endpoints().join(",");
 

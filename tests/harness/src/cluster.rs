@@ -1,5 +1,6 @@
 //! A real etcd cluster on 127.0.0.1.
 
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -9,6 +10,7 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use crate::member::SERVE;
 use crate::{
     ClientFiles, EtcdBinary, Load, RealMember, Scratch, Tls, TlsFiles, eventually, log_tail, write_ca, write_member,
+    write_member_at,
 };
 
 /// How often a cluster is started anew if another program has taken one of the ports.
@@ -45,12 +47,17 @@ impl RealCluster {
 
     /// Starts a cluster and waits until every member serves linearizable reads.
     pub async fn with(options: ClusterOptions) -> Self {
+        Self::start_at(Ipv4Addr::LOCALHOST.into(), options).await
+    }
+
+    /// As [`RealCluster::with`], at an address of the test's own network.
+    pub async fn start_at(address: IpAddr, options: ClusterOptions) -> Self {
         for _ in 1..STARTS {
-            if let Ok(cluster) = Self::attempt(&options).await {
+            if let Ok(cluster) = Self::attempt(address, &options).await {
                 return cluster;
             }
         }
-        Self::attempt(&options).await.expect("a free port: three times in a row another program took one")
+        Self::attempt(address, &options).await.expect("a free port: three times in a row another program took one")
     }
 
     /// The client URLs of all members, including those that are down.
@@ -181,16 +188,17 @@ impl RealCluster {
         writes.buffer_unordered(64).try_collect::<()>().await.expect("the cluster takes writes");
     }
 
-    async fn attempt(options: &ClusterOptions) -> anyhow::Result<Self> {
+    async fn attempt(address: IpAddr, options: &ClusterOptions) -> anyhow::Result<Self> {
         let scratch = Scratch::new();
         let plan = |n| RealMember::plan(&format!("m{n}"), &options.binary, scratch.path(), options.tls, &options.extra);
-        let members = (1..=options.members).map(plan).collect();
+        let members = (1..=options.members).map(|number| plan(number).move_to(address)).collect();
+        let further_addresses = Some(address).filter(|address| !address.is_loopback());
         let tls = (options.tls == Tls::On).then(|| write_ca(&scratch.join("pki/etcd")));
         let mut cluster = Self { members, tls, scratch };
         let list = cluster.initial_cluster();
         for member in &mut cluster.members {
             if let (Some(tls), Some(pki)) = (&cluster.tls, &member.pki) {
-                write_member(tls, pki, &member.name);
+                write_member_at(tls, pki, &member.name, further_addresses.as_slice());
             }
             member.bootstrap(&list, "new");
             member.start();

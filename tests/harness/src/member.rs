@@ -1,7 +1,7 @@
 //! One real etcd member of a test cluster.
 
 use std::fs::{self, OpenOptions};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
@@ -63,6 +63,14 @@ impl RealMember {
         member.client_url = url(2379);
         member.metrics_url = "http://127.0.0.1:2381".to_owned();
         member
+    }
+
+    /// Gives a planned member's URLs another IPv4 address.
+    pub fn move_to(mut self, address: IpAddr) -> Self {
+        for url in [&mut self.peer_url, &mut self.client_url, &mut self.metrics_url] {
+            *url = url.replace("127.0.0.1", &address.to_string());
+        }
+        self
     }
 
     /// Sets what the member bootstraps from: `--initial-cluster` as names and peer URLs, and the state `new` or

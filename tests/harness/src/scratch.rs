@@ -53,7 +53,12 @@ done
 impl Scratch {
     /// Creates the folder and starts its watchdog.
     pub fn new() -> Self {
-        let path = TempDir::with_prefix("runner-test-").expect("a temporary folder").keep();
+        Self::new_in(&std::env::temp_dir())
+    }
+
+    /// As [`Scratch::new`], in this folder.
+    pub fn new_in(parent: &Path) -> Self {
+        let path = TempDir::with_prefix_in("runner-test-", parent).expect("a temporary folder").keep();
         let path = path.canonicalize().expect("it was just made");
         let watchdog = watch(&path).expect("sh runs");
         Self { path, watchdog }

@@ -58,7 +58,7 @@ enum Command {
     },
     /// Measure joins beside the bare floor and kubeadm's waits, and plugin calls beside exec hooks, with an optimised build.
     Bench {
-        /// Passed on to `runner-bench`, for example `--rounds 5 --megabytes 100 --json FILE`; `--help` lists them.
+        /// Passed on to `runner-bench`, for example `--rounds 5 --mebibytes 100 --json FILE`; `--help` lists them.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },

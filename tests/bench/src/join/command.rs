@@ -27,7 +27,7 @@ pub(crate) struct Details {
     findings: Vec<String>,
 }
 
-pub(super) async fn join(runner: &Path, site: &Site) -> Result<Details> {
+pub(super) async fn join(runner: &Path, site: &Site<'_>) -> Result<Details> {
     let child = build_command(runner, site).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let pid = child.id();
     let mut waiting = tokio::task::spawn_blocking(move || child.wait_with_output());
@@ -56,7 +56,7 @@ pub(super) async fn join(runner: &Path, site: &Site) -> Result<Details> {
     })
 }
 
-fn build_command(runner: &Path, site: &Site) -> Command {
+fn build_command(runner: &Path, site: &Site<'_>) -> Command {
     let newcomer = &site.newcomer;
     let mut command = Command::new(runner);
     command.args(["join", "--output", "json", "--name", &newcomer.name]);
@@ -67,7 +67,7 @@ fn build_command(runner: &Path, site: &Site) -> Command {
     command.arg("--state-dir").arg(site.cluster.scratch.join("state"));
     command.arg("--etcd").arg(&newcomer.binary.path);
     command.args(site.flags.iter().map(|flag| format!("--etcd-arg={flag}")));
-    command
+    site.host.map(|host| host.command(&command)).unwrap_or(command)
 }
 
 /// Returns `VmHWM`, or `None` once the process has released its memory.

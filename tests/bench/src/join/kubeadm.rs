@@ -2,7 +2,7 @@
 //! cmd/kubeadm/app/util/etcd/etcd.go, kubeadm 1.37.
 //!
 //! Some parts are left out, all in kubeadm's favour: finding the cluster through the API server, writing the static
-//! pod, the kubelet's reaction to it, and the image. Every poll tries at once first, then after each interval, as
+//! pod, the kubelet's reaction to it, the image, and the delay of its own calls over a link. Every poll tries at once first, then after each interval, as
 //! `wait.PollUntilContextTimeout(…, immediate)`.
 
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Does what kubeadm does: sync, list and add, start, find the id, wait for "started", promote, and wait until every
 /// endpoint answers.
-pub(super) async fn join(site: &mut Site) -> Result<()> {
+pub(super) async fn join(site: &mut Site<'_>) -> Result<()> {
     let mut endpoints = site.cluster.endpoints();
     let peer_url = site.newcomer.peer_url.clone();
 
@@ -76,7 +76,7 @@ pub(super) async fn join(site: &mut Site) -> Result<()> {
     Ok(())
 }
 
-async fn dial(site: &Site, endpoints: &[String]) -> Result<Client> {
+async fn dial(site: &Site<'_>, endpoints: &[String]) -> Result<Client> {
     timeout(CALL, site.connect(endpoints)).await.context("dialling took too long")?
 }
 

@@ -8,12 +8,13 @@ use runner_harness::EtcdBinary;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use site::Site;
+use site::{Placement, Site};
 use writer::{Writer, Writes};
 
 mod baseline;
 mod command;
 mod kubeadm;
+pub(crate) mod link;
 mod resident;
 pub(crate) mod site;
 mod writer;
@@ -63,9 +64,15 @@ pub(crate) struct Rounds {
 }
 
 /// Fills one cluster, and lets the ways take turns on it.
-pub(crate) async fn measure(runner: &Path, binary: &EtcdBinary, case: Case, count: usize) -> Result<Rounds> {
+pub(crate) async fn measure(
+    runner: &Path,
+    binary: &EtcdBinary,
+    case: Case,
+    placement: &Placement,
+    count: usize,
+) -> Result<Rounds> {
     let name = format!("etcd {}, {} MiB", binary.version, case.mebibytes);
-    let mut site = Site::new(binary, case).await?;
+    let mut site = Site::new(binary, case, placement).await?;
     let mut rounds = Vec::new();
     for number in 1..=count {
         eprintln!("bench: {name}, round {number} of {count}");
@@ -74,18 +81,18 @@ pub(crate) async fn measure(runner: &Path, binary: &EtcdBinary, case: Case, coun
     Ok(Rounds { version: binary.version.clone(), case, rounds })
 }
 
-async fn measure_round(runner: &Path, site: &mut Site) -> Result<Round> {
+async fn measure_round(runner: &Path, site: &mut Site<'_>) -> Result<Round> {
     let (bytes, stream) = time_under_load(site, async |site| baseline::drop_stream(site).await).await?;
     let ((), write) = time_under_load(site, async |site| baseline::write_file(site, bytes).await).await?;
     site.clear().await?;
-    let ((), kubeadm) = time_under_load(site, kubeadm::join).await.context("kubeadm's order")?;
+    let ((), kubeadm) = time_under_load(site, async |site| kubeadm::join(site).await).await.context("kubeadm's order")?;
     site.clear().await?;
     let (details, runner) = time_under_load(site, async |site| command::join(runner, site).await).await?;
     site.clear().await?;
     Ok(Round { stream: stream.time, write: write.time, kubeadm, runner, details })
 }
 
-async fn time_under_load<T>(site: &mut Site, work: impl AsyncFnOnce(&mut Site) -> Result<T>) -> Result<(T, Join)> {
+async fn time_under_load<T>(site: &mut Site<'_>, work: impl AsyncFnOnce(&mut Site<'_>) -> Result<T>) -> Result<(T, Join)> {
     let writer = Writer::start(site.cluster.client().await, site.case.writes_per_second);
     sleep(WARM_UP_TIME).await;
     let began = Instant::now();

@@ -1,17 +1,21 @@
 //! A filled cluster with TLS and kubeadm's flags, and the member that joins it again and again.
 
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use etcd_client::{Client, Txn, TxnOp};
 use runner_harness::{
-    ClusterOptions, EtcdBinary, RealCluster, RealMember, SOON, Tls, connect, eventually, running, write_member,
+    ClusterOptions, EtcdBinary, Host, RealCluster, RealMember, SOON, Scratch, Tls, connect, eventually, running,
+    write_member_at,
 };
 use rustix::process::Signal;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::Case;
+use super::link::{Link, NEAR_ADDRESS};
 use super::resident::Resident;
 
 /// What kubeadm's manifest sets for etcd 3.6 and 3.7, besides addresses and files.
@@ -33,22 +37,35 @@ const MAX_RESIDENT_MEBIBYTES: u64 = 4 << 10;
 /// etcd changes no member until its voters have been connected for 5 s (`HealthInterval`, server/etcdserver/server.go).
 const CONNECTION_TIME: Duration = Duration::from_secs(6);
 
-pub(crate) struct Site {
+/// What the new member does not share with the voters.
+#[derive(Default)]
+pub(crate) struct Placement {
+    pub(crate) link: Option<Link>,
+    /// A folder for its data.
+    pub(crate) disk: Option<PathBuf>,
+}
+
+pub(crate) struct Site<'a> {
     pub(crate) newcomer: RealMember,
     pub(crate) cluster: RealCluster,
     pub(super) case: Case,
     /// The flags of all members.
     pub(super) flags: Vec<String>,
+    /// The new member's host, unless it is this one.
+    pub(super) host: Option<&'a Host>,
     _resident: Vec<Resident>,
+    _disk: Option<Scratch>,
 }
 
-impl Site {
-    pub(crate) async fn new(binary: &EtcdBinary, case: Case) -> Result<Self> {
+impl<'a> Site<'a> {
+    pub(crate) async fn new(binary: &EtcdBinary, case: Case, placement: &'a Placement) -> Result<Self> {
+        let host = placement.link.as_ref().map(|link| &link.host);
         let mut flags = STATIC_POD_FLAGS.map(str::to_owned).to_vec();
         flags.push(format!("--quota-backend-bytes={}", (2 * case.mebibytes).clamp(2 << 10, 10 << 10) << 20));
         flags.extend(case.kept_entries.map(|entries| format!("--snapshot-catchup-entries={entries}")));
         let options = ClusterOptions { members: case.voters, binary: binary.clone(), tls: Tls::On, extra: flags.clone() };
-        let cluster = RealCluster::with(options).await;
+        let address = if host.is_some() { NEAR_ADDRESS } else { Ipv4Addr::LOCALHOST.into() };
+        let cluster = RealCluster::start_at(address, options).await;
         let serving_since = Instant::now();
 
         let mut resident = Vec::new();
@@ -63,11 +80,17 @@ impl Site {
         if case.voters > 1 {
             sleep(CONNECTION_TIME.saturating_sub(serving_since.elapsed())).await;
         }
-        let newcomer = RealMember::plan("new", binary, cluster.scratch.path(), Tls::On, &flags);
-        if let (Some(tls), Some(pki)) = (&cluster.tls, &newcomer.pki) {
-            write_member(tls, pki, &newcomer.name);
+        let own_address = host.map(Host::address);
+        let mut newcomer =
+            RealMember::plan("new", binary, cluster.scratch.path(), Tls::On, &flags).move_to(own_address.unwrap_or(address));
+        let disk = placement.disk.as_deref().map(Scratch::new_in);
+        if let Some(disk) = &disk {
+            newcomer.data_dir = disk.join("data");
         }
-        Ok(Self { newcomer, cluster, case, flags, _resident: resident })
+        if let (Some(tls), Some(pki)) = (&cluster.tls, &newcomer.pki) {
+            write_member_at(tls, pki, &newcomer.name, own_address.as_slice());
+        }
+        Ok(Self { newcomer, cluster, case, flags, host, _resident: resident, _disk: disk })
     }
 
     /// Takes the new member out again, with all its files.
@@ -103,7 +126,10 @@ impl Site {
         let mut list = self.cluster.initial_cluster();
         list.push((self.newcomer.name.clone(), self.newcomer.peer_url.clone()));
         self.newcomer.bootstrap(&list, "existing");
-        self.newcomer.start();
+        match self.host {
+            Some(host) => self.newcomer.start_on(host),
+            None => self.newcomer.start(),
+        }
     }
 }
 
