@@ -25,6 +25,10 @@ use super::{CONNECT_TIMEOUT, proxy};
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_tls::{Explainer, LoadedTls, pem};
 
+/// Each piece of a database fits into one such HTTP/2 frame. With the default of 16 KiB, sending takes etcd about a tenth
+/// more processor time.
+const MAX_FRAME_BYTES: u32 = 64 << 10;
+
 /// Where an endpoint is and how it is reached.
 #[derive(Clone)]
 pub(super) struct Target {
@@ -109,7 +113,7 @@ impl Target {
         let uri: Uri = format!("http://{authority}").parse().map_err(|e| bad(&e))?;
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let origin: Uri = format!("{scheme}://{authority}").parse().map_err(|e| bad(&e))?;
-        Ok(Endpoint::from(uri).origin(origin).connect_with_connector_lazy(self.clone()))
+        Ok(Endpoint::from(uri).origin(origin).max_frame_size(MAX_FRAME_BYTES).connect_with_connector_lazy(self.clone()))
     }
 
     /// Returns the reason why the last connection ended, if it is known. It stays, because several calls may share the
