@@ -329,6 +329,27 @@ fn a_copy_that_has_become_too_old_is_given_up() {
     });
 }
 
+/// At its first rate, the copy would leave the member 5,850 entries behind. It is given up only if that rate stays.
+#[test]
+fn a_copy_that_begins_slowly_is_kept_if_it_gets_faster() {
+    for (later_kilobytes, copies_used) in [(70_000, 1), (40_000, 0)] {
+        let faults = Faults::none().when(When::Call(Op::Copy, 1), Incident::CatchUpRate(40_000));
+        let builder = Simulation::builder().version("3.7.3").voters(3).write_rate(300).db_size(700_000_000);
+        let world = World::new(builder.faults(faults).seed(7)).seeded(Seed::Auto);
+        let change_rate = async {
+            while world.simulation.count(Op::Copy) == 0 {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            world.simulation.incident(Incident::CatchUpRate(later_kilobytes));
+        };
+        let (conclusion, ()) = virtually(async { tokio::join!(world.run(Operation::Join), change_rate) });
+        assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}\n{}", world.story());
+        assert_eq!(world.simulation.count(Op::Seed), copies_used, "{}", world.story());
+        assert_eq!(told(&world, "copy-given-up"), copies_used == 0, "{}", world.story());
+    }
+}
+
 /// Whatever else goes wrong, and wherever the runner dies: no member with a defective copy gets a vote.
 #[test]
 fn nobody_is_promoted_with_a_wrong_copy() {

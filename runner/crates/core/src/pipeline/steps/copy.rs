@@ -35,6 +35,9 @@ const TRIES: usize = 3;
 const COUNT_EVERY: Duration = Duration::from_secs(1);
 /// The number of entries that is enough to estimate how fast the cluster writes.
 const TELLING: u64 = 250;
+/// The rest of a copy may take this part less time than its rate so far says. To go on in vain costs the join some
+/// seconds; to give up too early stalls the cluster's clients.
+const UNCERTAINTY_DIVISOR: u64 = 3;
 /// The pause between two tries: about as long as the fastest election takes.
 const PAUSE: Duration = Duration::from_secs(1);
 /// If a copy or a backup took longer than this, the cluster may have changed, and everything is checked again.
@@ -273,8 +276,8 @@ async fn copy(
     run.unless_interrupted(copying).await
 }
 
-/// Watches the cluster's writes during a copy. Returns, with the reason, as soon as more entries are expected to be
-/// written until the member has loaded the copy than a leader keeps.
+/// Watches the cluster's writes during a copy. Returns, with the reason, as soon as it is clear that more entries will
+/// be written until the member has loaded the copy than a leader keeps.
 async fn overtaken(cluster: &dyn Cluster, source: &Source, teller: &Teller, kept: u64) -> String {
     let mut first = None;
     let mut under_way = None;
@@ -288,9 +291,10 @@ async fn overtaken(cluster: &dyn Cluster, source: &Source, teller: &Teller, kept
                 if bytes == 0 { (0, 0) } else { *under_way.get_or_insert((written, bytes)) };
             let still_written = u128::from(written.saturating_sub(written_before)) * u128::from(total.saturating_sub(bytes));
             let still_written = still_written.checked_div(u128::from(bytes.saturating_sub(bytes_before))).unwrap_or(0);
-            let at_the_end = written.saturating_add(u64::try_from(still_written).unwrap_or(u64::MAX));
-            let behind = at_the_end.saturating_add(while_loading(total, written, teller.began.elapsed()));
-            if written > TELLING && behind > kept {
+            let still_written = u64::try_from(still_written).unwrap_or(u64::MAX);
+            let loading = while_loading(total, written, teller.began.elapsed());
+            let behind = written.saturating_add(still_written).saturating_add(loading);
+            if written > TELLING && behind - still_written / UNCERTAINTY_DIVISOR > kept {
                 let came = human::bytes_of(bytes, total);
                 return format!(
                     "{written} entries were written while {came} came from {}: after loading the copy, the member would be about {behind} \
