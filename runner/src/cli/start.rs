@@ -103,6 +103,11 @@ pub(super) async fn from_data(
             Err(Failure::bad_input(format!("{path} holds {what}: {name} must not start without the rest"))
                 .hint("if a disk of this node is not mounted, mount it, and run the same command again"))
         }
+        FromData::NoData(_) if state.unfinished() => {
+            Err(Failure::bad_input(format!("there is no member's data in {path}, and the join of {name} is unfinished"))
+                .hint("if a disk of this node is not mounted, mount it first")
+                .hint("`runner resume` continues the join, `runner rollback` undoes it"))
+        }
         FromData::NoData(_) => {
             let text = format!("there is no member's data in {path}: runner cannot start a member from it");
             Err(Failure::bad_input(text)

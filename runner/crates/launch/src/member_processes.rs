@@ -29,6 +29,17 @@ impl MemberProcesses {
         blocking(move || own.find()).await
     }
 
+    /// As [`Self::all`], followed by the processes that run the program as a script.
+    pub(super) async fn find_with_scripts(&self) -> Vec<Pid> {
+        let own = self.clone();
+        blocking(move || {
+            // In this order, a script that becomes etcd meanwhile is not missed.
+            let scripts = process_table::find_scripts(&own.data_dir, &own.program);
+            [own.find(), scripts].concat()
+        })
+        .await
+    }
+
     /// Whether there is one.
     pub(super) async fn any(&self) -> bool {
         let own = self.clone();

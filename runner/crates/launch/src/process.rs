@@ -121,7 +121,7 @@ impl ProcessLauncher {
         let deadline = Instant::now() + IN_BETWEEN;
         loop {
             self.reap();
-            let found = self.processes.all().await;
+            let found = self.processes.find_with_scripts().await;
             let ours = self.child.lock().unwrap_or_else(PoisonError::into_inner).process.is_some();
             if !found.is_empty() || !ours || Instant::now() >= deadline {
                 return found;

@@ -3,7 +3,8 @@
 //! There is no file with a process id: it would be wrong after a reboot, and missing if runner was killed before it had
 //! written the file.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -53,9 +54,31 @@ pub(super) fn mark(whose: &Identity) -> String {
 /// Returns the ids of all running etcd processes that use this data directory, whoever started them. Zombies are not
 /// included, because they have no command line.
 pub(super) fn find(data_dir: &Path, program: &Path) -> Vec<Pid> {
+    list_ids().filter(|pid| uses(*pid, data_dir, program)).collect()
+}
+
+/// If the program is a script, returns the ids of the processes that run it for this data directory. It may take long
+/// before it starts etcd.
+pub(super) fn find_scripts(data_dir: &Path, program: &Path) -> Vec<Pid> {
+    let mut magic = [0; 2];
+    if File::open(program).and_then(|mut file| file.read_exact(&mut magic)).is_err() || magic != *b"#!" {
+        return Vec::new();
+    }
+    list_ids().filter(|pid| is_running_script(*pid, data_dir, program)).collect()
+}
+
+fn list_ids() -> impl Iterator<Item = Pid> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let ids = entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
-    ids.filter(|pid| uses(*pid, data_dir, program)).collect()
+    entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
+}
+
+/// The kernel puts a script's path after its interpreter and at most one argument (execve(2)). The data directory counts
+/// only as a flag: an editor of the script may have inherited `ETCD_DATA_DIR`.
+fn is_running_script(pid: Pid, data_dir: &Path, script: &Path) -> bool {
+    let proc = PathBuf::from(format!("/proc/{pid}"));
+    let arguments = arguments_of(&proc).unwrap_or_default();
+    arguments.iter().skip(1).take(2).any(|argument| Path::new(argument) == script)
+        && flags::last(&arguments, "data-dir").is_some_and(|theirs| same_dir(&proc, Path::new(theirs), data_dir))
 }
 
 /// Returns the arguments of each running process of this program, beginning with the program itself.
@@ -130,7 +153,7 @@ impl Process {
             Err(error) => return Err(cannot(error.into())),
         };
         // Checked after the pidfd is open: the id cannot be reused as long as the pidfd's process exists.
-        if !uses(pid, data_dir, program) {
+        if !is_running_script(pid, data_dir, program) && !uses(pid, data_dir, program) {
             return Ok(None);
         }
         #[expect(

@@ -30,6 +30,7 @@ mod replace;
 mod seed;
 mod settings;
 mod silent_learner;
+mod slow_script;
 mod snapshot;
 mod snapshot_space;
 mod standby;
