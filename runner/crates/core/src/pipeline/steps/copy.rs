@@ -133,6 +133,7 @@ async fn age(run: &mut Run, copied: &Copied) -> u64 {
 pub(super) async fn used(run: &mut Run, whose: Identity) -> Result<(), Failure> {
     let Some(seeder) = run.services.seeder.clone() else { return Ok(()) };
     let copied = run.seed.copy.take();
+    let is_inherited = copied.is_none();
     let added = run.journal.state().added == Some(whose.member_id);
     let from_before = |copied: &Copied| copied.members.iter().all(|member| member.id != whose.member_id);
     let mut behind = 0;
@@ -161,6 +162,13 @@ pub(super) async fn used(run: &mut Run, whose: Identity) -> Result<(), Failure> 
                 "the copy is too old and was removed: after loading it, the member would be about {behind} entries behind, and a leader \
                  keeps about {kept}; the leader sends the member all data instead"
             )
+        }
+        Ok(true) if is_inherited => {
+            // A copy that waited for etcd's start is still here, so the data that the member has is not from it.
+            if run.journal.state().seeded.is_some() {
+                run.record(Record::Unseeded)?;
+            }
+            "the copy is not used and was removed: runner ended before the member had started with it; the leader sends the member all data instead".to_owned()
         }
         Ok(true) => {
             "the copy is not used and was removed: it was not made for this member; the leader sends the member all data instead".to_owned()
