@@ -10,6 +10,7 @@ fn a_short_run_reports_its_goals() {
     let mut bench = Command::new(env!("CARGO_BIN_EXE_runner-bench"));
     bench.arg("--short").arg("--runner").arg(runner_bin());
     bench.arg("--plugins").args(["version-window", "steady-sync", "run-summary"].map(guest));
+    bench.arg("--languages").arg(guest("go-caught-up"));
     let output = bench.output().expect("it is built");
 
     let table = String::from_utf8_lossy(&output.stdout);

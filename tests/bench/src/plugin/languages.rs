@@ -16,6 +16,9 @@ use wasmtime::{Engine, Store};
 use super::{facts, micros};
 use crate::stats::Spread;
 
+/// The time that an instance without runner sees.
+const CLOCK_MS: u64 = 1_700_000_000_000;
+
 /// The figures of one plugin. Times are in microseconds.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -70,11 +73,17 @@ async fn one(name: String, component: &Path, cache: &Path, rounds: usize) -> Res
     Ok(Language { name, instance: spread(&instances)?, call: spread(&calls)?, call_by_instance })
 }
 
-/// Compiles the component, and links each of its imports to a function that fails.
+/// Compiles the component, and links each of its imports to a function that fails, but for the clock: Go reads it at
+/// its start.
 fn prepared(component: &Path) -> wasmtime::Result<InstancePre<()>> {
     let engine = Engine::default();
     let component = Component::from_file(&engine, component)?;
     let mut linker = Linker::new(&engine);
     linker.define_unknown_imports_as_traps(&component)?;
+    linker.allow_shadowing(true);
+    for (name, _) in component.component_type().imports(&engine).filter(|(name, _)| name.starts_with("runner:plugin/clock@"))
+    {
+        linker.instance(name)?.func_wrap("now-ms", |_, (): ()| Ok((CLOCK_MS,)))?;
+    }
     linker.instantiate_pre(&component)
 }
