@@ -20,8 +20,8 @@ use Works::{Both, BothGivenTime, EtcdctlOnly, Neither};
 #[derive(Clone, Copy, Debug)]
 enum Works {
     Both,
-    /// The server's part of a handshake may take longer than runner waits for a connection, so
-    /// runner's TLS settings are tried without that limit.
+    /// The server's part of a handshake may take longer than runner waits for a connection. If it
+    /// does at every try, runner's TLS settings are tried without that limit.
     BothGivenTime,
     EtcdctlOnly(&'static str),
     Neither(&'static str),
@@ -199,8 +199,7 @@ impl Site {
         loop {
             let status = Node::plan(&self.scratch, "client", &newest(), Tls::On).command("status");
             let ended = self.start(status, &format!("--kubernetes=off --output=json {line}")).finish(SOON).await;
-            let has_timed_out = [&ended.stdout, &ended.stderr].iter().any(|text| text.contains("no answer within"));
-            if !has_timed_out || tries_left == 0 {
+            if !has_timed_out(&ended) || tries_left == 0 {
                 return ended;
             }
             tries_left -= 1;
@@ -236,21 +235,21 @@ impl Site {
 
     /// Returns whether runner does what the row expects, and what it did.
     async fn try_runner(&self, line: &str, works: Works) -> (bool, String) {
-        let cause = match works {
-            Both => None,
-            EtcdctlOnly(cause) | Neither(cause) => Some(cause),
-            BothGivenTime => {
+        let ours = self.run_status(line).await;
+        let is_right = match works {
+            BothGivenTime if has_timed_out(&ours) => {
                 let handshake = self.shake_hands().await;
                 return (handshake.is_ok(), format!("{handshake:?}"));
             }
-        };
-        let ours = self.run_status(line).await;
-        let is_right = match cause {
-            None => ours.status.success() && ours.stdout.contains("\"healthyVoters\": 1"),
-            Some(cause) => matches!(ours.code(), Some(2 | 13)) && ours.stderr.contains(cause),
+            Both | BothGivenTime => ours.status.success() && ours.stdout.contains("\"healthyVoters\": 1"),
+            EtcdctlOnly(cause) | Neither(cause) => matches!(ours.code(), Some(2 | 13)) && ours.stderr.contains(cause),
         };
         (is_right, format!("{}\n{}", ours.status, ours.stderr))
     }
+}
+
+fn has_timed_out(run: &Finished) -> bool {
+    [&run.stdout, &run.stderr].iter().any(|text| text.contains("no answer within"))
 }
 
 /// Copies the fixtures, and adds the variants that editors and converters make.
