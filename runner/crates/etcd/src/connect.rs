@@ -25,8 +25,8 @@ use super::{CONNECT_TIMEOUT, proxy};
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_tls::{Explainer, LoadedTls, pem};
 
-/// Each piece of a database fits into one such HTTP/2 frame. With the default of 16 KiB, sending takes etcd about a tenth
-/// more processor time.
+/// Each piece of a database fits into one such HTTP/2 frame. With the default of 16 KiB, sending takes etcd more
+/// processor time.
 const MAX_FRAME_BYTES: u32 = 64 << 10;
 
 /// Where an endpoint is and how it is reached.

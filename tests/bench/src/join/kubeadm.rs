@@ -2,8 +2,8 @@
 //! cmd/kubeadm/app/util/etcd/etcd.go, kubeadm 1.37.
 //!
 //! Some parts are left out, all in kubeadm's favour: finding the cluster through the API server, writing the static
-//! pod, the kubelet's reaction to it, the image, and the delay of its own calls over a link. Every poll tries at once first, then after each interval, as
-//! `wait.PollUntilContextTimeout(…, immediate)`.
+//! pod, the kubelet's reaction to it, the image, and the delay of its own calls over a link. Every poll tries at once
+//! first, then after each interval, as `wait.PollUntilContextTimeout(…, immediate)`.
 
 use std::time::{Duration, Instant};
 
