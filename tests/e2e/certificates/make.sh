@@ -60,6 +60,8 @@ issue expired p256 ca "$usual" -enddate 20210101000000Z
 { cat p256.crt; openssl ecparam -name prime256v1; openssl ec -in p256.key; } > "$out/ec-parameters.pem"
 { cat p256.crt; openssl pkey -in p256.key -aes128 -passout pass:test; } > "$out/encrypted.pem"
 { cat p256.crt; openssl ec -in p256.key -aes128 -passout pass:test; } > "$out/encrypted-sec1.pem"
+printf handshake | openssl dgst -sha256 -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:digest \
+  -sign rsa8192.key -out "$out/rsa8192.signature"
 cat ca.crt ca-*.crt self-signed*.crt > "$out/bundle.pem"
 rm "$out"/ca-*.pem "$out/intermediate.pem"
 cp ca.crt "$out/ca.pem"

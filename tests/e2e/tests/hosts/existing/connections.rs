@@ -2,27 +2,21 @@
 //! real etcdctl and runner with the same arguments against a real etcd.
 
 use std::fs;
-use std::net::Ipv4Addr;
 use std::process::Command;
 
-use runner::tls::ClientTls;
 use runner_harness::{
     Family, Finished, Host, Network, Node, SOON, Scratch, Spawned, Tls, etcdctl, eventually, in_a_network_of_its_own, newest,
 };
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsConnector;
 
 use super::{fixture, write_hosts};
-use Works::{Both, BothGivenTime, EtcdctlOnly, Neither};
+use Works::{Both, EtcdctlOnly, Neither};
 
 /// Who can connect, and the cause that runner must name if it cannot.
 #[derive(Clone, Copy, Debug)]
 enum Works {
     Both,
-    /// The server's part of a handshake may take longer than runner waits for a connection. If it
-    /// does at every try, runner's TLS settings are tried without that limit.
-    BothGivenTime,
     EtcdctlOnly(&'static str),
     Neither(&'static str),
 }
@@ -32,7 +26,6 @@ const CERTIFICATES: &[(&str, Works, Works)] = &[
     ("rsa1024", EtcdctlOnly("it has an RSA key of 1024 bits"), EtcdctlOnly("an RSA key of 1024 bits")),
     ("rsa2048", Both, Both),
     ("rsa4096", Both, Both),
-    ("rsa8192", BothGivenTime, EtcdctlOnly("an RSA key of 8192 bits")),
     ("p256", Both, Both),
     ("p384", Both, Both),
     ("p521", EtcdctlOnly("it has a P-521 key"), EtcdctlOnly("its elliptic curve is not supported")),
@@ -90,6 +83,8 @@ const SERVERS: &[(&str, &str)] = &[
 /// The server's certificate, and the clients' variables and flags. Only runner gets `--insecure`.
 const SET_UPS: &[(&str, &str, Works)] = &[
     ("p256", "FILES --endpoints=127.0.0.1:2379", Both),
+    // No row serves this key: a busy etcd does not finish such a handshake in time. `runner-tls` tests its signature.
+    ("p256", "--cacert=@ca --cert=@rsa8192 --key=@rsa8192 --endpoints=127.0.0.1:2379", EtcdctlOnly("RSA key of 8192 bits")),
     ("p256", "FILES --endpoints=https://127.0.0.1:2379/", Both),
     ("p256", "FILES --endpoints=https://127.0.0.1:2379/v3", EtcdctlOnly("more than a host and a port")),
     ("p256", "FILES --endpoints=https://[::1]:2379", Both),
@@ -206,16 +201,6 @@ impl Site {
         }
     }
 
-    /// Makes a handshake with the first server, with the TLS settings that runner would use.
-    async fn shake_hands(&self) -> std::io::Result<()> {
-        let client = Some(self.scratch.join("p256"));
-        let files =
-            ClientTls { ca: Some(self.scratch.join("bundle")), cert: client.clone(), key: client, server_name: None };
-        let connector = TlsConnector::from(files.load().unwrap().config);
-        let tcp = TcpStream::connect((self.host.address(), 2379)).await?;
-        connector.connect(Ipv4Addr::LOCALHOST.into(), tcp).await.map(drop)
-    }
-
     /// Runs a row. Returns what differs from its expectation.
     async fn compare(&self, served: &str, line: &str, works: Works) -> Option<String> {
         // etcd reads its certificate for each connection.
@@ -225,26 +210,17 @@ impl Site {
         let theirs =
             format!("member list --command-timeout={limit} --dial-timeout={limit} {}", line.trim_end_matches("--insecure"));
         let theirs = self.start(Command::new(etcdctl()), &theirs);
-        let (is_ours_right, ours) = self.try_runner(line, works).await;
+        let ours = self.run_status(line).await;
         let theirs = theirs.finish(SOON).await;
 
-        let is_theirs_right = theirs.status.success() != matches!(works, Neither(_));
-        (!is_ours_right || !is_theirs_right)
-            .then(|| format!("{served}, {line}: not {works:?}\netcdctl: {}; runner: {ours}", theirs.status))
-    }
-
-    /// Returns whether runner does what the row expects, and what it did.
-    async fn try_runner(&self, line: &str, works: Works) -> (bool, String) {
-        let ours = self.run_status(line).await;
-        let is_right = match works {
-            BothGivenTime if has_timed_out(&ours) => {
-                let handshake = self.shake_hands().await;
-                return (handshake.is_ok(), format!("{handshake:?}"));
-            }
-            Both | BothGivenTime => ours.status.success() && ours.stdout.contains("\"healthyVoters\": 1"),
+        let is_ours_right = match works {
+            Both => ours.status.success() && ours.stdout.contains("\"healthyVoters\": 1"),
             EtcdctlOnly(cause) | Neither(cause) => matches!(ours.code(), Some(2 | 13)) && ours.stderr.contains(cause),
         };
-        (is_right, format!("{}\n{}", ours.status, ours.stderr))
+        let is_theirs_right = theirs.status.success() != matches!(works, Neither(_));
+        (!is_ours_right || !is_theirs_right).then(|| {
+            format!("{served}, {line}: not {works:?}\netcdctl: {}; runner: {}\n{}", theirs.status, ours.status, ours.stderr)
+        })
     }
 }
 
@@ -258,7 +234,7 @@ fn write_files(scratch: &Scratch) {
     scratch.write("served", &usual);
     let marked = fs::read_to_string(fixture("marked-as-ca")).unwrap();
     scratch.write("marked-as-ca.crt", marked.split_once("-----BEGIN PRIVATE").unwrap().0);
-    for name in CERTIFICATES.iter().map(|row| row.0).chain(["ca", "bundle"]) {
+    for name in CERTIFICATES.iter().map(|row| row.0).chain(["ca", "bundle", "rsa8192"]) {
         let text = match name {
             "mislabelled" => usual.replace("PRIVATE KEY", "RSA PRIVATE KEY"),
             "crlf" => usual.replace('\n', " \r\n"),
