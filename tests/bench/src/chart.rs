@@ -2,7 +2,7 @@
 
 use crate::join::{Join, Round, Rounds};
 
-const LABEL_WIDTH: f64 = 150.0;
+const LABEL_WIDTH: f64 = 220.0;
 const BAR_WIDTH: f64 = 230.0;
 const PANEL_WIDTH: f64 = 300.0;
 const BAR_HEIGHT: usize = 14;
@@ -38,7 +38,7 @@ pub(crate) fn draw(all: &[Rounds]) -> String {
     }
     for (row, rounds) in all.iter().enumerate() {
         let y = HEAD_HEIGHT + row * ROW_HEIGHT + BAR_HEIGHT + 4;
-        lines.push(format!(r#"<text x="4" y="{y}">etcd {}, {} MiB</text>"#, rounds.version, rounds.case.mebibytes));
+        lines.push(format!(r#"<text x="4" y="{y}">{}</text>"#, rounds.describe()));
     }
     lines.extend(draw_panel(all, LABEL_WIDTH, "whole join, s", 1, |join| join.time / 1000.0));
     lines.extend(draw_panel(all, LABEL_WIDTH + PANEL_WIDTH, "p99 of clients' writes, ms", 0, |join| join.writes.p99));

@@ -17,9 +17,12 @@ impl Rounds {
         Spread::of(self.rounds.iter().map(figure)).expect("there is at least one round")
     }
 
+    pub(crate) fn describe(&self) -> String {
+        format!("etcd {}, {} MiB, {}", self.version, self.case.mebibytes, self.launcher)
+    }
+
     fn find_copy_time(&self) -> Option<Spread> {
-        let copying = self.rounds.iter().filter(|round| round.details.has_used_copy);
-        Spread::of(copying.filter_map(|round| round.details.steps.get("copy").copied()))
+        Spread::of(self.rounds.iter().filter_map(|round| round.details.copy_time))
     }
 
     fn count_copies(&self) -> usize {
@@ -33,6 +36,7 @@ impl Rounds {
             self.version.clone(),
             self.case.mebibytes.to_string(),
             self.case.writes_per_second.to_string(),
+            self.launcher.to_string(),
             seconds(self.find_spread(|round| round.kubeadm.time)),
             seconds(self.find_spread(|round| round.runner.time)),
             format!("{} of {}", self.count_copies(), self.rounds.len()),
@@ -46,7 +50,7 @@ impl Rounds {
     }
 
     fn list_goals(&self) -> Vec<Goal> {
-        let place = format!("etcd {}, {} MiB", self.version, self.case.mebibytes);
+        let place = self.describe();
         let limit = |what: &str, measured: f64, bound: f64| Goal::limit(&format!("{place}: {what}"), measured, bound);
         let kubeadm = self.find_spread(|round| round.kubeadm.time).median;
         let runner = self.find_spread(|round| round.runner.time).median;
@@ -73,20 +77,20 @@ impl Rounds {
 
 /// Returns the lines of a Markdown table, with medians.
 pub(crate) fn format_table(all: &[Rounds]) -> Vec<String> {
-    let head = "| etcd | MiB | writes/s | kubeadm, s | runner, s | copied | copy, s | stream, s | write, s | p99 kubeadm, ms | p99 runner, ms |";
+    let head = "| etcd | MiB | writes/s | launcher | kubeadm, s | runner, s | copied | copy, s | stream, s | write, s | p99 kubeadm, ms | p99 runner, ms |";
     let rule = format!("{}|", "| --- ".repeat(head.matches('|').count() - 1));
     [head.to_owned(), rule].into_iter().chain(all.iter().map(Rounds::format_row)).collect()
 }
 
 pub(crate) fn list_goals(all: &[Rounds]) -> Vec<Goal> {
-    let pairs = all.iter().zip(all.iter().skip(1));
-    let pairs = pairs.filter(|(small, large)| small.version == large.version && small.case.mebibytes < large.case.mebibytes);
+    let pairs = all.iter().filter_map(|small| {
+        let alike = all.iter().filter(|other| other.version == small.version && other.launcher == small.launcher);
+        let larger = alike.filter(|other| other.case.mebibytes > small.case.mebibytes);
+        Some((small, larger.min_by_key(|other| other.case.mebibytes)?))
+    });
     let growth = pairs.map(|(small, large)| {
         let time = |rounds: &Rounds| rounds.find_spread(|round| round.runner.time).median;
-        let what = format!(
-            "etcd {}: the time for {} MiB by that for {}",
-            large.version, large.case.mebibytes, small.case.mebibytes
-        );
+        let what = format!("{}: the time by that for {} MiB", large.describe(), small.case.mebibytes);
         Goal::limit(&what, time(large) / time(small), large.case.mebibytes as f64 / small.case.mebibytes as f64)
     });
     all.iter().flat_map(Rounds::list_goals).chain(growth).collect()

@@ -12,6 +12,7 @@ use runner_harness::{EtcdBinary, Scratch, etcd_versions};
 
 use goals::Goal;
 use join::Case;
+use join::launcher::Launcher;
 use join::link::Link;
 use join::site::Placement;
 use machine::Machine;
@@ -84,6 +85,9 @@ struct Arguments {
     /// The members' --snapshot-catchup-entries [default: etcd's]
     #[arg(long, value_name = "N")]
     catchup_entries: Option<u64>,
+    /// What starts the new member; may be given several times. The kubelet and systemd are the tests' stand-ins
+    #[arg(long, value_enum, default_values_t = [Launcher::Process], conflicts_with_all = ["watcher", "rolling", "link"])]
+    launcher: Vec<Launcher>,
     /// Put the new member behind a link of 1 Gbit/s with a round trip of 2 ms; as root
     #[arg(long, conflicts_with_all = ["watcher", "rolling"])]
     link: bool,
@@ -160,7 +164,8 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
     for binary in &binaries {
         for mebibytes in &arguments.mebibytes {
             let case = arguments.describe_case(*mebibytes);
-            joins.push(join::measure(&bench.runner, binary, case, placement, arguments.rounds).await?);
+            joins
+                .extend(join::measure(&bench.runner, binary, case, placement, &arguments.launcher, arguments.rounds).await?);
         }
     }
     let startup = match binaries.first() {

@@ -11,9 +11,13 @@ fn a_short_run_reports_its_goals() {
     bench.arg("--short").arg("--runner").arg(runner_bin());
     bench.arg("--plugins").args(["version-window", "steady-sync", "run-summary"].map(guest));
     bench.arg("--languages").arg(guest("go-caught-up"));
+    let launchers = ["process", "static-pod", "systemd"];
+    bench.args(launchers.map(|launcher| format!("--launcher={launcher}")));
     let output = bench.output().expect("it is built");
 
     let table = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{table}\n{}", String::from_utf8_lossy(&output.stderr));
-    assert!(table.contains("resident memory at most"), "{table}");
+    for launcher in launchers {
+        assert!(table.contains(&format!("{launcher}: resident memory at most")), "{table}");
+    }
 }

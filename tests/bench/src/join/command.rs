@@ -20,8 +20,11 @@ const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct Details {
     /// Whether the member began with a copy, and the leader did not have to send its database.
     pub(crate) has_used_copy: bool,
+    /// The time of the step `copy` in milliseconds. One that was given up counts with the time that its rest would have
+    /// taken at the same rate: the slow copies must not drop out of the median.
+    pub(crate) copy_time: Option<f64>,
     /// The time of each step in milliseconds.
-    pub(crate) steps: BTreeMap<String, f64>,
+    steps: BTreeMap<String, f64>,
     pub(crate) peak_resident_mib: f64,
     /// The findings, which say why there was no copy.
     findings: Vec<String>,
@@ -48,7 +51,9 @@ pub(super) async fn join(runner: &Path, site: &Site<'_>) -> Result<Details> {
     let page = runner_harness::metrics(&site.newcomer.metrics_url).await?;
     let has_received_snapshot = page.contains("\netcd_network_snapshot_receive_success");
     let is_copy_lost = select("finding").any(|event| event["code"] == "copy-given-up" || event["code"] == "copy-unused");
+    let time_left = select("copy-progress").next_back().and_then(|event| event["etaMs"].as_f64()).unwrap_or(0.0);
     Ok(Details {
+        copy_time: steps.get("copy").map(|time| time + time_left),
         has_used_copy: steps.contains_key("copy") && !is_copy_lost && !has_received_snapshot,
         findings: select("finding").filter_map(|event| event["message"].as_str().map(str::to_owned)).collect(),
         steps,
@@ -67,6 +72,9 @@ fn build_command(runner: &Path, site: &Site<'_>) -> Command {
     command.arg("--state-dir").arg(site.cluster.scratch.join("state"));
     command.arg("--etcd").arg(&newcomer.binary.path);
     command.args(site.flags.iter().map(|flag| format!("--etcd-arg={flag}")));
+    if let Some(supervisor) = &site.supervisor {
+        supervisor.serve(&mut command, newcomer);
+    }
     site.host.map(|host| host.command(&command)).unwrap_or(command)
 }
 

@@ -8,12 +8,14 @@ use runner_harness::EtcdBinary;
 use serde::Serialize;
 use tokio::time::sleep;
 
+use launcher::Launcher;
 use site::{Placement, Site};
 use writer::{Writer, Writes};
 
 mod baseline;
 mod command;
 mod kubeadm;
+pub(crate) mod launcher;
 pub(crate) mod link;
 mod resident;
 pub(crate) mod site;
@@ -54,12 +56,13 @@ pub(crate) struct Round {
     pub(crate) details: command::Details,
 }
 
-/// All rounds of a case on one etcd.
+/// All rounds of a case on one etcd, with one launcher. The launchers of a case share the figures of the other ways.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Rounds {
     pub(crate) version: String,
     pub(crate) case: Case,
+    pub(crate) launcher: Launcher,
     pub(crate) rounds: Vec<Round>,
 }
 
@@ -69,27 +72,34 @@ pub(crate) async fn measure(
     binary: &EtcdBinary,
     case: Case,
     placement: &Placement,
+    launchers: &[Launcher],
     count: usize,
-) -> Result<Rounds> {
+) -> Result<Vec<Rounds>> {
     let name = format!("etcd {}, {} MiB", binary.version, case.mebibytes);
     let mut site = Site::new(binary, case, placement).await?;
-    let mut rounds = Vec::new();
+    let begin = |&launcher| Rounds { version: binary.version.clone(), case, launcher, rounds: Vec::new() };
+    let mut all: Vec<_> = launchers.iter().map(begin).collect();
     for number in 1..=count {
         eprintln!("bench: {name}, round {number} of {count}");
-        rounds.push(measure_round(runner, &mut site).await.with_context(|| name.clone())?);
+        add_round(runner, &mut site, &mut all).await.with_context(|| name.clone())?;
     }
-    Ok(Rounds { version: binary.version.clone(), case, rounds })
+    Ok(all)
 }
 
-async fn measure_round(runner: &Path, site: &mut Site<'_>) -> Result<Round> {
+async fn add_round(runner: &Path, site: &mut Site<'_>, all: &mut [Rounds]) -> Result<()> {
     let (bytes, stream) = time_under_load(site, async |site| baseline::drop_stream(site).await).await?;
     let ((), write) = time_under_load(site, async |site| baseline::write_file(site, bytes).await).await?;
     site.clear().await?;
     let ((), kubeadm) = time_under_load(site, async |site| kubeadm::join(site).await).await.context("kubeadm's order")?;
     site.clear().await?;
-    let (details, runner) = time_under_load(site, async |site| command::join(runner, site).await).await?;
-    site.clear().await?;
-    Ok(Round { stream: stream.time, write: write.time, kubeadm, runner, details })
+    for Rounds { launcher, rounds, .. } in all {
+        site.prepare(*launcher);
+        let joined = time_under_load(site, async |site| command::join(runner, site).await).await;
+        let (details, runner) = joined.with_context(|| format!("--launcher {launcher}"))?;
+        site.clear().await?;
+        rounds.push(Round { stream: stream.time, write: write.time, kubeadm: kubeadm.clone(), runner, details });
+    }
+    Ok(())
 }
 
 async fn time_under_load<T>(site: &mut Site<'_>, work: impl AsyncFnOnce(&mut Site<'_>) -> Result<T>) -> Result<(T, Join)> {

@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::Case;
+use super::launcher::{Launcher, Supervisor};
 use super::link::{Link, NEAR_ADDRESS};
 use super::resident::Resident;
 
@@ -37,6 +38,8 @@ const MAX_RESIDENT_MEBIBYTES: u64 = 4 << 10;
 /// etcd changes no member until its voters have been connected for 5 s (`HealthInterval`, server/etcdserver/server.go).
 const CONNECTION_TIME: Duration = Duration::from_secs(6);
 
+const SUPERVISOR_FOLDER: &str = "supervisor";
+
 /// What the new member does not share with the voters.
 #[derive(Default)]
 pub(crate) struct Placement {
@@ -53,6 +56,7 @@ pub(crate) struct Site<'a> {
     pub(super) flags: Vec<String>,
     /// The new member's host, unless it is this one.
     pub(super) host: Option<&'a Host>,
+    pub(super) supervisor: Option<Supervisor>,
     _resident: Vec<Resident>,
     _disk: Option<Scratch>,
 }
@@ -90,7 +94,12 @@ impl<'a> Site<'a> {
         if let (Some(tls), Some(pki)) = (&cluster.tls, &newcomer.pki) {
             write_member_at(tls, pki, &newcomer.name, own_address.as_slice());
         }
-        Ok(Self { newcomer, cluster, case, flags, host, _resident: resident, _disk: disk })
+        Ok(Self { newcomer, cluster, case, flags, host, supervisor: None, _resident: resident, _disk: disk })
+    }
+
+    /// Prepares the new member's node for this launcher, until the next [`Site::clear`].
+    pub(super) fn prepare(&mut self, launcher: Launcher) {
+        self.supervisor = Supervisor::start(launcher, &self.cluster.scratch.join(SUPERVISOR_FOLDER), &self.newcomer);
     }
 
     /// Takes the new member out again, with all its files.
@@ -104,11 +113,15 @@ impl<'a> Site<'a> {
             }
         };
         eventually("the removal", SOON, remove).await;
+        if let Some(supervisor) = self.supervisor.take() {
+            supervisor.stop();
+        }
         self.newcomer.kill();
         // A member that runner has started may have ended by itself.
         let _ = running::end(&self.newcomer.data_dir, Signal::KILL).await;
         let state_dir = self.cluster.scratch.join("state");
-        for folder in [&self.newcomer.data_dir, &state_dir].into_iter().filter(|folder| folder.exists()) {
+        let supervisor_dir = self.cluster.scratch.join(SUPERVISOR_FOLDER);
+        for folder in [&self.newcomer.data_dir, &state_dir, &supervisor_dir].into_iter().filter(|folder| folder.exists()) {
             std::fs::remove_dir_all(folder)?;
         }
         // The kernel would go on writing during the next measurement.
