@@ -7,6 +7,10 @@ use crate::pipeline::run::Run;
 /// How many applied entries a leader keeps by default (`DefaultSnapshotCatchUpEntries`, server/etcdserver/server.go).
 const DEFAULT_KEPT_ENTRIES: u64 = 5_000;
 
+/// The most entries that runner advises the voters to keep, because each takes memory on all of them at once. Up to 3.5, etcd
+/// kept that many between two snapshots by default (`DefaultSnapshotCount`).
+const MAX_ADVISED_ENTRIES: u64 = 100_000;
+
 /// The rate of a copy in bytes per second before any data has arrived. It is high on purpose: a copy that turns out to be too
 /// slow is given up within seconds, but one that is never begun cannot turn out to be fast enough.
 const HOPED_COPY_RATE: u64 = 500_000_000;
@@ -42,6 +46,11 @@ pub(in crate::pipeline) fn while_loading(bytes: u64, written: u64, counted: Dura
 /// Names the setting with which a member that is this many entries behind could use its copy, with as much again to spare.
 pub(in crate::pipeline) fn suggest_kept_entries(behind: u64) -> String {
     let entries = behind.saturating_mul(2).div_ceil(DEFAULT_KEPT_ENTRIES).saturating_mul(DEFAULT_KEPT_ENTRIES);
+    if entries > MAX_ADVISED_ENTRIES {
+        return format!(
+            "the voters would need to keep {entries} entries, which could exhaust their memory: a copy needs fewer writes or a higher rate"
+        );
+    }
     format!("the voters would need --snapshot-catchup-entries={entries}")
 }
 
@@ -53,5 +62,14 @@ mod tests {
     fn a_member_falls_behind_while_it_loads() {
         assert_eq!(while_loading(3_500_000_000, 300, Duration::from_secs(3)), 1_000);
         assert_eq!((while_loading(1, 0, Duration::ZERO), while_loading(0, 9, Duration::ZERO)), (0, 0));
+    }
+
+    #[test]
+    fn no_flag_is_offered_that_could_exhaust_the_voters_memory() {
+        assert!(suggest_kept_entries(50_000).ends_with("--snapshot-catchup-entries=100000"));
+        for behind in [50_001, u64::MAX] {
+            let text = suggest_kept_entries(behind);
+            assert!(text.contains("memory") && !text.contains("--"), "{text}");
+        }
     }
 }
