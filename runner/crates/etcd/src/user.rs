@@ -125,7 +125,10 @@ impl EtcdCluster {
                 return Ok(());
             }
             Ok(Err(error)) => error::classify(error, &connection.target, endpoint),
-            Err(_) => ClusterError::new(Reason::DeadlineExceeded, "the member does not check the password", endpoint),
+            Err(_) => {
+                let message = format!("cannot log in: no answer within {}", humantime::format_duration(READ_TIMEOUT));
+                ClusterError::new(Reason::DeadlineExceeded, message, endpoint)
+            }
         };
         if failure.message == NOT_ENABLED {
             user.token.set(None);
