@@ -32,7 +32,7 @@ pub use request::Request;
 pub use running::running_on;
 pub use scratch::Scratch;
 pub use spawn::{Finished, Spawned, spawn_runner, trust_no_ca};
-pub use stage::{SOON, Stage, assert_serves, processes_of};
+pub use stage::{CHEAP_LOGIN_FLAG, SOON, Stage, assert_serves, processes_of};
 pub use systemd::Systemd;
 pub use tls::{ClientFiles, Tls, TlsFiles, write_ca, write_member, write_member_at, write_node};
 pub use wait::eventually;

@@ -13,6 +13,9 @@ use crate::{ClusterOptions, EtcdBinary, Finished, Node, RealCluster, Scratch, Sp
 /// takes a fraction of it, even on a busy machine.
 pub const SOON: Duration = Duration::from_secs(120);
 
+/// Makes etcd check a password at once. At the default cost, a busy machine does not finish a login within runner's limit.
+pub const CHEAP_LOGIN_FLAG: &str = "--bcrypt-cost=4";
+
 /// A cluster, and a node that has the cluster's CA but has not joined. Its methods panic if an expectation is not met.
 pub struct Stage {
     /// The node that is going to join, named `new`.
@@ -26,6 +29,12 @@ impl Stage {
     /// [`assert_joined`](Self::assert_joined) reads.
     pub async fn set(members: usize, binary: &EtcdBinary, tls: Tls) -> Self {
         Self::with(ClusterOptions { members, binary: binary.clone(), tls, extra: Vec::new() }).await
+    }
+
+    /// As [`set`](Self::set), for one member without TLS that runner is to log in to.
+    pub async fn set_for_logins(binary: &EtcdBinary) -> Self {
+        let extra = vec![CHEAP_LOGIN_FLAG.to_owned()];
+        Self::with(ClusterOptions { members: 1, binary: binary.clone(), tls: Tls::Off, extra }).await
     }
 
     /// As [`set`](Self::set), for a cluster with other options.

@@ -1,6 +1,6 @@
 //! Commands without connection flags, on a node that runner has set up.
 
-use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, newest, running};
+use runner_harness::{CHEAP_LOGIN_FLAG, Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, newest, running};
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -101,14 +101,19 @@ async fn later_members_are_found_without_client_urls_in_the_database() {
 async fn a_repeated_init_stores_the_user() {
     let scratch = Scratch::new();
     let node = Node::plan(&scratch, "first", &newest(), Tls::Off);
-    Spawned::start(node.init()).finish(SOON).await.expect_code(0);
+    let build_init = || {
+        let mut init = node.init();
+        init.arg(format!("--etcd-arg={CHEAP_LOGIN_FLAG}"));
+        init
+    };
+    Spawned::start(build_init()).finish(SOON).await.expect_code(0);
     let mut client = node.client().await;
     client.user_add("root", "secret", None).await.unwrap();
     client.user_grant_role("root", "root").await.unwrap();
     client.auth_enable().await.unwrap();
     run_on(&node, "status", &[]).await.expect_code(13);
 
-    let mut init = node.init();
+    let mut init = build_init();
     init.args(["--user=root", "--password-file"]).arg(scratch.write("password", "secret"));
     Spawned::start(init).finish(SOON).await.expect_code(0);
     assert_eq!(count_members(&node).await, 1);

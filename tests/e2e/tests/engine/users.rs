@@ -6,7 +6,7 @@ use etcd_client::Client;
 use futures::poll;
 use runner::cluster::etcd::EtcdCluster;
 use runner::cluster::{Cluster, Reason};
-use runner_harness::{Finished, SOON, Spawned, Stage, Tls, every_minor, newest};
+use runner_harness::{CHEAP_LOGIN_FLAG, Finished, SOON, Spawned, Stage, every_minor, newest};
 use serde_json::Value;
 
 /// The password of etcd's `root`. Must not be found anywhere else.
@@ -21,6 +21,8 @@ async fn ask_for_passwords(client: &Client) {
 
 async fn joined(stage: &Stage, password: Option<&str>) -> Finished {
     let mut command = stage.node.join_for_people(&stage.cluster.endpoints());
+    // Up to 3.4, each member hashes the password itself.
+    command.arg(format!("--etcd-arg={CHEAP_LOGIN_FLAG}"));
     if let Some(password) = password {
         command.args(["--user", "root"]).env("ETCDCTL_PASSWORD", password);
     }
@@ -30,7 +32,7 @@ async fn joined(stage: &Stage, password: Option<&str>) -> Finished {
 #[tokio::test]
 async fn a_cluster_that_asks_for_a_password() {
     for etcd in every_minor() {
-        let stage = Stage::set(1, &etcd, Tls::Off).await;
+        let stage = Stage::set_for_logins(&etcd).await;
         ask_for_passwords(&stage.cluster.client().await).await;
         let nobody = joined(&stage, None).await;
         assert!(nobody.code() != Some(0) && nobody.stderr.contains("--user"), "etcd {}: {}", etcd.version, nobody.stderr);
@@ -57,7 +59,7 @@ async fn a_cluster_that_asks_for_a_password() {
 /// ever.
 #[tokio::test]
 async fn a_login_that_does_not_go_on_holds_up_nobody_for_ever() {
-    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let stage = Stage::set_for_logins(&newest()).await;
     ask_for_passwords(&stage.cluster.client().await).await;
     let cluster = EtcdCluster::new(None).expect("no files").with_user("root", PASSWORD);
     let endpoint = &stage.cluster.endpoints()[0];

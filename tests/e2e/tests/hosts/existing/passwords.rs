@@ -1,12 +1,12 @@
 //! Password files as editors save them, and files that are none.
 
-use runner_harness::{Stage, Tls, newest};
+use runner_harness::{Stage, newest};
 
 use super::expect;
 
 /// Runs `runner status` with this password file, where the password is `example`.
 async fn expect_status(files: &[(&[u8], i32, &str)]) {
-    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let stage = Stage::set_for_logins(&newest()).await;
     let mut auth = stage.cluster.client().await.auth_client();
     auth.user_add("root", "example", None).await.unwrap();
     auth.user_grant_role("root", "root").await.unwrap();
