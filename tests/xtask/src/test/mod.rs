@@ -17,8 +17,9 @@ use crate::{bindings, context::Context, go_tests, guests, node, process, say, se
 /// tests of `engine` take 344 s with two at once and 133 s with eight.
 const THREADS: usize = 8;
 
-/// The same number for each of several programs that run in parallel.
-const SIDE_BY_SIDE: usize = 5;
+/// The same number for each of several programs that run in parallel. With more, an etcd on two cores gets too little
+/// time to answer within runner's limits.
+const SIDE_BY_SIDE: usize = 3;
 
 /// cargo's arguments for the doctests. It would build the generator of gRPC code as a library of its
 /// own, which changes how syn is compiled, and so builds nearly every dependency again.
