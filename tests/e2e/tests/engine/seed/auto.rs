@@ -60,7 +60,11 @@ async fn it_does_not_where_the_copy_would_be_too_old() {
     load.stop().await.expect_no_failure();
     let (copies, told) = choice(&joined);
     assert!(!copies && !copied(&joined), "{told}");
-    assert!(told.contains("MiB would take at least ") && told.contains("keeps 5000; the voters would need "), "{told}");
+    assert!(
+        told.contains("MiB would take at least ")
+            && told.contains("keeps 5000; the voters would need --snapshot-catchup-entries="),
+        "{told}"
+    );
     stage.assert_joined().await;
 }
 

@@ -84,7 +84,11 @@ const SERVERS: &[(&str, &str)] = &[
 const SET_UPS: &[(&str, &str, Works)] = &[
     ("p256", "FILES --endpoints=127.0.0.1:2379", Both),
     // No row serves this key: a busy etcd does not finish such a handshake in time. `runner-tls` tests its signature.
-    ("p256", "--cacert=@ca --cert=@rsa8192 --key=@rsa8192 --endpoints=127.0.0.1:2379", EtcdctlOnly("RSA key of 8192 bits")),
+    (
+        "p256",
+        "--cacert=@ca --cert=@rsa8192 --key=@rsa8192 --endpoints=127.0.0.1:2379",
+        EtcdctlOnly("an RSA key of 8192 bits"),
+    ),
     ("p256", "FILES --endpoints=https://127.0.0.1:2379/", Both),
     ("p256", "FILES --endpoints=https://127.0.0.1:2379/v3", EtcdctlOnly("more than a host and a port")),
     ("p256", "FILES --endpoints=https://[::1]:2379", Both),
@@ -194,7 +198,8 @@ impl Site {
         loop {
             let status = Node::plan(&self.scratch, "client", &newest(), Tls::On).command("status");
             let ended = self.start(status, &format!("--kubernetes=off --output=json {line}")).finish(SOON).await;
-            if !has_timed_out(&ended) || tries_left == 0 {
+            let has_timed_out = [&ended.stdout, &ended.stderr].iter().any(|text| text.contains("no answer within"));
+            if !has_timed_out || tries_left == 0 {
                 return ended;
             }
             tries_left -= 1;
@@ -222,10 +227,6 @@ impl Site {
             format!("{served}, {line}: not {works:?}\netcdctl: {}; runner: {}\n{}", theirs.status, ours.status, ours.stderr)
         })
     }
-}
-
-fn has_timed_out(run: &Finished) -> bool {
-    [&run.stdout, &run.stderr].iter().any(|text| text.contains("no answer within"))
 }
 
 /// Copies the fixtures, and adds the variants that editors and converters make.
