@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
 
-use super::{Connection, EtcdCluster, READ_TIMEOUT, error};
+use super::{Connection, EtcdCluster, READ_TIMEOUT, error, late};
 use runner_core::cluster::{ClusterError, Reason, Result};
 
 /// etcd's answer if it asks nobody for a password (api/v3rpc/rpctypes/error.go). etcdctl then goes on without a user, too.
@@ -125,10 +125,7 @@ impl EtcdCluster {
                 return Ok(());
             }
             Ok(Err(error)) => error::classify(error, &connection.target, endpoint),
-            Err(_) => {
-                let message = format!("cannot log in: no answer within {}", humantime::format_duration(READ_TIMEOUT));
-                ClusterError::new(Reason::DeadlineExceeded, message, endpoint)
-            }
+            Err(_) => late(READ_TIMEOUT, endpoint),
         };
         if failure.message == NOT_ENABLED {
             user.token.set(None);
