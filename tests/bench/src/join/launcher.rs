@@ -59,10 +59,13 @@ impl Supervisor {
         }
     }
 
-    /// Ends the member for good.
+    /// Ends the member for good. Panics if runner has not used the stand-in: the figures would be of another launcher.
     pub(super) fn stop(self) {
         match self {
-            Self::Kubelet { kubelet, .. } => drop(kubelet),
+            Self::Kubelet { kubelet, .. } => {
+                assert!(kubelet.manifests.join("etcd.yaml").is_file(), "runner has written no static pod");
+                drop(kubelet);
+            }
             Self::Systemd(systemd) => drop(systemd.systemctl(&["stop", "etcd.service"])),
         }
     }
