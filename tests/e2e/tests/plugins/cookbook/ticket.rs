@@ -34,6 +34,9 @@ async fn a_learner_waits_for_its_ticket_and_is_undone_or_promoted() {
     assert_eq!(asked[0].target, "/api/changes/CHG0012345");
     assert_eq!(asked[0].header("authorization"), format!("Bearer {TOKEN}"));
 
+    tickets.reply(describe_ticket("rejected"));
+    expect_refusal(run(&stage, &policy, &JOIN).await, "rejected-ticket");
+
     tickets.reply(describe_ticket("open"));
     let mut join = start(&stage, &policy, &JOIN);
     wait_for_verdict(&mut join, "the ticket is not approved yet").await;
