@@ -30,16 +30,14 @@ fn the_cel_rules_are_accepted_by_their_plugin() {
 }
 
 #[test]
-fn the_check_in_javascript_refuses_a_cluster_without_a_reserve() {
+fn the_check_in_javascript_passes_its_scenarios() {
+    let read = |language| read_blocks("plugins/writing.md", "Add a check", language).remove(0);
     let place = Place::new();
-    place.new_project("reserve", "js", &["health-check"]);
-    let source = read_blocks("plugins/writing.md", "Add a check", "js").remove(0);
-    fs::write(place.path("reserve/src/health-check.js"), source).unwrap();
-    let scenarios = "name: three\nexpect: {findings: []}\n---\n\
-                     name: two\ncluster: 3.6.1 x 2\nexpect: {findings: [{severity: error, code: no-reserve}]}\n";
-    fs::write(place.path("reserve/scenarios/health-check.yaml"), scenarios).unwrap();
+    place.new_project("size", "js", &["health-check"]);
+    fs::write(place.path("size/src/health-check.js"), read("js")).unwrap();
+    fs::write(place.path("size/scenarios/health-check.yaml"), read("yaml")).unwrap();
 
-    assert!(done(&place.runner(&["test", "reserve"])).contains("2 passed, 0 failed"));
+    assert!(done(&place.runner(&["test", "size"])).contains("3 passed, 0 failed"));
 }
 
 #[test]
