@@ -1,9 +1,12 @@
 //! Tests of joins on real nodes that succeed, beside joins by kubeadm itself.
 
-use runner_harness::{Finished, guest};
+use runner_harness::{Finished, SOON, eventually, guest};
+use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::{NEWEST, begun};
+
+const INITIAL_CHECK: &str = "starting initial corruption check";
 
 /// Returns a run's findings about other nodes that are not Ready: the severity and the message of each.
 fn not_ready(run: &Finished) -> Vec<(String, String)> {
@@ -43,6 +46,30 @@ async fn runner_and_kubeadm_join_nodes_of_one_cluster() {
     }
     let status = plane.nodes[1].runner(&["status"]).await.expect_code(0);
     assert!(!status.stderr.contains("unfinished"), "{}", status.stderr);
+}
+
+/// runner's lease on a file of the data directory holds up an etcd in a container, too.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_large_copy_is_not_checked_until_the_second_start() {
+    let plane = begun(NEWEST, 2).await;
+    let mut client = plane.nodes[0].etcd().await.unwrap();
+    for number in 0..700 {
+        client.put(format!("fill/{number}"), vec![b'x'; 1 << 20], None).await.unwrap();
+    }
+
+    let run = plane.runner_join(1, &["--output", "json"]).await;
+    assert!(copied(&run), "{}", run.stdout);
+    plane.assert_voters(&[0, 1]).await;
+    let node = &plane.nodes[1];
+    let log = node.read_etcd_logs();
+    assert!(log.contains("restarting local member") && !log.contains(INITIAL_CHECK), "{log}");
+
+    node.signal("etcd", Signal::KILL);
+    let find_check =
+        async || node.read_etcd_logs().contains("initial corruption checking passed").then_some(()).ok_or("not yet");
+    eventually("the check at the second start", SOON, find_check).await;
+    assert!(node.read_etcd_logs().contains(INITIAL_CHECK));
 }
 
 /// The same node can be joined by kubeadm and by runner, three times each, with a reset in between. With a network

@@ -156,16 +156,31 @@ impl RealNode {
         fs::read_to_string(self.path(path)).unwrap_or_else(|e| panic!("{path} of {}: {e}", self.name))
     }
 
+    /// Returns all that the node's kubelets have logged.
+    pub fn read_kubelet_log(&self) -> String {
+        fs::read_to_string(self.folder.join("kubelet.log")).expect("a kubelet has run")
+    }
+
+    /// Returns what etcd's containers have logged, as far as the kubelet has kept it.
+    pub fn read_etcd_logs(&self) -> String {
+        let logs =
+            self.list_container_logs().filter(|log| log.parent().is_some_and(|container| container.ends_with("etcd")));
+        logs.filter_map(|log| fs::read_to_string(log).ok()).collect()
+    }
+
+    fn list_container_logs(&self) -> impl Iterator<Item = PathBuf> {
+        let below = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        below(self.path("/var/log/pods")).flat_map(below).flat_map(below)
+    }
+
     /// The last lines of the logs of all containers, for a test that fails.
     pub(super) fn last_words(&self) -> String {
-        let below = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-        let logs = below(self.path("/var/log/pods")).flat_map(below).flat_map(below);
         let tail = |log: PathBuf| {
             let text = fs::read_to_string(&log).unwrap_or_default();
             let lines: Vec<&str> = text.lines().collect();
             format!("{}\n{}\n", log.display(), lines[lines.len().saturating_sub(10)..].join("\n"))
         };
-        logs.map(tail).collect()
+        self.list_container_logs().map(tail).collect()
     }
 
     /// Writes a file on the node, and creates its folders if they are missing.
