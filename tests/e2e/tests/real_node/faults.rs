@@ -8,9 +8,6 @@ use serde_json::Value;
 
 use crate::{NEWEST, begun};
 
-/// The kubelet logs this when it delays a start by 10 s or more (`doBackOff`, pkg/kubelet/kuberuntime/kuberuntime_manager.go).
-const ETCD_BACK_OFF: &str = "restarting failed container=etcd ";
-
 /// Starts `runner kubeadm-join` on the second node, with its events on standard output.
 fn joining(plane: &ControlPlane) -> Spawned {
     joining_with(plane, &[])
@@ -57,7 +54,6 @@ async fn a_silent_member_is_restarted() {
     plane.nodes[1].runner(&["rollback"]).await.expect_code(0);
     // Four of six members were silent, so the chance that none of eight is silent is about 1 in 7,000.
     for _ in 0..8 {
-        let logged_bytes = plane.nodes[1].read_kubelet_log().len();
         let mut run = joining_with(&plane, &["--seed=never"]);
         run.event("step-started", "start-member", SOON).await;
         let (run, ()) = tokio::join!(run.finish(SOON), other_tries_to_join(&plane));
@@ -66,8 +62,7 @@ async fn a_silent_member_is_restarted() {
         let restart = |event: &Value| event["reason"].as_str().is_some_and(|reason| reason.contains("restarted, because"));
         if let Some(took) = run.to_the_end_of("sync", "waiting", restart) {
             note(&format!("  from the restart of a silent member to the end of sync: {:.1} s", took.as_secs_f64()));
-            let log = &plane.nodes[1].read_kubelet_log()[logged_bytes..];
-            assert!(!log.contains(ETCD_BACK_OFF), "{log}");
+            assert!(took < Duration::from_secs(5), "{took:?}: {}", run.stdout);
             return;
         }
         assert!(!run.stdout.contains("does not serve clients"), "silent and not restarted: {}", run.stdout);
@@ -147,9 +142,10 @@ async fn a_kubelet_that_is_stopped_when_the_join_is_undone() {
     run.event("step-started", "sync", SOON).await;
     run.kill();
     node.break_kubelet().await;
-    let rollback = node.runner(&["rollback"]).await.expect_code(0);
-    // runner says this after it has given the kubelet a minute.
-    assert!(!rollback.stderr.contains("the kubelet has not stopped etcd"), "{}", rollback.stderr);
+    let began = std::time::Instant::now();
+    node.runner(&["rollback"]).await.expect_code(0);
+    // A kubelet that runs is given a minute.
+    assert!(began.elapsed() < Duration::from_secs(45), "{:?}", began.elapsed());
     assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member"));
     plane.assert_voters(&[0]).await;
     node.mend_kubelet();

@@ -156,11 +156,6 @@ impl RealNode {
         fs::read_to_string(self.path(path)).unwrap_or_else(|e| panic!("{path} of {}: {e}", self.name))
     }
 
-    /// Returns all that the node's kubelets have logged.
-    pub fn read_kubelet_log(&self) -> String {
-        fs::read_to_string(self.folder.join("kubelet.log")).expect("a kubelet has run")
-    }
-
     /// Returns what etcd's containers have logged, as far as the kubelet has kept it.
     pub fn read_etcd_logs(&self) -> String {
         let logs =
