@@ -4,19 +4,22 @@
 #   tests/released/record.sh COMMIT BINARY [PART...]
 #
 # BINARY is the runner that was built from `git archive COMMIT`. Without a PART, all are recorded;
-# 580fe7d has only `joins plugins`. A recorded release is never changed.
+# an older release lacks some. A recorded release is never changed.
 #
 #   runs/     journals, records, units and manifests as runner wrote them; site.json lists the
 #             paths, ports and ids that a test replaces by its own
+#   recoveries/  the journal of a recovery in each phase, with its site.json
 #   plugins/  a store with its lock file, and a bundle
 #   events/   the steps and fields of each operation's JSON events
 #   config/   the policy, profiles and cluster list that the release shipped or documented
+#
+# record_api.py beside this file records the public Rust items.
 set -eu
 
 commit=${1:?the commit of the release}
 RUNNER_BIN=$(realpath "${2:?its binary}")
 shift 2
-[ $# -gt 0 ] || set -- joins plugins copies_and_replacements events
+[ $# -gt 0 ] || set -- joins plugins copies_and_replacements changes recoveries events
 cd "$(dirname "$0")/../.."
 RECORD_INTO=$PWD/tests/released/$commit
 # The fixtures contain the path of the temporary folder.

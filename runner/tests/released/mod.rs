@@ -9,6 +9,33 @@ mod paths {
     #[cfg(feature = "test-support")]
     include!("../../../tests/released/580fe7d/test-support-paths.rs");
     include!("../../../tests/released/a3caeaf/paths.rs");
+    include!("../../../tests/released/9c2d401/paths.rs");
+}
+
+/// A new field, a new variant, a new required method or another signature stops the compiler here.
+#[allow(clippy::all, dead_code, dropping_copy_types, reason = "that the generated code compiles is the test")]
+mod shapes {
+    const fn any<T>() -> T {
+        panic!("nothing here is called")
+    }
+
+    /// Declares `Own`, with what the trait demands of a type that implements it.
+    macro_rules! implementer {
+        (runner_plugin, Plugin) => {
+            #[derive(serde::Deserialize)]
+            struct Own;
+        };
+        (runner_plugin, $role:ident) => {
+            implementer!(runner_plugin, Plugin);
+            impl runner_plugin::Plugin for Own {}
+        };
+        (runner, $name:ident) => {
+            #[derive(Clone, Copy, PartialEq)]
+            struct Own;
+        };
+    }
+
+    include!("../../../tests/released/9c2d401/shapes.rs");
 }
 
 #[test]

@@ -100,7 +100,9 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
         let folder = tempfile::tempdir().unwrap();
         let configs = golden(&version, folder.path());
         let languages: Vec<_> = configs.iter().map(|c| c.name.split('-').next().unwrap().to_owned()).collect();
-        for language in ["rust", "js", "python"] {
+        // A Python component has 6 MB, so only the first two versions have one.
+        let has_python = version.ends_with("0.1.0") || version.ends_with("0.1.1");
+        for language in ["rust", "js", if has_python { "python" } else { "c" }] {
             assert!(languages.iter().any(|l| l == language), "{}: no component in {language}", version.display());
         }
         let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink));
@@ -126,12 +128,21 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
     }
 }
 
-/// Between them, the two components import every function of every capability, and loading checks
-/// the type of each.
 #[tokio::test]
 async fn the_capabilities_of_0_1_1_still_link_and_answer() {
+    assert_capabilities_answer("0.1.1").await;
+}
+
+#[tokio::test]
+async fn the_capabilities_of_0_1_2_still_link_and_answer() {
+    assert_capabilities_answer("0.1.2").await;
+}
+
+/// Between them, the two components import every function of every capability, and loading checks
+/// the type of each.
+async fn assert_capabilities_answer(version: &str) {
     let folder = tempfile::tempdir().unwrap();
-    let mut configs = golden(&top().join("tests/golden/0.1.1/capabilities"), folder.path());
+    let mut configs = golden(&top().join(format!("tests/golden/{version}/capabilities")), folder.path());
     let grants = json!({
         "random": true,
         "http": [{ "hosts": ["example.invalid"] }],

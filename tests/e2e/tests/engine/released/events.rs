@@ -62,6 +62,16 @@ fn assert_fields_kept(released: &Fields, today: &Fields, what: &str) {
     }
 }
 
+/// Like [`assert_fields_kept`], for two JSON documents.
+pub(super) fn assert_json_fields_kept(released: &Value, today: &Value, what: &str) {
+    let [released, today] = [released, today].map(|document| {
+        let mut fields = Fields::new();
+        collect_fields("document", document, &mut fields);
+        fields
+    });
+    assert_fields_kept(&released, &today, what);
+}
+
 fn snapshot(run: &Finished) -> Value {
     let mut sequence = Vec::new();
     let mut fields = Fields::new();
@@ -95,6 +105,9 @@ pub(super) async fn take_snapshots(release: &Path) -> Vec<(&'static str, Value)>
     ] {
         runs.push((name, Site::start("process").await.run(subcommand, args).await));
     }
+    let site = Site::start("process").await;
+    site.run("join", &["--seed=never"]).await;
+    runs.push(("leave", site.run("leave", &["--yes"]).await));
     for subcommand in ["resume", "rollback"] {
         let site = Site::start("process").await;
         site.restore(&release.join("runs/join-process"), "start-intended").await;
@@ -107,8 +120,11 @@ pub(super) async fn take_snapshots(release: &Path) -> Vec<(&'static str, Value)>
 async fn each_operation_keeps_its_events() {
     let recorded: Vec<_> = releases().into_iter().filter(|release| release.join("events").exists()).collect();
     for (name, today) in take_snapshots(&recorded[0]).await {
-        for release in &recorded {
-            let released: Value = serde_json::from_str(&read(&release.join(format!("events/{name}.json")))).unwrap();
+        let files = recorded.iter().map(|release| release.join(format!("events/{name}.json")));
+        let files: Vec<_> = files.filter(|file| file.exists()).collect();
+        assert!(!files.is_empty(), "no release has {name}");
+        for file in files {
+            let released: Value = serde_json::from_str(&read(&file)).unwrap();
             assert_eq!(today["sequence"], released["sequence"], "{name}");
             let fields = |snapshot: &Value| serde_json::from_value(snapshot["fields"].clone()).unwrap();
             assert_fields_kept(&fields(&released), &fields(&today), name);
@@ -118,11 +134,6 @@ async fn each_operation_keeps_its_events() {
 
 #[tokio::test]
 async fn a_run_record_keeps_its_fields() {
-    let fields = |record: &Value| {
-        let mut fields = Fields::new();
-        collect_fields("record", record, &mut fields);
-        fields
-    };
     let site = Site::start("process").await;
     site.run("join", &["--seed=always"]).await;
     let today = site.stage.node.records().remove(0);
@@ -132,6 +143,6 @@ async fn a_run_record_keeps_its_fields() {
         let file = release.join("runs/join-process/record.json");
         let released: Value = serde_json::from_str(&read(&file)).unwrap();
         assert_eq!(today["recordVersion"], released["recordVersion"]);
-        assert_fields_kept(&fields(&released), &fields(&today), &file.display().to_string());
+        assert_json_fields_kept(&released, &today, &file.display().to_string());
     }
 }

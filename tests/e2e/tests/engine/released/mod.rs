@@ -4,5 +4,7 @@ mod events;
 mod files;
 mod journals;
 mod record;
+mod records;
+mod recoveries;
 mod schemas;
 mod site;

@@ -1,13 +1,15 @@
 //! Records the fixtures of a release with its binary. `tests/released/record.sh` runs these.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
-use runner_harness::{Registry, SOON, Tls, repository};
+use runner_harness::{Registry, SOON, Tls, eventually, repository};
 
 use super::events::take_snapshots;
 use super::files::run_in;
+use super::records::make_changes;
+use super::recoveries::{STATE_FOLDER, find_journal, lose_quorum, read_json, save_snapshot};
 use super::site::{Site, SiteValues, copy_into, list, read, write_private};
 
 fn release_folder() -> PathBuf {
@@ -118,4 +120,70 @@ async fn events() {
     for (name, snapshot) in take_snapshots(&folder).await {
         write_private(&folder.join(format!("events/{name}.json")), format!("{snapshot:#}\n"));
     }
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn changes() {
+    let site = Site::start("process").await;
+    for (name, file) in make_changes(&site).await {
+        write_private(&release_folder().join("runs").join(name).join("record.json"), read(&file));
+    }
+}
+
+/// Copies the journal of the site's recovery, which must be in this phase. Returns the fixture's folder.
+async fn save_recovery(site: &Site, name: &str, phase: &str) -> PathBuf {
+    let folder = release_folder().join("recoveries").join(name);
+    let journal = find_journal(site);
+    assert_eq!(read_json(&journal)["phase"], phase, "the kill came too late; record again");
+    write_private(&folder.join("recovery.json"), read(&journal));
+    write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(site.values().await)));
+    let kept_manifest = site.path(STATE_FOLDER).join("recovery/etcd.yaml");
+    if kept_manifest.exists() {
+        copy_into(&kept_manifest, &folder);
+    }
+    folder
+}
+
+fn save_old_data_path(site: &Site, folder: &Path) {
+    let path = read_json(&find_journal(site))["oldData"][0].as_str().unwrap().to_owned();
+    write_private(&folder.join("old-data.txt"), path + "\n");
+}
+
+async fn kill_recovery_at(site: &Site, step: &str, args: &[String]) {
+    let args: Vec<&str> = args.iter().map(String::as_str).chain(["--yes"]).collect();
+    let recovery = site.spawn("recover", &args);
+    eventually(step, SOON, async || Some(recovery.stderr()).filter(|text| text.contains(step)).ok_or("not yet")).await;
+    recovery.kill();
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn recoveries() {
+    for launcher in ["process", "systemd", "static-pod"] {
+        let site = lose_quorum(launcher).await;
+        kill_recovery_at(&site, "found:", &[]).await;
+        save_recovery(&site, &format!("preparing-{launcher}"), "preparing").await;
+    }
+
+    let site = lose_quorum("process").await;
+    kill_recovery_at(&site, "found:", &save_snapshot(&site).await).await;
+    save_recovery(&site, "preparing-snapshot", "preparing").await;
+
+    let site = lose_quorum("process").await;
+    kill_recovery_at(&site, "found:", &[]).await;
+    site.run("rollback", &[]).await;
+    save_recovery(&site, "rolled-back", "rolled-back").await;
+
+    let site = lose_quorum("process").await;
+    kill_recovery_at(&site, "start:", &[]).await;
+    let folder = save_recovery(&site, "exchanging", "exchanging").await;
+    site.run("resume", &[]).await;
+    save_old_data_path(&site, &folder);
+
+    let site = lose_quorum("process").await;
+    let recovered = site.run("recover", &["--yes"]).await;
+    let folder = save_recovery(&site, "recovered", "recovered").await;
+    save_old_data_path(&site, &folder);
+    write_private(&folder.join("output.json"), recovered.stdout);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, symlink};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -19,6 +19,8 @@ pub(super) struct Site {
     has_own_cluster: bool,
     _kubelet: Option<Kubelet>,
     systemd: Systemd,
+    /// What `values` returns once the cluster cannot be asked.
+    remembered: Option<SiteValues>,
     pub(super) stage: Stage,
 }
 
@@ -57,13 +59,21 @@ impl Site {
     pub(super) async fn start(launcher: &'static str) -> Self {
         let mut stage = Stage::set(1, &of_minor("3.6"), Tls::On).await;
         let folder = stage.cluster.scratch.join("new");
-        // With this link, every path that runner stores is below the scratch folder.
-        symlink(&stage.node.binary.path, folder.join("etcd")).unwrap();
+        // With this copy, every path that runner stores is below the scratch folder. A recovery would resolve a symbolic link.
+        let copied = Command::new("cp").arg(&stage.node.binary.path).arg(folder.join("etcd")).status();
+        assert!(copied.unwrap().success());
         stage.node.binary.path = folder.join("etcd");
 
         let kubelet = (launcher == "static-pod").then(|| Kubelet::start(KubeletOptions::under(&folder, "new")));
         kubelet.iter().for_each(|kubelet| kubelet.write_config(&folder.join("kubelet.yaml")));
-        Self { launcher, has_own_cluster: false, _kubelet: kubelet, systemd: Systemd::under(&folder), stage }
+        Self {
+            launcher,
+            has_own_cluster: false,
+            _kubelet: kubelet,
+            systemd: Systemd::under(&folder),
+            remembered: None,
+            stage,
+        }
     }
 
     /// Starts a site on whose node `runner init` has run.
@@ -122,7 +132,14 @@ impl Site {
         format!("registry.example/etcd:{}-0", self.stage.node.binary.version)
     }
 
+    pub(super) async fn remember_values(&mut self) {
+        self.remembered = Some(self.values().await);
+    }
+
     pub(super) async fn values(&self) -> SiteValues {
+        if let Some(values) = &self.remembered {
+            return values.clone();
+        }
         let Stage { node, cluster } = &self.stage;
         let mut client = if self.has_own_cluster { node.client().await } else { cluster.client().await };
         let list = client.member_list().await.unwrap();
@@ -196,7 +213,7 @@ pub(super) fn record_kinds(journal: &Path) -> Vec<String> {
 }
 
 /// Returns a recorded file with another site's paths, ports and ids.
-fn relocate(file: &Path, values: &SiteValues) -> String {
+pub(super) fn relocate(file: &Path, values: &SiteValues) -> String {
     let recorded: SiteValues = serde_json::from_str(&read(&file.with_file_name("site.json"))).unwrap();
     // Two passes, because a new port may be another one of the old ports.
     let marked = recorded.iter().fold(read(file), |text, (key, old)| text.replace(old, &format!("<{key}>")));
