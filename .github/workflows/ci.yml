@@ -10,18 +10,18 @@ permissions:
 
 jobs:
   test:
-    # Has git, rustup, Go, Node and Python; everything else is set up by the tests themselves.
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/set-up
       - run: .ci/run
 
   dependencies:
     # Licences, banned crates and sources, by `.cargo/deny.toml`.
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           command: check bans licenses sources

@@ -12,31 +12,48 @@ permissions:
   contents: read
 
 jobs:
+  tag:
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup toolchain install
+      - run: .github/check-tag.sh "$GITHUB_REF_NAME"
+
+  test:
+    needs: tag
+    uses: ./.github/workflows/full.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # cargo cannot install from a shallow clone.
           fetch-depth: 0
-      - run: sudo apt-get update && sudo apt-get install --yes rpm qemu-user strace
+      - uses: ./.github/actions/set-up
+        with:
+          packages: rpm qemu-user strace
       - run: cargo xtask lint built-in
       - run: cargo xtask dist
       - run: sudo env "PATH=$PATH" "HOME=$HOME" cargo xtask installed
-      - uses: actions/upload-artifact@v4
+      # The caches are saved by the runner's own user, who must be able to read what root has built.
+      - if: always()
+        run: sudo chown -R "$USER" target ~/.cargo ~/.cache
+      - uses: actions/upload-artifact@v6
         with:
           name: package
           path: target/dist/package
 
   draft:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: package
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes ./*

@@ -16,6 +16,8 @@ use crate::{context::Context, process, scratch::Scratch};
 /// The variable that names another mirror than the one in the machine's apt configuration.
 const MIRROR_VARIABLE: &str = "RUNNER_DEBIAN_MIRROR";
 const KEYRING: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
+/// The list from which Ubuntu's and Debian's tools offer package sources. It is in `python-apt-common`.
+const SOURCE_TEMPLATES: &str = "/usr/share/python-apt/templates/Debian.info";
 const LIMIT: Duration = Duration::from_secs(300);
 
 /// A private apt for one suite, in a folder that is removed when it is dropped.
@@ -37,19 +39,22 @@ impl<'a> PrivateApt<'a> {
             }
         }
         let mirror = mirror()?;
+        let has_keyring = Path::new(KEYRING).is_file();
         let scratch = Scratch::new(&context.tools, &format!("apt-{suite}"))?;
         let root = scratch.path().canonicalize()?;
         for folder in ["state/lists/partial", "cache/archives/partial", "debs", "unpacked"] {
             fs::create_dir_all(root.join(folder))?;
         }
-        let signed = if Path::new(KEYRING).is_file() { format!(" signed-by={KEYRING}") } else { String::new() };
+        let signed = if has_keyring { format!(" signed-by={KEYRING}") } else { String::new() };
         fs::write(root.join("sources.list"), format!("deb [target=Packages lang=none{signed}] {mirror} {suite} main\n"))?;
         fs::write(root.join("state/status"), "")?;
         let configuration = root.join("apt.conf");
         fs::write(&configuration, configuration_text(&root))?;
         let apt = Self { context, scratch, configuration, step: format!("apt-{suite}") };
-        apt.quiet(apt.command("apt-get").args(["update", "-o", "APT::Update::Error-Mode=any"]))
-            .with_context(|| format!("failed to read the package lists of Debian {suite}"))?;
+        apt.quiet(apt.command("apt-get").args(["update", "-o", "APT::Update::Error-Mode=any"])).with_context(|| {
+            let hint = if has_keyring { "" } else { " (Debian's keys are missing: apt-get install debian-archive-keyring)" };
+            format!("failed to read the package lists of Debian {suite}{hint}")
+        })?;
         Ok(apt)
     }
 
@@ -127,7 +132,7 @@ APT::Sandbox::User "root";
     )
 }
 
-/// Returns the mirror in the machine's apt configuration, because this repository names no host.
+/// Returns the mirror in the machine's apt configuration, or else Debian's default. This repository names no host.
 pub(crate) fn mirror() -> Result<String> {
     if let Ok(mirror) = std::env::var(MIRROR_VARIABLE) {
         return Ok(mirror);
@@ -139,10 +144,19 @@ pub(crate) fn mirror() -> Result<String> {
         "$(REPO_URI) $(RELEASE)",
     ]))?;
     let system = fs::read_to_string("/etc/os-release").unwrap_or_default();
-    match debian_mirror(&targets, &system) {
+    let read_default = || find_default_mirror(&fs::read_to_string(SOURCE_TEMPLATES).ok()?);
+    match debian_mirror(&targets, &system).or_else(read_default) {
         Some(mirror) => Ok(mirror),
-        None => bail!("this machine's apt names no Debian mirror; hint: set {MIRROR_VARIABLE} to the URL of one"),
+        None => bail!(
+            "this machine's apt names no Debian mirror; hint: apt-get install python-apt-common debian-archive-keyring, \
+             or set {MIRROR_VARIABLE} to the URL of one"
+        ),
     }
+}
+
+fn find_default_mirror(templates: &str) -> Option<String> {
+    let mut urls = templates.lines().filter_map(|line| line.strip_prefix("BaseURI:")).map(str::trim);
+    urls.find(|url| url.trim_end_matches('/').ends_with("/debian")).map(str::to_owned)
 }
 
 /// Picks a mirror from lines of `URL RELEASE`: the one that this Debian itself comes from, or else one that looks like
@@ -169,6 +183,13 @@ mod tests {
         let targets = "http://third.example/apt bookworm\nhttp://m.example/debian-security/ bookworm-security\n\
                        http://m.example/mirrors/debian-remote bookworm\nhttp://m.example/debian sid\n";
         assert_eq!(debian_mirror(targets, BOOKWORM).as_deref(), Some("http://m.example/mirrors/debian-remote"));
+    }
+
+    #[test]
+    fn the_default_mirror_is_not_that_of_security_updates() {
+        let templates =
+            "Suite: a-security\nBaseURI: https://security.example/\n\nSuite: a\nBaseURI: https://m.example/debian/\n";
+        assert_eq!(find_default_mirror(templates).as_deref(), Some("https://m.example/debian/"));
     }
 
     #[test]

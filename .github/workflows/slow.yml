@@ -1,0 +1,32 @@
+name: slow
+
+# The slow proofs that a hosted runner can run. CONTRIBUTING.md lists the others.
+on:
+  schedule:
+    - cron: "11 3 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  proof:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - chaos --minutes 30
+          - soak --seeded 100 --megabytes 16
+          - test -p runner-e2e --test engine --test hosts slow_script large_copy -- --ignored
+          - cosign
+          - browser
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/set-up
+      - if: matrix.command == 'cosign'
+        uses: sigstore/cosign-installer@v4.0.0
+      - if: matrix.command == 'cosign'
+        run: go install oras.land/oras/cmd/oras@v1.3.0
+      - run: cargo xtask ${{ matrix.command }}
