@@ -6,6 +6,7 @@ use std::process::Command;
 use runner_harness::{guest, runner_bin};
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_short_run_reports_its_goals() {
     let mut bench = Command::new(env!("CARGO_BIN_EXE_runner-bench"));
     bench.arg("--short").arg("--runner").arg(runner_bin());

@@ -17,6 +17,7 @@ const RUNS: u64 = 4;
 const LIMITS: Limits = Limits { max_pause: Duration::from_secs(60), max_unnoticed: Duration::from_secs(60) };
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn whatever_is_done_to_the_hosts_nothing_is_lost_and_every_change_is_made() {
     if !in_a_network_of_its_own() {
         return;

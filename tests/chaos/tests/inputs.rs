@@ -5,20 +5,22 @@ use std::time::{Duration, Instant};
 
 use runner_chaos::inputs::{self, Prefixes, Seeds, read_journal};
 use runner_chaos::tally::Tally;
-use runner_harness::Scratch;
+use runner_harness::{Scratch, is_full_tier};
 
-/// The number of runs: some hundred for each kind of input.
-const RUNS: u64 = 2_500;
+/// The number of runs in the full tier: some hundred for each kind of input.
+const FULL_TIER_RUNS: u64 = 2_500;
+const DEFAULT_TIER_RUNS: u64 = 250;
 
 #[test]
 fn whatever_is_read_is_taken_or_refused_with_words() {
+    let runs = if is_full_tier() { FULL_TIER_RUNS } else { DEFAULT_TIER_RUNS };
     let mut tally = Tally::default();
     // The number of runs ends the test, not the time.
     let until = Instant::now() + Duration::from_hours(24);
-    inputs::run(until, Some(RUNS), 0, &mut tally).expect("real inputs to begin with");
+    inputs::run(until, Some(runs), 0, &mut tally).expect("real inputs to begin with");
     let wrong: Vec<_> = tally.violations.iter().map(|v| format!("seed {}: {}", v.seed, v.what)).collect();
     assert!(wrong.is_empty(), "{tally}\n{}", wrong.join("\n"));
-    assert_eq!(tally.runs, RUNS, "{tally}");
+    assert_eq!(tally.runs, runs, "{tally}");
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use runner_chaos::oracle;
 use runner_chaos::tally::Tally;
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn what_the_oracle_says_is_what_etcd_answers() {
     let mut tally = Tally::default();
     // The number of runs ends the test, not the time.

@@ -6,7 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+use crate::tier::require_part;
+
 const SETUP: &str = "run `cargo xtask setup`";
+
+/// The minor versions that the set-up obtains, oldest first.
+const MINORS: [&str; 4] = ["3.4", "3.5", "3.6", "3.7"];
 
 /// A real etcd.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,31 +69,45 @@ pub fn repository() -> PathBuf {
 ///
 /// Panics if there is none or one does not run; the message names the command that installs them.
 pub fn etcd_versions() -> Vec<EtcdBinary> {
+    MINORS.into_iter().for_each(require_etcd);
+    list_installed()
+}
+
+fn require_etcd(minor: &str) {
+    require_part(&format!("etcd {minor}"));
+}
+
+/// Lists what is installed now, and asks for nothing more.
+pub(crate) fn list_installed() -> Vec<EtcdBinary> {
     static FOUND: OnceLock<Vec<EtcdBinary>> = OnceLock::new();
     FOUND.get_or_init(find_etcd).clone()
 }
 
 /// The newest installed etcd.
 pub fn newest() -> EtcdBinary {
-    etcd_versions().pop().expect("etcd_versions is never empty")
+    require_etcd(MINORS[MINORS.len() - 1]);
+    list_installed().pop().expect("the list is never empty")
 }
 
 /// The newest installed etcdctl. Panics if there is none.
 pub fn etcdctl() -> PathBuf {
-    let mut beside_etcd = etcd_versions().into_iter().rev().map(|etcd| etcd.path.with_file_name("etcdctl"));
+    require_etcd("3.5");
+    let mut beside_etcd = list_installed().into_iter().rev().map(|etcd| etcd.path.with_file_name("etcdctl"));
     beside_etcd.find(|path| path.is_file()).unwrap_or_else(|| panic!("no etcdctl: {SETUP}"))
 }
 
 /// The newest installed etcd of this minor version (`3.5`). Panics if there is none; the message names the command that
 /// installs it.
 pub fn of_minor(minor: &str) -> EtcdBinary {
-    let found = etcd_versions().into_iter().rev().find(|e| e.minor() == minor);
+    require_etcd(minor);
+    let found = list_installed().into_iter().rev().find(|e| e.minor() == minor);
     found.unwrap_or_else(|| panic!("no etcd {minor} under {}: {SETUP}", target_dir().join("tools/etcd").display()))
 }
 
 /// The test program that is built from etcd's own packages of this minor version (`tests/etcd/v3.6/reference`). Panics
 /// if it is missing; the message names the command that builds it.
 pub fn reference(minor: &str) -> PathBuf {
+    require_etcd(minor);
     let servers = fs::read_dir(target_dir().join("tools/etcd")).into_iter().flatten().flatten();
     let of_minor = servers.filter(|entry| entry.file_name().to_string_lossy().starts_with(&format!("{minor}.")));
     let found = of_minor.map(|entry| entry.path().join("reference")).find(|path| path.is_file());
@@ -106,7 +125,8 @@ pub fn every_minor() -> Vec<EtcdBinary> {
 
 /// An `etcdutl`, which only Debian's etcd comes with. Panics if there is none.
 pub fn find_etcdutl() -> PathBuf {
-    let mut tools = etcd_versions().into_iter().map(|etcd| etcd.path.with_file_name("etcdutl"));
+    require_etcd("3.5");
+    let mut tools = list_installed().into_iter().map(|etcd| etcd.path.with_file_name("etcdutl"));
     tools.find(|tool| tool.exists()).unwrap_or_else(|| panic!("there is no etcdutl: {SETUP}"))
 }
 
@@ -115,20 +135,26 @@ pub fn find_etcdutl() -> PathBuf {
 /// Panics with cargo's output if the build fails.
 pub fn runner_bin() -> PathBuf {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
+    require_part("runner");
     BUILT.get_or_init(find_runner).clone()
 }
 
 /// The built component `<target>/guests/<name>.wasm`. Panics if it is missing; the message names the command that
 /// builds it.
 pub fn guest(name: &str) -> PathBuf {
-    let path = target_dir().join("guests").join(format!("{name}.wasm"));
-    assert!(path.is_file(), "{} is missing: run `cargo xtask guests`", path.display());
-    path
+    find_guest(name).unwrap_or_else(|| panic!("the guest {name} is missing: run `cargo xtask guests`"))
+}
+
+/// Returns a guest that the set-up builds only if the machine has the tools for it.
+pub fn find_guest(name: &str) -> Option<PathBuf> {
+    require_part(&format!("guest {name}"));
+    Some(target_dir().join("guests").join(format!("{name}.wasm"))).filter(|path| path.is_file())
 }
 
 /// The server that `variable` names, or else the one at `path` in `<target>/tools`. Panics if it is missing; the message
 /// names the command that installs it.
 pub(crate) fn find_service(variable: &str, path: &str) -> PathBuf {
+    require_part("services");
     let program = env::var_os(variable).map_or_else(|| target_dir().join("tools").join(path), PathBuf::from);
     assert!(program.is_file(), "{} is missing: {SETUP}", program.display());
     program
@@ -136,9 +162,15 @@ pub(crate) fn find_service(variable: &str, path: &str) -> PathBuf {
 
 fn find_etcd() -> Vec<EtcdBinary> {
     let folder = target_dir().join("tools/etcd");
-    let installed = fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path().join("etcd"));
-    let named = env::var_os("RUNNER_ETCD").map(PathBuf::from);
-    let mut found: Vec<_> = named.into_iter().chain(installed.filter(|p| p.is_file())).map(ask_version).collect();
+    // The set-up names each folder after its version. Asking every program would delay the start of every test.
+    let describe = |entry: fs::DirEntry| EtcdBinary {
+        version: entry.file_name().display().to_string(),
+        path: entry.path().join("etcd"),
+    };
+    let installed = fs::read_dir(&folder).into_iter().flatten().flatten().map(describe);
+    let installed = installed.filter(|etcd| etcd.path.is_file() && !etcd.version.starts_with('.'));
+    let named = env::var_os("RUNNER_ETCD").map(PathBuf::from).map(ask_version);
+    let mut found: Vec<_> = named.into_iter().chain(installed).collect();
     found.sort_by_key(EtcdBinary::number);
     found.dedup_by(|a, b| a.version == b.version);
     assert!(!found.is_empty(), "no etcd under {} and RUNNER_ETCD is not set: {SETUP}", folder.display());

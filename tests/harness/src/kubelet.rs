@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::binaries::etcd_versions;
+use crate::binaries::list_installed;
 use crate::pod::{PodRun, Spec};
 
 /// How often the folder and the processes are checked.
@@ -147,7 +147,7 @@ impl Drop for Kubelet {
 pub(crate) fn program(image: &str) -> Result<PathBuf, String> {
     let tag = image.rsplit_once(':').map_or("", |(_, tag)| tag);
     let version = tag.split('-').next().unwrap_or_default().trim_start_matches('v');
-    let found = etcd_versions().into_iter().find(|etcd| etcd.version == version);
+    let found = list_installed().into_iter().find(|etcd| etcd.version == version);
     found.map(|etcd| etcd.path).ok_or_else(|| format!("the image {image} cannot be pulled"))
 }
 

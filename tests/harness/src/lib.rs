@@ -9,8 +9,8 @@ pub mod running;
 
 pub use at_once::at_once;
 pub use binaries::{
-    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, find_etcdutl, guest, newest,
-    of_minor, reference, repository, runner_bin, target_dir,
+    EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, find_etcdutl, find_guest,
+    guest, newest, of_minor, reference, repository, runner_bin, target_dir,
 };
 pub use cluster::{ClusterOptions, RealCluster, connect};
 pub use control_plane::{ControlPlane, Parts, RealNode, note};
@@ -34,6 +34,7 @@ pub use scratch::Scratch;
 pub use spawn::{Finished, Spawned, spawn_runner, trust_no_ca};
 pub use stage::{CHEAP_LOGIN_FLAG, SOON, Stage, assert_serves, processes_of};
 pub use systemd::Systemd;
+pub use tier::{is_full_tier, minors_of_tier, require_part, versions_of_tier};
 pub use tls::{ClientFiles, Tls, TlsFiles, write_ca, write_member, write_member_at, write_node};
 pub use wait::eventually;
 
@@ -61,5 +62,6 @@ mod scratch;
 mod spawn;
 mod stage;
 mod systemd;
+mod tier;
 mod tls;
 mod wait;

@@ -15,7 +15,7 @@ pub fn in_a_process_of_its_own(variables: &[(&str, &str)]) -> bool {
         return true;
     }
     let mut command = Command::new(std::env::current_exe().expect("a test program"));
-    command.args(["--exact", &this_test()]).envs(variables.iter().copied()).env(ALONE, "1");
+    command.args(["--exact", &this_test(), "--include-ignored"]).envs(variables.iter().copied()).env(ALONE, "1");
     let ended = command.stdin(Stdio::null()).output().expect("it can be started");
     let said = String::from_utf8_lossy(&ended.stdout);
     assert!(ended.status.success() && said.contains("1 passed"), "{said}");

@@ -29,8 +29,8 @@ pub(crate) struct Context {
     pub(crate) rust_guests: Vec<RustGuest>,
     /// The package names of the workspace's other crates, which are built for this machine.
     pub(crate) host_packages: Vec<String>,
-    /// The first files of the programs and libraries whose manifest says `test = false`.
-    pub(crate) silenced: Vec<PathBuf>,
+    /// The first files of the test programs.
+    pub(crate) tested_roots: Vec<PathBuf>,
     cargo: OsString,
 }
 
@@ -61,7 +61,7 @@ impl Context {
             tools,
             rust_guests: rust_guests(&metadata),
             host_packages: host_packages(&metadata, &root),
-            silenced: silenced(&metadata),
+            tested_roots: list_tested_roots(&metadata),
             root,
             target,
             cargo,
@@ -92,6 +92,11 @@ impl Context {
     /// The full path of a source file or folder, given from the workspace's root.
     pub(crate) fn source(&self, path: impl AsRef<Path>) -> PathBuf {
         self.root.join(path)
+    }
+
+    /// The path of the runner that the tests start.
+    pub(crate) fn runner(&self) -> PathBuf {
+        self.target.join("debug/runner")
     }
 
     /// The `RUNNER_CACHE_DIR` of the tests: compiled plugins are kept there from run to run. The harness'
@@ -131,11 +136,12 @@ fn host_packages(metadata: &Value, root: &Path) -> Vec<String> {
     all.iter().filter(|package| here(package)).filter_map(|p| p["name"].as_str().map(str::to_owned)).collect()
 }
 
-/// Lists the files for [`Context::silenced`], without build scripts, which are never tested.
-fn silenced(metadata: &Value) -> Vec<PathBuf> {
+fn list_tested_roots(metadata: &Value) -> Vec<PathBuf> {
     let targets = list(&metadata["packages"]).into_iter().flat_map(|package| list(&package["targets"]));
-    let silenced = targets.filter(|target| target["test"] == false && target["kind"][0] != "custom-build");
-    silenced.filter_map(|target| target["src_path"].as_str().map(PathBuf::from)).collect()
+    targets
+        .filter(|target| target["test"] == true)
+        .filter_map(|target| target["src_path"].as_str().map(PathBuf::from))
+        .collect()
 }
 
 fn list(value: &Value) -> Vec<Value> {
@@ -173,9 +179,9 @@ mod tests {
     }
 
     #[test]
-    fn silenced_is_what_says_so_and_no_build_script() {
+    fn only_targets_with_a_test_program_are_tested() {
         let target = |kind: &str, test: bool| json!({ "kind": [kind], "test": test, "src_path": format!("/{kind}.rs") });
         let metadata = json!({ "packages": [{ "targets": [target("lib", true), target("bin", false), target("custom-build", false)] }] });
-        assert_eq!(silenced(&metadata), [Path::new("/bin.rs")]);
+        assert_eq!(list_tested_roots(&metadata), [Path::new("/lib.rs")]);
     }
 }

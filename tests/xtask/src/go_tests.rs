@@ -9,18 +9,27 @@ use crate::{context::Context, process, say, scratch::Scratch, setup::go::COMPILE
 /// The path at which projects expect the SDK: `runner plugin build` puts it there.
 const BESIDE: &str = "./.runner/sdk-go";
 
+const SDK: &str = "plugins/sdk-go";
+const PROJECTS: [&str; 2] = ["plugins/examples/go-caught-up", "tests/guests/go/stress"];
+
+/// Whether [`run`] runs the tests in this file.
+pub(crate) fn runs(file: &Path) -> bool {
+    file.extension().is_some_and(|extension| extension == "go")
+        && PROJECTS.iter().chain([&SDK]).any(|folder| file.starts_with(folder))
+}
+
 /// Runs all Go tests. If there is no Go, says so and succeeds.
 pub(crate) fn run(context: &Context) -> Result<()> {
     if process::on_path("go").is_none() {
         say::line("the Go SDK's own tests are NOT run; fix: install Go 1.24 or newer");
         return Ok(());
     }
-    let sdk = context.source("plugins/sdk-go");
+    let sdk = context.source(SDK);
     say::timed("go test", || {
         go(&sdk, "vet", &[])?;
         go(&sdk, "test", &[])?;
         let scratch = Scratch::new(&context.tools, "go-test")?;
-        for project in ["plugins/examples/go-caught-up", "tests/guests/go/stress"] {
+        for project in PROJECTS {
             let folder = context.source(project);
             let text =
                 fs::read_to_string(folder.join("go.mod")).with_context(|| format!("failed to read {project}/go.mod"))?;

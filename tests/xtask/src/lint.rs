@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{builtins, context::Context, crates, features, links, linters, process, say, setup, silenced};
+use crate::{builtins, context::Context, crates, features, links, linters, process, say, setup, tiers};
 
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
@@ -22,7 +22,7 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
             process::stream(cargo.env("RUSTDOCFLAGS", "-D warnings"))
         }),
         ("one choice of features", features::check),
-        ("tests that would never run", silenced::check),
+        ("every test is in a tier", tiers::check),
         ("the table of crates", crates::check),
         ("links of the pages", links::check),
         ("built-in plugins match their sources", builtins::check),

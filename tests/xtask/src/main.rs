@@ -24,13 +24,14 @@ mod linters;
 mod lock;
 mod machine;
 mod node;
+mod parts;
 mod process;
 mod say;
 mod scratch;
 mod setup;
-mod silenced;
 mod soak;
 mod test;
+mod tiers;
 
 use std::process::ExitCode;
 
@@ -50,12 +51,8 @@ struct Arguments {
 enum Command {
     /// Run the main job on real etcd: members join, judged by the reference plugins.
     Demo(demo::Arguments),
-    /// Run all tests, real etcd of several versions and guests of several languages included.
-    Test {
-        /// Passed on to `cargo test`, for example `-p runner-core journal`. Default: the whole workspace.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        cargo_test: Vec<String>,
-    },
+    /// Run the default tier of the tests, or the full one, and set up what they need.
+    Test(test::Arguments),
     /// Measure joins beside the bare floor and kubeadm's waits, and plugin calls beside exec hooks, with an optimised build.
     Bench {
         /// Passed on to `runner-bench`, for example `--rounds 5 --mebibytes 100 --json FILE`; `--help` lists them.
@@ -132,7 +129,7 @@ fn run(command: Command) -> anyhow::Result<()> {
     let context = Context::load()?;
     match command {
         Command::Demo(arguments) => demo::run(&context, &arguments),
-        Command::Test { cargo_test } => test::run(&context, &cargo_test),
+        Command::Test(arguments) => test::run(&context, &arguments),
         Command::Bench { arguments } => bench::run(&context, &arguments),
         Command::Dist => dist::run(&context),
         Command::Installed { ways } => installed::run(&context, &ways),

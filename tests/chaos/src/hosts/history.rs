@@ -69,6 +69,7 @@ fn expect_verdict(name: &str, history: &[Request], wanted: Verdict) -> anyhow::R
     let lines: String = history.iter().map(|request| format!("{}\n", request.to_json())).collect();
     fs::write(&file, lines).with_context(|| format!("failed to write {}", file.display()))?;
 
+    runner_harness::require_part("porcupine");
     let checker = target_dir().join("tools/porcupine/check-history");
     let output = Command::new(&checker).arg(&file).output();
     let output = output.with_context(|| format!("failed to start {}: run `cargo xtask setup`", checker.display()))?;

@@ -53,6 +53,7 @@ async fn back_to_back(etcd: &EtcdBinary) -> bool {
 
 /// That it waits no longer than necessary is tested in the simulator.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn back_to_back_the_next_add_waits_for_etcds_five_seconds() {
     // The old rule requires that every voter has been connected for 5 s, the new one that a quorum of the next size has
     // been. With two voters this is the same.

@@ -50,6 +50,7 @@ async fn two_join_one_is_refused_and_nothing_is_left() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn for_machines_every_line_is_an_event() {
     let temp = Scratch::new();
     let finished = demo(&temp, &["--output", "json"]).finish(LIMIT).await.expect_code(0);
@@ -65,6 +66,7 @@ async fn for_machines_every_line_is_an_event() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn an_interrupt_in_the_middle_of_a_join_leaves_nothing() {
     let temp = Scratch::new();
     let demo = demo(&temp, &[]);

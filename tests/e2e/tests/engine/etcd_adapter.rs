@@ -188,6 +188,7 @@ async fn a_learner_joins(etcd: &EtcdCluster, cluster: &mut RealCluster, mut lear
 
 /// The adapter always returns the newest member list, also from a follower. etcd-client asks for one that may be older.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_followers_member_list_is_never_old() {
     for binary in every_minor() {
         let cluster = RealCluster::start(3, &binary, Tls::Off).await;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use runner::cluster::etcd::{EtcdCluster, EtcdLock, LEASE_TTL};
 use runner::pipeline::JoinLock;
-use runner_harness::{RealCluster, SOON, Tls, eventually, every_minor, newest};
+use runner_harness::{RealCluster, SOON, Tls, eventually, minors_of_tier, newest};
 
 fn lock(cluster: &Arc<EtcdCluster>, run: &str) -> EtcdLock {
     EtcdLock::new(cluster.clone(), run.to_owned(), format!("node-of-{run}"))
@@ -18,7 +18,7 @@ fn apart() -> Arc<EtcdCluster> {
 
 #[tokio::test]
 async fn runs_queue_in_the_order_of_their_coming() {
-    for binary in every_minor() {
+    for binary in minors_of_tier() {
         let cluster = RealCluster::start(1, &binary, Tls::Off).await;
         let at = cluster.members[0].client_url.clone();
         let (a, b, c) = (lock(&apart(), "a"), lock(&apart(), "b"), lock(&apart(), "c"));
@@ -79,6 +79,7 @@ async fn a_dead_runs_place_ends_with_its_lease() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_run_that_comes_back_keeps_its_place_and_its_lease_alive() {
     let cluster = RealCluster::start(1, &newest(), Tls::Off).await;
     let at = cluster.members[0].client_url.clone();
@@ -113,6 +114,7 @@ async fn a_run_that_only_gives_up_what_a_dead_process_left() {
 
 /// The lock survives the death of the endpoint through which it was taken, even if that was the leader.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn the_lock_outlives_the_leader() {
     let mut cluster = RealCluster::start(3, &newest(), Tls::Off).await;
     let leader = cluster.leader().await;

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
 
-use runner_harness::{EtcdBinary, SOON, Spawned, Stage, Tls, eventually, every_minor, log_tail, newest, write_member};
+use runner_harness::{EtcdBinary, SOON, Spawned, Stage, Tls, eventually, log_tail, minors_of_tier, newest, write_member};
 use rustix::process::Signal;
 
 /// The member's etcd, started by the test in place of an operator. It is killed when dropped.
@@ -55,7 +55,7 @@ fn start(stage: &Stage, flags: &[String]) -> Started {
 
 #[tokio::test]
 async fn started_with_the_printed_flags_it_becomes_a_voter_on_every_version() {
-    for (number, etcd) in every_minor().iter().enumerate() {
+    for (number, etcd) in minors_of_tier().iter().enumerate() {
         let tls = if number % 2 == 0 { Tls::On } else { Tls::Off };
         let stage = stage(etcd, tls).await;
         let runner = join(&stage);

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use runner_harness::{RealCluster, SOON, Scratch, Tls, etcd_versions, eventually, newest};
+use runner_harness::{RealCluster, SOON, Scratch, Tls, eventually, newest, versions_of_tier};
 
 #[tokio::test]
 async fn a_cluster_of_every_version_serves_with_and_without_tls() {
-    for binary in etcd_versions() {
+    for binary in versions_of_tier() {
         for tls in [Tls::On, Tls::Off] {
             let cluster = RealCluster::start(1, &binary, tls).await;
             let load = cluster.load().await;
@@ -74,7 +74,7 @@ async fn a_killed_test_process_leaves_no_process_and_no_folder() {
         return;
     }
     let mut victim = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "harness::a_killed_test_process_leaves_no_process_and_no_folder"])
+        .args(["--exact", "harness::a_killed_test_process_leaves_no_process_and_no_folder", "--include-ignored"])
         .env("HARNESS_VICTIM", &file)
         .stdout(Stdio::null())
         .stderr(Stdio::null())

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use runner_harness::{
-    EtcdBinary, Finished, Load, Node, SOON, Scratch, Spawned, Tls, at_once, etcd_versions, every_minor, guest, newest,
-    trust_no_ca,
+    EtcdBinary, Finished, Load, Node, SOON, Scratch, Spawned, Tls, at_once, every_minor, guest, newest, trust_no_ca,
+    versions_of_tier,
 };
 use serde_json::Value;
 
@@ -148,9 +148,9 @@ async fn grow_to_three(etcd: &EtcdBinary, tls: Tls) {
     }
 }
 
-/// Tests all installed versions at the same time, because etcd itself waits for most of the time.
+/// Tests the versions of the tier at the same time, because etcd itself waits for most of the time.
 fn every_version(tls: Tls) {
-    at_once(&etcd_versions(), async |etcd| grow_to_three(etcd, tls).await);
+    at_once(&versions_of_tier(), async |etcd| grow_to_three(etcd, tls).await);
 }
 
 #[test]
@@ -159,6 +159,7 @@ fn one_two_three_on_every_version_over_tls() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn one_two_three_on_every_version_without_tls() {
     every_version(Tls::Off);
 }
@@ -241,6 +242,7 @@ async fn plugins_in_javascript() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn plugins_in_python() {
     judged_by(&[
         ("python-health-check-plugin", "pass"),
@@ -251,6 +253,7 @@ async fn plugins_in_python() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn plugins_that_import_wasi_out_of_habit() {
     let scratch = Scratch::new();
     let (first, endpoint) = init(&scratch, &newest(), Tls::On).await;

@@ -12,7 +12,7 @@ use runner::launch::{ArgOrigin, MemberConfig, MemberExit, MemberTls, ProcessConf
 use runner::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
 use runner_harness::{
     EtcdBinary, RealCluster, Scratch, Tls, etcd_versions, eventually, every_minor, free_port, in_a_process_of_its_own,
-    newest, write_member,
+    minors_of_tier, newest, versions_of_tier, write_member,
 };
 use rustix::process::{Pid, Signal, getpid, kill_process};
 
@@ -99,7 +99,7 @@ fn pid_of(data_dir: &Path) -> Pid {
 
 #[tokio::test]
 async fn a_member_of_every_version_is_started_found_again_stopped_and_discarded() {
-    for etcd in etcd_versions() {
+    for etcd in versions_of_tier() {
         let scratch = Scratch::new();
         let Planned { config, spec } = first(&scratch, "n1", &etcd);
         let launcher = ProcessLauncher::new(config.clone());
@@ -152,7 +152,7 @@ async fn a_member_of_every_version_is_started_found_again_stopped_and_discarded(
 
 #[tokio::test]
 async fn a_learner_of_every_minor_joins_over_tls() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let cluster = RealCluster::start(1, &etcd, Tls::On).await;
         let pki = cluster.scratch.join("n2/pki");
         write_member(cluster.tls.as_ref().unwrap(), &pki, "n2");
@@ -198,7 +198,7 @@ async fn a_learner_of_every_minor_joins_over_tls() {
 
 #[tokio::test]
 async fn a_start_with_an_old_member_list_ends_with_a_sentence() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let cluster = RealCluster::start(1, &etcd, Tls::Off).await;
         let Planned { config, mut spec } = first(&cluster.scratch, "n2", &etcd);
         // The member was not added to the cluster, so the list that it is given has one member more than the cluster's.
@@ -223,7 +223,7 @@ async fn a_start_with_an_old_member_list_ends_with_a_sentence() {
 
 #[tokio::test]
 async fn a_member_whose_log_is_elsewhere_is_nobodys_to_stop_or_discard() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let scratch = Scratch::new();
         let Planned { config, spec } = first(&scratch, "n1", &etcd);
         let data_dir = config.member.data_dir.clone();

@@ -179,6 +179,7 @@ async fn killed_at_each_step_it_ends_when_run_again_and_the_old_data_is_whole() 
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_recovery_that_has_moved_nothing_checks_and_prepares_again() {
     let mut stage = lose_one_of_two().await;
     let (keys, _) = read_all(&stage.node).await;
@@ -200,6 +201,7 @@ async fn a_recovery_that_has_moved_nothing_checks_and_prepares_again() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn older_versions_recover_with_a_separate_log_and_drop_a_learner() {
     // The oldest 3.5 keeps a promoted member as a learner in its database.
     for etcd in etcd_versions()

@@ -35,11 +35,13 @@ async fn joins(old: &str, new: &str) {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn from_3_4_to_3_5() {
     joins("3.4", "3.5").await;
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn from_3_5_to_3_6() {
     joins("3.5", "3.6").await;
 }

@@ -16,6 +16,7 @@ async fn write_rules(scratch: &Scratch) -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn prometheus_raises_the_shipped_alert_for_a_lost_voter() {
     let mut stage = Stage::set(2, &newest(), Tls::On).await;
     let scratch = &stage.cluster.scratch;

@@ -79,6 +79,7 @@ async fn a_kubeconfig_that_does_not_answer_is_not_replaced_by_this_nodes_cluster
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn later_members_are_found_without_client_urls_in_the_database() {
     let scratch = Scratch::new();
     let oldest = runner_harness::etcd_versions().into_iter().find(|etcd| etcd.minor() == "3.5").unwrap();

@@ -69,6 +69,7 @@ async fn written(url: &str) -> Result<(), String> {
 
 /// If the learner's peer link stays cut, the join is undone and the cluster keeps its quorum.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_learner_whose_peer_link_is_cut_is_not_promoted_and_undone() {
     if !in_a_network_of_its_own() {
         return;

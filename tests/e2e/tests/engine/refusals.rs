@@ -115,6 +115,7 @@ async fn an_endpoint_where_nobody_listens() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn an_endpoint_that_swallows_everything() {
     let stage = stage(1).await;
     // The kernel accepts the connections, but no process reads from them.

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, every_minor, guest, newest};
+use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, guest, minors_of_tier, newest};
 
 fn remove(node: &Node, cluster: &RealCluster, member: &str, yes: bool) -> Command {
     let mut command = node.command("remove");
@@ -23,7 +23,7 @@ pub(super) async fn names(cluster: &RealCluster, asked: usize) -> Vec<String> {
 /// A voter whose machine is lost is replaced: removed first, and then the new node joins.
 #[tokio::test]
 async fn a_lost_voter_is_replaced() {
-    for binary in every_minor() {
+    for binary in minors_of_tier() {
         let mut stage = Stage::set(3, &binary, Tls::On).await;
         stage.cluster.members[2].kill();
         let unasked = Spawned::start(remove(&stage.node, &stage.cluster, "m3", false)).finish(SOON).await.expect_code(2);

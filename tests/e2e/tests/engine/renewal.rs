@@ -95,7 +95,7 @@ fn write_journal_with_other_folder(state: &JournalState, node: &Node, folder: &P
 }
 
 #[tokio::test]
-#[ignore = "etcd's source is the same in this respect; run it when a minor version is added"]
+#[ignore = "cargo xtask test --full"]
 async fn every_minor_version_serves_renewed_certificates() {
     for binary in every_minor() {
         renew_beside(&Scratch::new(), &binary).await;

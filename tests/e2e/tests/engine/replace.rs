@@ -37,11 +37,13 @@ async fn a_dead_voter_of_three_is_replaced() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_dead_voter_of_three_is_replaced_with_etcd_3_5() {
     dead_voter(3, &of_minor("3.5")).await;
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_dead_voter_of_five_is_replaced() {
     dead_voter(5, &newest()).await;
 }
@@ -108,6 +110,7 @@ async fn a_replacement_of_a_dead_voter_of_three_goes_on_after_each_kill() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_replacement_of_a_dead_voter_of_five_goes_on_after_each_kill() {
     killed_at_each_step(5, false, &["check", "lock", "replace", "add-learner", "start-member", "sync", "promote", "verify"])
         .await;
@@ -120,6 +123,7 @@ async fn a_replacement_of_a_running_voter_goes_on_after_each_kill() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_replacement_of_a_running_voter_of_five_goes_on_after_each_kill() {
     killed_at_each_step(5, true, &["check", "lock", "add-learner", "start-member", "sync", "promote", "verify", "replace"])
         .await;

@@ -48,6 +48,7 @@ async fn a_restart_cuts_it() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn it_is_waited_for_where_that_is_asked_for() {
     for _ in 0..TRIES {
         let stage = stage().await;

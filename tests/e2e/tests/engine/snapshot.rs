@@ -3,12 +3,12 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use runner_harness::{SOON, Spawned, Stage, Tls, every_minor};
+use runner_harness::{SOON, Spawned, Stage, Tls, minors_of_tier};
 
 /// A snapshot can be restored, whichever etcd it is from.
 #[tokio::test]
 async fn a_snapshot_is_whole() {
-    for binary in every_minor() {
+    for binary in minors_of_tier() {
         let stage = Stage::set(3, &binary, Tls::On).await;
         stage.cluster.fill(3).await;
         let file = stage.cluster.scratch.join("saved.db");

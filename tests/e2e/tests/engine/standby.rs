@@ -49,6 +49,7 @@ async fn a_standby_learner_is_promoted_later() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_standby_learner_of_etcd_3_5_is_promoted_later() {
     stands_by_and_is_promoted(&of_minor("3.5")).await;
 }
@@ -126,6 +127,7 @@ async fn a_learner_takes_the_place_of_a_lost_voter() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_learner_of_etcd_3_5_takes_the_place_of_a_lost_voter() {
     takes_the_place_of_a_lost_voter(&of_minor("3.5")).await;
 }

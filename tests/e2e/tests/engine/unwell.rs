@@ -89,6 +89,7 @@ async fn freeze_voter(etcd: &EtcdBinary) -> Stage {
 
 /// Older patches keep their connections to a frozen peer, which tells it from one that is starting.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
     let etcd = etcd_versions().into_iter().find(|etcd| etcd.minor() == "3.5").expect("Debian's etcd");
     let stage = freeze_voter(&etcd).await;
@@ -153,6 +154,7 @@ async fn a_join_that_waits_for_a_dead_learner_lets_its_removal_pass() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_replacement_notices_that_the_member_left_during_its_copy() {
     let stage = Stage::set(1, &newest(), Tls::On).await;
     let old = stage.another("old");
@@ -172,6 +174,7 @@ async fn a_replacement_notices_that_the_member_left_during_its_copy() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_larger_limit_of_learners_has_room_for_a_replacement() {
     let extra = vec!["--max-learners=2".to_owned()];
     let mut stage = Stage::with(ClusterOptions { members: 3, binary: newest(), tls: Tls::On, extra }).await;

@@ -6,7 +6,7 @@ use etcd_client::Client;
 use futures::poll;
 use runner::cluster::etcd::EtcdCluster;
 use runner::cluster::{Cluster, Reason};
-use runner_harness::{CHEAP_LOGIN_FLAG, Finished, SOON, Spawned, Stage, every_minor, newest};
+use runner_harness::{CHEAP_LOGIN_FLAG, Finished, SOON, Spawned, Stage, minors_of_tier, newest};
 use serde_json::Value;
 
 /// The password of etcd's `root`. Must not be found anywhere else.
@@ -31,7 +31,7 @@ async fn joined(stage: &Stage, password: Option<&str>) -> Finished {
 
 #[tokio::test]
 async fn a_cluster_that_asks_for_a_password() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let stage = Stage::set_for_logins(&etcd).await;
         ask_for_passwords(&stage.cluster.client().await).await;
         let nobody = joined(&stage, None).await;

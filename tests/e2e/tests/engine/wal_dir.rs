@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use runner_harness::{SOON, Spawned, Stage, Tls, every_minor, newest};
+use runner_harness::{SOON, Spawned, Stage, Tls, minors_of_tier, newest};
 
 /// Returns a directory for the log, beside the node's data directory, and the argument that names it. Creates its parent, as an
 /// operator does on the disk for the log.
@@ -21,7 +21,7 @@ fn segments(wal: &Path) -> usize {
 
 #[tokio::test]
 async fn a_member_with_its_log_elsewhere_joins_and_is_started_again() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let stage = Stage::set(1, &etcd, Tls::Off).await;
         let (wal, argument) = log_of(&stage);
         let mut command = stage.command();

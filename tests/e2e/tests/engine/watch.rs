@@ -60,6 +60,7 @@ async fn a_learner_gets_its_vote_by_itself() {
 
 /// A learner that was caught up by a snapshot refuses its own name until it has applied another entry.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_learner_gets_its_vote_even_if_nobody_writes() {
     let stage = Stage::set(1, &newest(), Tls::On).await;
     let cluster = &stage.cluster;
@@ -124,6 +125,7 @@ async fn another_watcher_takes_over_from_one_that_was_killed() {
 /// A watcher's machine is paused while it promotes a learner. Another one promotes that learner, and one more stands by. Then
 /// the first watcher goes on, and knows where it is.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_watcher_that_was_paused_harms_nobody() {
     let stage = Stage::set(3, &newest(), Tls::On).await;
     let cluster = &stage.cluster;

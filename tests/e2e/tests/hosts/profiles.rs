@@ -275,6 +275,7 @@ async fn k3s_like() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn rke2_like() {
     let layout = Layout {
         text: RKE2,
@@ -296,6 +297,7 @@ async fn rke2_like() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn plain_vms() {
     let layout = Layout { text: VM, data: "/var/lib/etcd", pki: "/etc/etcd/pki", authorities: &["ca"], peer: "peer" };
     begins_rolls_back_and_joins(layout, |root| Starter::Systemd(Systemd::under(&root.join("systemd")))).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use runner_harness::{
     EtcdBinary, Finished, Kubelet, KubeletOptions, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Stage, Tls,
-    at_once, etcd_versions, eventually, every_minor, newest, of_minor, processes_of,
+    at_once, eventually, minors_of_tier, newest, of_minor, processes_of, versions_of_tier,
 };
 use rustix::process::Signal;
 
@@ -144,12 +144,12 @@ async fn grow_to_three(etcd: &EtcdBinary) {
 
 #[test]
 fn one_two_three_on_every_minor_over_tls() {
-    at_once(&every_minor(), grow_to_three);
+    at_once(&minors_of_tier(), grow_to_three);
 }
 
 #[tokio::test]
 async fn a_crash_loop_is_told_with_its_last_words_and_undone() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let (stage, pods) = stage(&etcd).await;
         let mut command = pods.launching(stage.node.join_for_people(&stage.cluster.endpoints()));
         command.arg("--etcd-arg=--log-level=nonsense");
@@ -313,8 +313,9 @@ async fn ask(member: &RealMember, path: &str) -> Option<u16> {
 
 /// A learner of every installed version answers as it must for the probes that runner writes.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_learner_answers_what_the_startup_probe_asks() {
-    for etcd in etcd_versions() {
+    for etcd in versions_of_tier() {
         let (mut cluster, learner) = answers_of_a_learner(&etcd).await;
         let (_, minor, patch) = etcd.number();
         let modern = minor >= 6 || (minor == 5 && patch >= 11) || (minor == 4 && patch >= 29);
@@ -351,6 +352,7 @@ async fn a_learner_answers_what_the_startup_probe_asks() {
 
 /// kubeadm's startup probe kills a learner that is not promoted in time; ours does not.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn kubeadms_startup_probe_kills_a_learner_and_ours_does_not() {
     for ours in [true, false] {
         let stage = Stage::set(1, &newest(), Tls::On).await;

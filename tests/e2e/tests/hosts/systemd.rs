@@ -7,7 +7,7 @@ use runner::launch::{SystemdConfig, SystemdLauncher};
 use runner::pipeline::{Identity, Launcher as _, MemberSpec};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, eventually,
-    every_minor, newest, of_minor,
+    minors_of_tier, newest, of_minor,
 };
 use rustix::process::Signal;
 
@@ -77,12 +77,12 @@ async fn grow_to_three(etcd: &EtcdBinary) {
 
 #[test]
 fn one_two_three_on_every_minor_over_tls() {
-    at_once(&every_minor(), grow_to_three);
+    at_once(&minors_of_tier(), grow_to_three);
 }
 
 #[tokio::test]
 async fn a_unit_that_fails_is_told_with_its_last_words_and_undone() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let (stage, systemd) = stage(&etcd).await;
         let mut command = launching(&systemd, stage.node.join_for_people(&stage.cluster.endpoints()));
         command.arg("--etcd-arg=--log-level=nonsense");
@@ -151,7 +151,7 @@ async fn a_restart_keeps_the_unit_enabled() {
     let unit = "# Written by runner for the etcd member n1\n[Service]\nEnvironmentFile=/dev/null\nExecStart=/bin/true\n";
     std::fs::write(systemd.units.join("etcd.service"), unit).unwrap();
     let mut inner = Command::new(std::env::current_exe().unwrap());
-    inner.args(["--exact", "systemd::a_restart_keeps_the_unit_enabled"]).env(UNIT_DIR, &systemd.units);
+    inner.args(["--exact", "systemd::a_restart_keeps_the_unit_enabled", "--include-ignored"]).env(UNIT_DIR, &systemd.units);
     systemd.serve(&mut inner);
     let output = inner.output().unwrap();
     assert!(output.status.success(), "{output:?}");

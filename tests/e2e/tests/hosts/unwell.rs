@@ -100,6 +100,7 @@ fn a_voter_that_answers_but_lags_counts_for_no_quorum() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_voter_that_answers_but_lags_is_replaced_first() {
     on_both_versions(async |binary| {
         let site = Site::start(3, &binary).await;
@@ -142,6 +143,7 @@ async fn assert_gets_no_vote(site: &Site) {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_learner_behind_a_rejecting_firewall_gets_no_vote() {
     on_both_versions(async |binary| {
         let site = Site::start(1, &binary).await;
@@ -162,6 +164,7 @@ fn a_learner_behind_a_dropping_firewall_gets_no_vote() {
 
 /// The leader's connection to a machine without power stays open for a minute.
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_standby_takes_the_place_of_a_voter_that_has_just_lost_its_power() {
     on_both_versions(async |binary| {
         let site = Site::start(3, &binary).await;
@@ -186,6 +189,7 @@ fn a_voter_whose_peer_port_was_closed_counts_for_no_quorum() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_learner_whose_peer_port_was_closed_gets_no_vote() {
     on_both_versions(async |binary| {
         let site = Site::start(1, &binary).await;

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use runner_harness::{compiled_cache, guest, runner_bin, target_dir};
+use runner_harness::{compiled_cache, guest, require_part, runner_bin, target_dir};
 use tempfile::TempDir;
 
 pub(crate) mod call_facts;
@@ -55,6 +55,12 @@ impl Place {
     }
 
     fn new_project(&self, name: &str, language: &str, roles: &[&str]) {
+        match language {
+            "js" | "ts" => require_part("javascript tools"),
+            "python" | "c" => require_part("python tools"),
+            "rust" => require_part("rust tools"),
+            _ => {}
+        }
         let mut arguments = vec!["new", name, "--lang", language];
         roles.iter().for_each(|role| arguments.extend(["--role", *role]));
         done(&self.runner(&arguments));
@@ -117,16 +123,19 @@ fn a_javascript_project_builds_at_once() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_typescript_project_builds_at_once() {
     new_and_build("ts", true);
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_python_project_builds_at_once() {
     new_and_build("python", true);
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_python_project_has_the_packages_of_its_own_environment() {
     let place = Place::new();
     place.new_project("own", "python", &["promotion"]);
@@ -144,8 +153,15 @@ fn a_python_project_has_the_packages_of_its_own_environment() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_rust_project_builds_at_once() {
     let place = new_and_build("rust", false);
+    let mut own_tests = runner_harness::cargo();
+    own_tests
+        .args(["test", "--offline"])
+        .current_dir(place.path("many"))
+        .env("CARGO_TARGET_DIR", target_dir().join("examples"));
+    assert!(!done(&own_tests.output().unwrap()).contains("running 0 tests"));
 
     // The probe reads `std::time`. A project that does not name the WASI target is told what to do.
     call_facts::add_probe(&place.path("many"), "rust");
@@ -158,7 +174,7 @@ fn a_rust_project_builds_at_once() {
     edit(&config, "# no WASI", "[target.wasm32-wasip2]");
     let built = place.build("many");
     // The set-up builds this guest only if it has the target, which is optional.
-    if target_dir().join("guests/rust-wasip2-health-check-plugin.wasm").is_file() {
+    if runner_harness::find_guest("rust-wasip2-health-check-plugin").is_some() {
         done(&built);
         assert!(done(&test_call_facts(&place)).contains("1 passed"));
     } else {
@@ -167,6 +183,7 @@ fn a_rust_project_builds_at_once() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_c_project_builds_at_once() {
     new_and_build("c", true);
 }
@@ -206,6 +223,7 @@ fn a_missing_tool_is_named_with_the_way_to_get_it() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_component_must_keep_the_project_files_promises() {
     let place = Place::new();
     place.new_project("guard", "js", &["promotion"]);
@@ -244,6 +262,7 @@ fn a_component_must_keep_the_project_files_promises() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_rust_component_that_exports_less_than_promised_is_refused() {
     let place = Place::new();
     place.new_project("less", "rust", &["promotion"]);
@@ -340,8 +359,10 @@ export const promotion = {
 "#;
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn the_printed_contract_is_enough_for_another_tool() {
     let place = Place::new();
+    require_part("javascript tools");
     let tool = target_dir().join("tools/javascript/node_modules/.bin/componentize-qjs");
     fs::write(place.path("plugin.js"), WITHOUT_SDK).unwrap();
     let scenario = "settings: {maxLag: 5}\nsamples: {lag: [9, LAG]}\nexpect: {verdict: VERDICT}\n";

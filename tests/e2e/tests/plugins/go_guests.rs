@@ -111,12 +111,14 @@ async fn a_component_imports_the_contract_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn the_collector_and_the_host_share_its_memory() {
     let (said, _) = said(json!({ "mode": "collector", "rounds": 300 }), 100).await;
     assert_eq!(said, "100 members");
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn goroutines_call_the_host_each() {
     let few = said(json!({ "mode": "goroutines", "goroutines": 8, "rounds": 30 }), 20).await.0;
     let many = said(json!({ "mode": "goroutines", "goroutines": 200, "rounds": 2 }), 5).await.0;
@@ -124,6 +126,7 @@ async fn goroutines_call_the_host_each() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn a_list_that_is_handed_to_it_stays_whole() {
     let (plugins, _) = stress(json!({ "rounds": 50 }), limits());
     // The list grows from nothing to a MiB in one call.
@@ -136,6 +139,7 @@ async fn a_list_that_is_handed_to_it_stays_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn hundreds_of_fresh_instances() {
     let (plugins, _) = stress(json!({ "mode": "left behind", "rounds": 3 }), limits());
     for round in 0..250 {
@@ -182,6 +186,7 @@ async fn what_it_prints_is_logged_line_by_line() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "cargo xtask test --full"]
 async fn every_way_to_die_is_told() {
     let (error, _) = fault("error", limits()).await;
     assert_eq!((error.kind, error.message.as_str()), (FaultKind::Error, "I give up"));
@@ -220,6 +225,7 @@ fn changed(from: &str, to: &str) -> (tempfile::TempDir, Result<(), Problem>) {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_new_project_of_every_role_builds_and_its_own_tests_pass() {
     let here = tempfile::tempdir().unwrap();
     let project = Project {
@@ -246,6 +252,7 @@ fn a_new_project_of_every_role_builds_and_its_own_tests_pass() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn code_and_project_file_must_agree() {
     let refusal = |from: &str, to: &str| changed(from, to).1.unwrap_err().message;
     assert_eq!(

@@ -71,6 +71,7 @@ async fn the_scenarios_of_every_plugin_pass() {
 
 /// The same scenarios mean the same in every language.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn guests_in_other_languages_are_tested_alike() {
     let told = "name: told\nevents: [{kind: run-finished, outcome: joined}]\nexpect: {told: true}\n";
     one("js-notifier-plugin", told).await.expect_code(0);

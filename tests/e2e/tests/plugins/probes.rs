@@ -14,7 +14,7 @@ use runner::capabilities::{
 use runner::cluster::etcd::EtcdCluster;
 use runner::grants::{Grants, ProbesGrant};
 use runner::tls::ClientTls;
-use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, every_minor, newest};
+use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, minors_of_tier, newest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Answers a plugin with these grants. The grants are checked first, as the host does it.
@@ -200,7 +200,7 @@ fn widest_range_ms(asked: Instant) -> i32 {
 
 #[tokio::test]
 async fn the_clock_of_every_etcd_is_ours_when_it_runs_here() {
-    for etcd in every_minor() {
+    for etcd in minors_of_tier() {
         let cluster = RealCluster::start(1, &etcd, Tls::On).await;
         let (live, member) = (SystemProvider::new(site(&cluster)), &cluster.members[0]);
         for url in [&member.client_url, &member.peer_url] {

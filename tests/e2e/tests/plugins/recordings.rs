@@ -85,6 +85,7 @@ fn recording_of(node: &Node) -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_real_join_comes_out_the_same() {
     let scratch = Scratch::new();
     let names = ["version-window", "steady-sync", "run-summary", "js-caught-up", "python-health-check-plugin"];

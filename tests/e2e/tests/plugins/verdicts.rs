@@ -10,13 +10,13 @@ use runner::cluster::{ClusterError, Member, MemberId, MemberView, Reason, View};
 use runner::event::NullSink;
 use runner::pipeline::{PolicyEngine, Sample, Verdict};
 use runner::plugins::{PluginConfig, PluginSource, Plugins};
-use runner_harness::{compiled_plugins, guest, target_dir};
+use runner_harness::{compiled_plugins, find_guest, guest};
 use serde_json::{Value, json};
 
 /// Returns the examples: those that the set-up builds, and Go's if it was built.
 fn examples() -> Vec<&'static str> {
     let mut all = vec!["rust-caught-up", "js-caught-up", "ts-caught-up", "python-caught-up", "c-caught-up"];
-    if target_dir().join("guests/go-caught-up.wasm").is_file() {
+    if find_guest("go-caught-up").is_some() {
         all.push("go-caught-up");
     }
     all
@@ -116,6 +116,7 @@ fn big(lag: u64) -> Vec<Sample> {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn every_language_gives_the_same_verdicts() {
     let member = Member { id: MemberId(3), name: "cp-3".to_owned(), peer_urls: vec![], client_urls: vec![], learner: true };
     let silent = ClusterError { reason: Reason::NoLeader, message: "not asked".to_owned(), endpoint: String::new() };
@@ -138,6 +139,7 @@ async fn every_language_gives_the_same_verdicts() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn every_language_refuses_the_same_settings() {
     let bad = [
         (json!({ "maxlag": 5 }), vec!["maxlag"]),

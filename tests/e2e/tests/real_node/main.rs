@@ -1,7 +1,7 @@
 //! Tests with real control planes on this machine, set up by the real kubeadm and by runner: see
 //! `runner_harness::ControlPlane`.
 //!
-//! They need root and the programs that `cargo xtask node` builds, which then runs them all. `cargo xtask test` runs
+//! They need root and the programs that `cargo xtask node` builds, which then runs them all. `cargo xtask test --full` runs
 //! two of them if the programs are already built.
 
 mod deployment;

@@ -29,7 +29,7 @@ pub fn in_a_network_of_its_own() -> bool {
     let status = Command::new("unshare")
         .args(["--user", "--map-root-user", "--"])
         .arg(program)
-        .args(["--exact", &test, "--nocapture"])
+        .args(["--exact", &test, "--include-ignored", "--nocapture"])
         .env(AGAIN, "1")
         .status()
         .expect("unshare ran just now");

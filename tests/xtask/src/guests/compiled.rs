@@ -10,7 +10,7 @@ use std::{
 use anyhow::Result;
 
 use super::{entries, stem};
-use crate::{context::Context, say, scratch::Scratch};
+use crate::{context::Context, parts::Parts, say, scratch::Scratch};
 
 /// The size, in bytes, from which a guest is large; a smaller one is compiled in a moment.
 const LARGE: u64 = 500_000;
@@ -20,13 +20,13 @@ const LIMIT: Duration = Duration::from_secs(300);
 
 /// Compiles the large guests that are not in the cache yet. If one cannot be compiled, this only prints a message: the
 /// tests will fail on it.
-pub(super) fn fill(context: &Context, runner: &Path) -> Result<()> {
+pub(super) fn fill(context: &Context, runner: &Path, parts: &Parts) -> Result<()> {
     let large = |file: &PathBuf| {
         file.extension().is_some_and(|kind| kind == "wasm") && file.metadata().is_ok_and(|file| file.len() >= LARGE)
     };
     say::timed("guests: compiling the large ones", || {
         let store = Scratch::new(&context.guests, "accepted")?;
-        for guest in entries(&context.guests).iter().filter(|file| large(file)) {
+        for guest in entries(&context.guests).iter().filter(|file| large(file) && parts.has_guest(&stem(file))) {
             let name = stem(guest);
             let mut add = Command::new(runner);
             add.args(["plugin", "add"]).arg(guest).args(["--name", &name]).arg("--store").arg(store.path());

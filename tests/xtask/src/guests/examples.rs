@@ -13,7 +13,7 @@ use std::{
 use anyhow::{Context as _, Result};
 
 use super::{component, entries, stamp::Guest, stem};
-use crate::{context::Context, process, say};
+use crate::{context::Context, parts::Parts, process, say};
 
 /// The inputs of an example besides its own folder: what the build writes into it, and the tools.
 const INPUTS: [&str; 7] = [
@@ -27,12 +27,12 @@ const INPUTS: [&str; 7] = [
 ];
 
 /// Builds the examples that are new or have changed.
-pub(super) fn build(context: &Context, runner: &Path) -> Result<()> {
+pub(super) fn build(context: &Context, runner: &Path, parts: &Parts) -> Result<()> {
     let examples = entries(&context.source("plugins/examples")).into_iter().map(|folder| (stem(&folder), folder));
     let guests =
         entries(&context.source("tests/guests/go")).into_iter().map(|folder| (format!("go-{}", stem(&folder)), folder));
     for (name, folder) in examples.chain(guests) {
-        if !folder.join("runner-plugin.toml").is_file() {
+        if !folder.join("runner-plugin.toml").is_file() || !parts.has_guest(&name) {
             continue;
         }
         if name.starts_with("go-") && process::on_path("go").is_none() {

@@ -5,16 +5,17 @@ use std::path::PathBuf;
 use anyhow::Result;
 
 use super::{entries, stamp::Guest, stem};
-use crate::{context::Context, setup::javascript};
+use crate::{context::Context, parts::Parts, setup::javascript};
 
 /// Builds the guests that are new or have changed.
-pub(super) fn build(context: &Context) -> Result<()> {
+pub(super) fn build(context: &Context, parts: &Parts) -> Result<()> {
     for source in entries(&context.source("tests/guests/js")) {
-        if source.extension().is_none_or(|extension| extension != "mjs") {
+        let name = format!("js-{}", stem(&source));
+        if source.extension().is_none_or(|extension| extension != "mjs") || !parts.has_guest(&name) {
             continue;
         }
         let inputs: [PathBuf; 2] = [source.clone(), context.source("tests/tools/javascript/package-lock.json")];
-        let guest = Guest { name: format!("js-{}", stem(&source)), inputs: &inputs };
+        let guest = Guest { name, inputs: &inputs };
         guest.build(context, |scratch| {
             let mut command = javascript::command(context, "componentize-qjs");
             command.arg("-w").arg(context.source("wit")).args(["-n", &stem(&source)]).arg("-j").arg(&source);

@@ -20,40 +20,46 @@ use anyhow::{Context as _, Result, anyhow};
 use crate::{
     context::Context,
     lock::Held,
-    process, say,
+    parts::{self, Parts},
+    process,
     scratch::{self, Scratch},
 };
 
 /// Builds the guests of all languages. Needs the whole set-up.
 pub(crate) fn everything(context: &Context) -> Result<()> {
-    without_runner(context)?;
-    say::timed("runner, which builds the other guests", || {
-        process::stream(&mut context.cargo(&["build", "--quiet", "--package", "runner"]))
-    })?;
-    by_runner(context, &context.target.join("debug/runner"))
+    build(context, &Parts::All)
 }
 
-/// Builds the guests that need only the tools of their languages, and no runner. Needs the whole set-up.
-pub(crate) fn without_runner(context: &Context) -> Result<()> {
+/// Builds the guests and the runner among these parts. Needs the set-up of the same parts.
+pub(crate) fn build(context: &Context, parts: &Parts) -> Result<()> {
+    without_runner(context, parts)?;
+    by_runner(context, parts)
+}
+
+/// Builds the guests that need only the tools of their languages, and no runner.
+pub(crate) fn without_runner(context: &Context, parts: &Parts) -> Result<()> {
     let _held = begin(context)?;
-    say::timed("guests: Rust, JavaScript, Python", || {
-        thread::scope(|scope| {
-            // cargo runs one build at a time; the other tools run beside it.
-            let others = scope.spawn(|| javascript::build(context).and(python::build(context)));
-            let all: Vec<&str> = context.rust_guests.iter().map(|guest| guest.package.as_str()).collect();
-            let rust = rust::build(context, &all).and_then(|()| wasi::build(context));
-            let others = others.join().map_err(|_| anyhow!("building a guest panicked"))?;
-            rust.and(others)
-        })
+    thread::scope(|scope| {
+        // cargo runs one build at a time; the other tools run beside it.
+        let others = scope.spawn(|| javascript::build(context, parts).and(python::build(context, parts)));
+        let packages = context.rust_guests.iter().map(|guest| guest.package.as_str());
+        let chosen: Vec<&str> = packages.filter(|package| parts.has_guest(package)).collect();
+        let rust = rust::build(context, &chosen).and_then(|()| wasi::build(context, parts));
+        let others = others.join().map_err(|_| anyhow!("building a guest panicked"))?;
+        rust.and(others)
     })
 }
 
-/// Builds the worked examples with this runner, then compiles the large guests into the cache that the tests share.
+/// Builds runner and, with it, the worked examples. Then compiles the large guests into the cache that the tests share.
 /// Call it after [`without_runner`].
-pub(crate) fn by_runner(context: &Context, runner: &Path) -> Result<()> {
+pub(crate) fn by_runner(context: &Context, parts: &Parts) -> Result<()> {
+    if !parts.has(parts::RUNNER) {
+        return Ok(());
+    }
+    process::stream(&mut context.cargo(&["build", "--package", "runner"]))?;
     let _held = begin(context)?;
-    say::timed("guests: the worked examples", || examples::build(context, runner))?;
-    compiled::fill(context, runner)
+    examples::build(context, &context.runner(), parts)?;
+    compiled::fill(context, &context.runner(), parts)
 }
 
 /// Builds some of the workspace's plugins, given by package name. Needs only the Rust guest target.

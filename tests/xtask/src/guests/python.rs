@@ -4,17 +4,18 @@
 use anyhow::Result;
 
 use super::{entries, stamp::Guest, stem};
-use crate::{context::Context, setup::python};
+use crate::{context::Context, parts::Parts, setup::python};
 
 /// Builds the guests that are new or have changed.
-pub(super) fn build(context: &Context) -> Result<()> {
+pub(super) fn build(context: &Context, parts: &Parts) -> Result<()> {
     for (kind, flags) in [("python", &["--stub-wasi"] as &[&str]), ("python-wasi", &[])] {
         for folder in entries(&context.source("tests/guests").join(kind)) {
-            if !folder.join("app.py").is_file() {
+            let name = format!("{kind}-{}", stem(&folder));
+            if !folder.join("app.py").is_file() || !parts.has_guest(&name) {
                 continue;
             }
             let inputs = [folder.clone(), context.source("tests/tools/python/requirements.txt")];
-            let guest = Guest { name: format!("{kind}-{}", stem(&folder)), inputs: &inputs };
+            let guest = Guest { name, inputs: &inputs };
             guest.build(context, |scratch| {
                 let mut command = python::componentize(context);
                 command.arg("-d").arg(context.source("wit")).args(["-w", &stem(&folder), "componentize"]).args(flags);

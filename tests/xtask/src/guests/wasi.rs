@@ -5,18 +5,17 @@
 use anyhow::{Context as _, Result};
 
 use super::{component, entries, publish, stem};
-use crate::{context::Context, process, say, scratch, setup::wasm_target};
+use crate::{context::Context, parts::Parts, process, say, scratch, setup::wasm_target};
 
 /// Builds these guests. Without the target, old builds are removed, so that they are not tested by mistake.
-pub(super) fn build(context: &Context) -> Result<()> {
-    let there = wasm_target::installed(wasm_target::WASI)?;
+pub(super) fn build(context: &Context, parts: &Parts) -> Result<()> {
     for folder in entries(&context.source("tests/guests/rust-wasip2")) {
         let manifest = folder.join("Cargo.toml");
-        if !manifest.is_file() {
+        let name = stem(&folder);
+        if !manifest.is_file() || !parts.has_guest(&name) {
             continue;
         }
-        let name = stem(&folder);
-        if !there {
+        if !wasm_target::installed(wasm_target::WASI)? {
             say::line(&format!("guest {name} is NOT built; fix: rustup target add {}", wasm_target::WASI));
             scratch::remove(&component(context, &name))?;
             continue;

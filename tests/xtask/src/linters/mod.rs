@@ -13,6 +13,7 @@ use std::{ffi::OsStr, fs, path::Path, process::Command, time::Duration};
 
 use anyhow::{Context as _, Result, bail};
 
+pub(crate) use self::selection::{is_named_as_test, list_files};
 use crate::{context::Context, say, scratch};
 
 const SETTINGS_FOLDER: &str = "tests/tools/lint";

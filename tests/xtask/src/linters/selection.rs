@@ -14,14 +14,16 @@ const GENERATED_FOLDER: &str = "plugins/sdk-go/internal/wit/";
 /// Lists the files with these extensions that git tracks or would add, and that are neither exempt
 /// nor generated. The paths start at the workspace's root.
 pub(super) fn list_new_files(context: &Context, extensions: &[&str]) -> Result<Vec<String>> {
+    Ok(select(list_files(context)?.iter().map(String::as_str), &read_exempt(context)?, extensions))
+}
+
+/// Lists the files that git tracks or would add.
+pub(crate) fn list_files(context: &Context) -> Result<Vec<String>> {
     let mut git = command_in_root(context, "git");
     git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
     let listed = process::output(&mut git).context("failed to list the files")?;
-
-    let mut files = select(listed.split('\0'), &read_exempt(context)?, extensions);
     // git also lists a deleted file until the deletion is staged.
-    files.retain(|file| context.source(file).exists());
-    Ok(files)
+    Ok(listed.split('\0').filter(|file| context.source(file).is_file()).map(str::to_owned).collect())
 }
 
 /// Reads the exempt files' paths, one per line. They are listed because a clone may lack the history.
@@ -37,10 +39,13 @@ fn select<'a>(files: impl IntoIterator<Item = &'a str>, exempt: &str, extensions
 
 /// Whether a file is a test, by its folder or its name. Tests are linted, but not type-checked.
 pub(super) fn is_test(file: &str) -> bool {
+    Path::new(file).iter().any(|part| part == "tests") || is_named_as_test(file)
+}
+
+/// Whether a file has a name by which the tools of Go, JavaScript or Python find tests.
+pub(crate) fn is_named_as_test(file: &str) -> bool {
     let name = file.rsplit('/').next().unwrap_or(file);
-    Path::new(file).iter().any(|part| part == "tests")
-        || name.starts_with("test_")
-        || ["_test.", ".test.", ".spec."].iter().any(|marker| name.contains(marker))
+    name.starts_with("test_") || ["_test.", ".test.", ".spec."].iter().any(|marker| name.contains(marker))
 }
 
 #[cfg(test)]

@@ -22,10 +22,8 @@ use crate::{context::Context, guests, process, say, setup};
 /// The arguments with which `cargo test` runs the test program.
 pub(crate) const PROGRAM: &str = "-p runner-e2e --test real_node";
 
-/// The tests that `cargo xtask test` runs too if everything is built: half a minute each.
-pub(crate) const QUICK: [&str; 4] = [
-    "--ignored",
-    "--exact",
+/// The tests that `cargo xtask test --full` runs too if everything is built: half a minute each.
+pub(crate) const QUICK: [&str; 2] = [
     "joins::runner_and_kubeadm_join_nodes_of_one_cluster",
     "orders::an_old_run_does_not_harm_a_node_that_kubeadm_has_joined",
 ];

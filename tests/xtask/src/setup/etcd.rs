@@ -18,6 +18,7 @@ use anyhow::{Context as _, Result, bail};
 use super::{Item, Need, State, etcd_debian, etcd_go};
 use crate::{
     context::Context,
+    parts::Parts,
     process, say,
     scratch::{self, Scratch},
 };
@@ -52,11 +53,15 @@ pub(crate) struct Source {
     pub(crate) fix: &'static str,
 }
 
-/// Obtains every missing server. Returns one item per release line.
-pub(crate) fn obtain_all(context: &Context) -> Result<Vec<Item>> {
+/// Obtains the missing servers of the chosen release lines. Returns one item per line.
+pub(crate) fn obtain_lines(context: &Context, parts: &Parts) -> Result<Vec<Item>> {
+    let lines: Vec<&str> = LINES.into_iter().filter(|line| parts.has_etcd(line)).collect();
+    if lines.is_empty() {
+        return Ok(Vec::new());
+    }
     adopt_given(context)?;
     let there = at_hand(context)?;
-    let wanted = |source: &&Source| !there.iter().any(|server| server.answers(source));
+    let wanted = |source: &&Source| lines.contains(&source.line) && !there.iter().any(|server| server.answers(source));
     // Debian's servers are downloaded while Go's are built. Go's builds use every core, so they run one after the
     // other.
     let obtain = |sources: &'static [Source]| -> Vec<(&Source, anyhow::Error)> {
@@ -67,7 +72,7 @@ pub(crate) fn obtain_all(context: &Context) -> Result<Vec<Item>> {
         let halves = [etcd_debian::SOURCES, etcd_go::SOURCES].map(|sources| scope.spawn(move || obtain(sources)));
         halves.into_iter().flat_map(|half| half.join().unwrap_or_default()).collect::<Vec<_>>()
     });
-    Ok(items(&at_hand(context)?, &failures))
+    Ok(items(&lines, &at_hand(context)?, &failures))
 }
 
 /// Obtains the server of exactly this source, unless it is installed.
@@ -205,7 +210,7 @@ fn adopt_given(context: &Context) -> Result<()> {
     Ok(())
 }
 
-fn items(there: &[Server], failures: &[(&Source, anyhow::Error)]) -> Vec<Item> {
+fn items(lines: &[&str], there: &[Server], failures: &[(&Source, anyhow::Error)]) -> Vec<Item> {
     let of_line = |name: &str| {
         let versions: Vec<&str> =
             there.iter().filter(|server| line(&server.version) == name).map(|s| s.version.as_str()).collect();
@@ -218,7 +223,7 @@ fn items(there: &[Server], failures: &[(&Source, anyhow::Error)]) -> Vec<Item> {
         };
         Item::new(&format!("etcd {name}"), Need::Tests, state)
     };
-    LINES.map(of_line).into()
+    lines.iter().copied().map(of_line).collect()
 }
 
 fn folder(context: &Context) -> PathBuf {
@@ -261,7 +266,8 @@ mod tests {
     #[test]
     fn a_lacking_line_says_why_and_what_to_type() {
         let source = &etcd_go::SOURCES[1];
-        let items = items(&[server("3.5.16", "Debian trixie")], &[(source, anyhow::anyhow!("there is no go on the PATH"))]);
+        let items =
+            items(&LINES, &[server("3.5.16", "Debian trixie")], &[(source, anyhow::anyhow!("there is no go on the PATH"))]);
         let shown: Vec<(&str, bool)> =
             items.iter().map(|item| (item.name.as_str(), matches!(item.state, State::Here(_)))).collect();
         assert_eq!(shown, [("etcd 3.4", false), ("etcd 3.5", true), ("etcd 3.6", false), ("etcd 3.7", false)]);

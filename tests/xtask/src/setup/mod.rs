@@ -19,7 +19,12 @@ use std::{path::PathBuf, thread, time::Duration};
 
 use anyhow::{Result, anyhow, bail};
 
-use crate::{context::Context, lock::Held, say, scratch};
+use crate::{
+    context::Context,
+    lock::Held,
+    parts::{self, Parts},
+    say, scratch,
+};
 
 /// What a part of the set-up is needed for.
 #[derive(Clone, Copy, PartialEq)]
@@ -73,13 +78,15 @@ impl Item {
 impl Outcome {
     /// Prints the table. Returns an error if the full test run lacks something; the table says what to type.
     pub(crate) fn require_all(&self) -> Result<()> {
-        say::plain(&self.table());
+        if !self.0.is_empty() {
+            say::plain(&self.table());
+        }
         let lacking: Vec<&str> =
             self.0.iter().filter(|item| item.is_needed_and_lacks()).map(|item| item.name.as_str()).collect();
         if lacking.is_empty() {
             return Ok(());
         }
-        bail!("lacking for the full run: {}; the table above says why and what to type", lacking.join(", "))
+        bail!("lacking for the tests: {}; the table above says why and what to type", lacking.join(", "))
     }
 
     fn table(&self) -> String {
@@ -108,24 +115,31 @@ impl Item {
 /// Obtains everything that the tests need. Returns an error only if the set-up itself cannot work; missing parts are in
 /// the outcome.
 pub(crate) fn everything(context: &Context) -> Result<Outcome> {
+    obtain(context, &Parts::All)
+}
+
+/// Obtains these parts, like [`everything`].
+pub(crate) fn obtain(context: &Context, parts: &Parts) -> Result<Outcome> {
     let _held = begin(context)?;
     let items = thread::scope(|scope| {
-        let crates = scope.spawn(|| fetch_crates(context));
-        let javascript = scope.spawn(|| javascript::install(context));
-        let python = scope.spawn(|| python::install(context));
+        let crates = scope.spawn(|| (*parts == Parts::All).then(|| fetch_crates(context)));
+        let javascript = scope.spawn(|| parts.has(parts::JAVASCRIPT_TOOLS).then(|| javascript::install(context)));
+        let python = scope.spawn(|| parts.has(parts::PYTHON_TOOLS).then(|| python::install(context)));
         // rustup does not lock anything, so its two steps run one after the other.
-        let rust = scope.spawn(|| [wasm_target::guest_target(context), wasm_target::wasi_target(context)]);
-        let servers = etcd::obtain_all(context)?;
+        let rust = scope.spawn(|| {
+            parts.has(parts::RUST_TOOLS).then(|| [wasm_target::guest_target(context), wasm_target::wasi_target(context)])
+        });
+        let servers = etcd::obtain_lines(context, parts)?;
         // This comes after etcd's packages, because both read the lists of the same Debian release.
-        let services = services::obtain(context, &services::ALL);
+        let services = parts.has(parts::SERVICES).then(|| services::obtain(context, &services::ALL));
         let died = |_| anyhow!("a set-up step panicked");
         let mut items = Vec::new();
-        items.extend(rust.join().map_err(died)?);
+        items.extend(rust.join().map_err(died)?.into_iter().flatten());
         items.extend(servers);
-        items.extend(services);
-        items.push(porcupine::obtain(context));
-        items.push(javascript.join().map_err(died)?);
-        items.push(python.join().map_err(died)?);
+        items.extend(services.into_iter().flatten());
+        items.extend(parts.has(parts::PORCUPINE).then(|| porcupine::obtain(context)));
+        items.extend(javascript.join().map_err(died)?);
+        items.extend(python.join().map_err(died)?);
         crates.join().map_err(died)?;
         anyhow::Ok(items)
     })?;
@@ -152,7 +166,7 @@ pub(crate) fn require_guest_target(context: &Context) -> Result<()> {
 pub(crate) fn for_bench(context: &Context) -> Result<()> {
     require_guest_target(context)?;
     let _held = begin(context)?;
-    let servers = Outcome(etcd::obtain_all(context)?);
+    let servers = Outcome(etcd::obtain_lines(context, &Parts::All)?);
     say::plain(&servers.table());
     if servers.0.iter().all(Item::is_needed_and_lacks) {
         bail!("there is no etcd to measure; the table above says why and what to type");
@@ -172,7 +186,7 @@ pub(crate) fn for_soak(context: &Context) -> Result<()> {
 /// Obtains what the faults on real hosts need: every etcd, and the checker of histories.
 pub(crate) fn for_host_faults(context: &Context) -> Result<()> {
     let _held = begin(context)?;
-    let mut items = etcd::obtain_all(context)?;
+    let mut items = etcd::obtain_lines(context, &Parts::All)?;
     items.push(porcupine::obtain(context));
     Outcome(items).require_all()
 }
@@ -227,6 +241,6 @@ mod tests {
              \x20                            fix: rustup target add wasm32-wasip2"
         );
         let error = outcome.require_all().unwrap_err().to_string();
-        assert!(error.starts_with("lacking for the full run: Node tools;"), "{error}");
+        assert!(error.starts_with("lacking for the tests: Node tools;"), "{error}");
     }
 }

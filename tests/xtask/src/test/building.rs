@@ -1,4 +1,4 @@
-//! Compiles the whole workspace in the background.
+//! Compiles the test programs in the background.
 
 use std::{
     fs::{self, File},
@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context as _, Result, bail};
 
-use super::program::Built;
+use super::program::Program;
 use crate::{context::Context, say};
 
 /// A compilation that is under way. Dropping it waits for the end of cargo.
@@ -19,15 +19,15 @@ pub(super) struct Building {
 }
 
 impl Building {
-    /// Starts cargo, which shows its own progress.
-    pub(super) fn start(context: &Context) -> Result<Self> {
-        say::line("compiling the runner and all tests, beside the set-up ...");
+    /// Starts cargo, which shows its own progress. `flags` choose the packages and programs.
+    pub(super) fn start(context: &Context, flags: &[String]) -> Result<Self> {
+        say::line("compiling the tests ...");
         // A parallel run in this target folder has its own file.
         let messages = context.logs().join(format!("cargo-test-{}.json", std::process::id()));
         let failed = || format!("failed to write {}", messages.display());
         fs::create_dir_all(context.logs()).with_context(failed)?;
-        let mut cargo = context.cargo(&["test", "--workspace", "--no-run", "--message-format", "json-render-diagnostics"]);
-        cargo.stdin(Stdio::null()).stdout(File::create(&messages).with_context(failed)?);
+        let mut cargo = context.cargo(&["test", "--no-run", "--message-format", "json-render-diagnostics"]);
+        cargo.args(flags).stdin(Stdio::null()).stdout(File::create(&messages).with_context(failed)?);
         Ok(Self { cargo: cargo.spawn().context("failed to start cargo")?, messages })
     }
 
@@ -41,11 +41,11 @@ impl Building {
 
     /// Waits for cargo's end, and returns what it built. Returns an error if something does not compile; cargo has said
     /// what.
-    pub(super) fn finish(mut self) -> Result<Built> {
+    pub(super) fn finish(mut self) -> Result<Vec<Program>> {
         well(self.cargo.wait().context("failed to wait for cargo")?)?;
         let messages = &self.messages;
         let text = fs::read_to_string(messages).with_context(|| format!("failed to read {}", messages.display()))?;
-        Built::read(&text)
+        Program::read_all(&text)
     }
 }
 

@@ -1,110 +1,119 @@
-//! `cargo xtask test`: sets up everything that the tests need, then runs the tests.
+//! `cargo xtask test`: builds the tests, sets up what they need, and runs each in a process of its own.
 
+mod arguments;
 mod building;
-mod lanes;
+mod pool;
 mod program;
+mod report;
+mod selection;
 
-use anyhow::Result;
+use std::{collections::BTreeSet, time::Instant};
 
+use anyhow::{Result, bail};
+
+pub(crate) use self::{arguments::Arguments, selection::FULL_TIER_REASON};
 use self::{
     building::Building,
-    program::{Built, Program},
+    pool::{Ended, Outcome},
+    selection::Test,
 };
-use crate::{bindings, context::Context, go_tests, guests, node, process, say, setup};
+use crate::{
+    bindings,
+    context::Context,
+    go_tests, guests,
+    parts::{self, Parts},
+    say, scratch, setup,
+};
 
-/// The least number of tests of one program that run at once, unless `RUST_TEST_THREADS` is set. Most tests wait (for
-/// etcd's elections, for timeouts); with one test per core, the machine would be idle meanwhile. On 2 cores the 106
-/// tests of `engine` take 344 s with two at once and 133 s with eight.
-const THREADS: usize = 8;
+/// What the default tier sets up beside the compilation, with all Rust guests of the workspace. A part that is
+/// missing here costs only time: the tests that ask for the part run again when it is ready.
+const DEFAULT_PARTS: [&str; 11] = [
+    parts::SERVICES,
+    "etcd 3.4",
+    "etcd 3.5",
+    "etcd 3.6",
+    "etcd 3.7",
+    "guest c-caught-up",
+    "guest go-caught-up",
+    "guest go-stress",
+    "guest js-caught-up",
+    "guest js-health-check-plugin",
+    "guest js-notifier-plugin",
+];
 
-/// The same number for each of several programs that run in parallel. With more, an etcd on two cores gets too little
-/// time to answer within runner's limits.
-const SIDE_BY_SIDE: usize = 3;
+/// Runs a tier, or those of its tests that the arguments choose.
+pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
+    let is_whole_tier = arguments.is_whole_tier();
+    let parts = match (is_whole_tier, arguments.full) {
+        (true, true) => Parts::All,
+        (true, false) => {
+            let rust_guests: Vec<_> = context.rust_guests.iter().map(|guest| format!("guest {}", guest.package)).collect();
+            Parts::with_tools(DEFAULT_PARTS.into_iter().chain(rust_guests.iter().map(String::as_str)))
+        }
+        (false, _) => Parts::with_tools([]),
+    };
 
-/// cargo's arguments for the doctests. It would build the generator of gRPC code as a library of its
-/// own, which changes how syn is compiled, and so builds nearly every dependency again.
-const DOCTEST_ARGUMENTS: [&str; 6] = ["test", "--workspace", "--doc", "--no-fail-fast", "--exclude", "tonic-prost-build"];
-
-/// Sets up, builds and tests: the whole workspace, or what `arguments` choose, which are those of `cargo test`.
-pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
-    if arguments.is_empty() { everything(context) } else { chosen(context, arguments) }
-}
-
-/// Tests the whole workspace. Steps that need not wait for each other run in parallel.
-fn everything(context: &Context) -> Result<()> {
-    let mut building = Building::start(context)?;
-    setup::everything(context)?.require_all()?;
+    let mut building = Building::start(context, &arguments.list_build_flags())?;
+    setup::obtain(context, &parts)?.require_all()?;
     building.check()?;
-    bindings::check(context)?;
-    go_tests::run(context)?;
-    building.check()?;
-    guests::without_runner(context)?;
-    let mut built = building.finish()?;
-    built.programs.push(Program::documentation());
-    let left_out = real_nodes(context, &mut built);
-    let out = &mut std::io::stdout();
-    let ended = lanes::run(context, built, &threads(SIDE_BY_SIDE), out, |runner| guests::by_runner(context, runner));
-    if let Some(why) = left_out {
-        say::line(&format!(
-            "LEFT OUT: joins of real nodes by kubeadm, kubelet and containerd: {why}; `cargo xtask node` as root runs them"
-        ));
+    if is_whole_tier {
+        bindings::check(context)?;
+        go_tests::run(context)?;
+        building.check()?;
     }
-    ended
+    guests::without_runner(context, &parts)?;
+    let programs = building.finish()?;
+    guests::by_runner(context, &parts)?;
+
+    let selection = selection::select(context, &programs, arguments)?;
+    let logs = context.logs().join("tests");
+    scratch::remove(&logs)?;
+    let start = Instant::now();
+    let run_round = |tests, parts: &Parts| pool::run(context, arguments, tests, parts, &logs);
+    let ended = run_in_rounds(selection.tests, parts, run_round, |parts| {
+        setup::obtain(context, parts)?.require_all()?;
+        guests::build(context, parts)
+    });
+    report::conclude(&ended, &selection.left_out, start.elapsed(), arguments.full)
 }
 
-/// Keeps the quick tests of real nodes if their parts are built already. Otherwise removes all of them, and returns the
-/// reason.
-fn real_nodes(context: &Context, built: &mut Built) -> Option<String> {
-    let why = node::lacking(context);
-    match (built.programs.iter_mut().find(|program| program.choice == node::PROGRAM), &why) {
-        (Some(program), None) => program.choose(&node::QUICK),
-        _ => built.programs.retain(|program| program.choice != node::PROGRAM),
+/// Runs the tests. Those that ask for a part of the set-up run again after `provide` has made it ready.
+fn run_in_rounds(
+    mut tests: Vec<Test>,
+    mut ready: Parts,
+    run_round: impl Fn(Vec<Test>, &Parts) -> Vec<Ended>,
+    provide: impl Fn(&Parts) -> Result<()>,
+) -> Vec<Ended> {
+    let mut done = Vec::new();
+    loop {
+        let (waiting, finished): (Vec<_>, Vec<_>) =
+            run_round(tests, &ready).into_iter().partition(|ended| !ended.needed_parts().is_empty());
+        done.extend(finished);
+        if waiting.is_empty() {
+            return done;
+        }
+        let needed: BTreeSet<&str> = waiting.iter().flat_map(Ended::needed_parts).map(String::as_str).collect();
+        match provide_missing(&needed, &ready, &provide) {
+            Ok(provided) => ready.add(provided),
+            Err(error) => {
+                let fail = |ended| Ended { outcome: Outcome::Failed(format!("{error:#}")), ..ended };
+                done.extend(waiting.into_iter().map(fail));
+                return done;
+            }
+        }
+        tests = waiting.into_iter().map(|ended| ended.test).collect();
     }
-    why
 }
 
-/// Runs the tests that the arguments choose, through `cargo test`.
-fn chosen(context: &Context, arguments: &[String]) -> Result<()> {
-    setup::everything(context)?.require_all()?;
-    bindings::check(context)?;
-    guests::everything(context)?;
-    // If one test program fails, the others are still run.
-    let mut cargo = context.cargo(&["test", "--no-fail-fast"]);
-    if !names_packages(arguments) {
-        cargo.arg("--workspace");
+fn provide_missing(needed: &BTreeSet<&str>, ready: &Parts, provide: impl Fn(&Parts) -> Result<()>) -> Result<Parts> {
+    let names = needed.iter().copied().collect::<Vec<_>>().join(", ");
+    if needed.iter().all(|part| ready.has(part)) {
+        bail!("the test asks for a part that is set up already: {names}");
     }
-    // All arguments are cargo's, apart from those after `--`, which are the test programs'.
-    cargo.args(arguments).env("RUST_TEST_THREADS", threads(THREADS));
-    say::timed("cargo test", || process::stream(&mut cargo))
-}
-
-/// The value for `RUST_TEST_THREADS`: its present value, or else the number of cores, but no less than this.
-fn threads(at_least: usize) -> String {
-    std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        cores.max(at_least).to_string()
-    })
-}
-
-fn names_packages(arguments: &[String]) -> bool {
-    let cargos = arguments.iter().take_while(|argument| *argument != "--");
-    cargos.into_iter().any(|argument| {
-        argument == "--package"
-            || argument.starts_with("--package=")
-            || argument.starts_with("-p")
-            || argument == "--workspace"
-    })
+    let missing = Parts::with_tools(needed.iter().copied());
+    say::timed(&format!("setting up what tests have asked for: {names}"), || provide(&missing))?;
+    Ok(missing)
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_cargos_own_package_flags_count() {
-        let named = |line: &str| names_packages(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
-        assert!(named("--workspace --doc"));
-        assert!(named("-p runner --lib") && named("-prunner") && named("--package=runner"));
-        assert!(!named("--lib journal") && !named("-- -p runner"));
-    }
-}
+mod tests;

@@ -1,6 +1,7 @@
-//! Test programs: finds those that cargo built, and runs them.
+//! Test programs: finds those that cargo built, and asks them for their tests.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -8,40 +9,23 @@ use std::{
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
-use crate::context::Context;
+use crate::{context::Context, process};
 
-/// The result of a build.
-#[derive(Debug)]
-pub(super) struct Built {
-    /// The test programs.
-    pub(super) programs: Vec<Program>,
-    /// The runner that the tests start.
-    pub(super) runner: PathBuf,
-}
-
-/// A test program, or all examples of the documentation together.
-#[derive(Debug)]
+/// A built test program.
+#[derive(Clone, Debug)]
 pub(super) struct Program {
     /// The arguments with which cargo runs this program alone: `-p runner-e2e --test engine`.
     pub(super) choice: String,
-    /// The built program, or `None` if cargo itself has to run it.
-    built: Option<Executable>,
-    /// The arguments of the program itself.
-    arguments: &'static [&'static str],
-}
-
-#[derive(Debug)]
-struct Executable {
-    file: PathBuf,
-    package: String,
+    pub(super) package: String,
+    pub(super) file: PathBuf,
     /// The package's folder.
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
 }
 
-impl Built {
-    /// Reads the output of `cargo test --no-run --message-format json`. Returns an error if it contains no runner.
-    pub(super) fn read(messages: &str) -> Result<Self> {
-        let (mut programs, mut runner, mut finished) = (Vec::new(), None, false);
+impl Program {
+    /// Reads the output of `cargo test --no-run --message-format json`.
+    pub(super) fn read_all(messages: &str) -> Result<Vec<Self>> {
+        let (mut programs, mut finished) = (Vec::new(), false);
         // Other lines can be the output of a macro that prints.
         for message in messages.lines().filter(|line| line.starts_with('{')) {
             let message: Value = serde_json::from_str(message).context("failed to read cargo's messages")?;
@@ -51,49 +35,59 @@ impl Built {
                 let manifest = Path::new(message["manifest_path"].as_str().unwrap_or_default());
                 let folder = manifest.parent().unwrap_or(manifest).to_owned();
                 let package = package(message["package_id"].as_str().unwrap_or_default()).to_owned();
-                let choice = format!("-p {package} {}", choice(&message["target"]));
-                let built = Some(Executable { file, package, folder });
-                programs.push(Program { choice, built, arguments: &[] });
-            } else if message["target"]["name"] == "runner" {
-                runner = Some(file);
+                programs.push(Self {
+                    choice: format!("-p {package} {}", choice(&message["target"])),
+                    package,
+                    file,
+                    folder,
+                });
             }
         }
         ensure!(finished, "cargo's messages have no end");
-        Ok(Self { programs, runner: runner.context("cargo built no runner")? })
-    }
-}
-
-impl Program {
-    /// Limits the program to some of its tests.
-    pub(super) fn choose(&mut self, arguments: &'static [&'static str]) {
-        self.arguments = arguments;
-        self.choice = format!("{} -- {}", self.choice, arguments.join(" "));
+        programs.sort_by(|a, b| a.choice.cmp(&b.choice));
+        Ok(programs)
     }
 
-    /// A name for files: `runner-e2e-test-engine`.
-    pub(super) fn name(&self) -> String {
-        let choice = self.choice.split(" -- ").next().unwrap_or_default();
-        choice.trim_start_matches("-p ").trim_start_matches('-').replace(" --", "-").replace(' ', "-")
+    /// Whether these are the unit tests of a library.
+    pub(super) fn is_library(&self) -> bool {
+        self.choice.ends_with(" --lib")
     }
 
-    /// The examples in doc comments. rustdoc compiles them, so that cargo has to run them.
-    pub(super) fn documentation() -> Self {
-        Self { choice: "--doc".to_owned(), built: None, arguments: &[] }
-    }
-
-    /// The command that runs the program. If it is `patient`, it runs with a lower priority than the others.
-    pub(super) fn command(&self, context: &Context, patient: bool) -> Command {
-        let Some(Executable { file, package, folder }) = &self.built else {
-            return context.cargo(&super::DOCTEST_ARGUMENTS);
-        };
-        let mut command = context.command(if patient { Path::new("nice") } else { file });
-        if patient {
-            command.arg(file);
+    /// Returns the command that runs the program.
+    pub(super) fn command(&self, context: &Context, has_low_priority: bool) -> Command {
+        let mut command = context.command(if has_low_priority { Path::new("nice") } else { &self.file });
+        if has_low_priority {
+            command.arg(&self.file);
         }
         // cargo sets these when it runs a test program.
-        command.current_dir(folder).env("CARGO_MANIFEST_DIR", folder).env("CARGO_PKG_NAME", package);
-        command.args(self.arguments);
+        command.current_dir(&self.folder).env("CARGO_MANIFEST_DIR", &self.folder).env("CARGO_PKG_NAME", &self.package);
         command
+    }
+
+    /// Lists the tests that these arguments of libtest choose, the ignored ones included.
+    pub(super) fn list_tests(&self, context: &Context, arguments: &[String]) -> Result<Vec<String>> {
+        let listed = process::output(self.command(context, false).arg("--list").args(arguments))?;
+        Ok(listed.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+    }
+
+    /// Returns the reason of each ignored test, by the test's name.
+    pub(super) fn read_ignore_reasons(&self, context: &Context) -> Result<BTreeMap<String, String>> {
+        let ignored = self.list_tests(context, &["--ignored".to_owned()])?;
+        if ignored.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        // libtest lists no reasons, but prints each when it skips the test.
+        let skipped = process::output(self.command(context, false).arg("--exact").args(&ignored))?;
+        let find_reason = |name: &str| {
+            let line = skipped.lines().find(|line| line.starts_with(&format!("test {name} ")))?;
+            line.split_once(" ... ignored, ").map(|(_, reason)| reason.to_owned())
+        };
+        let read = |name: String| {
+            let reason =
+                find_reason(&name).with_context(|| format!("{name} is ignored, and names no command that runs it"))?;
+            Ok((name, reason))
+        };
+        ignored.into_iter().map(read).collect()
     }
 }
 
@@ -140,19 +134,18 @@ mod tests {
             json!({ "reason": "compiler-artifact", "executable": null, "profile": { "test": false } }).to_string(),
             json!({ "reason": "build-finished", "success": true }).to_string(),
         ];
-        let built = Built::read(&said.join("\n")).unwrap();
-        let choices: Vec<&str> = built.programs.iter().map(|program| program.choice.as_str()).collect();
-        assert_eq!(choices, ["-p runner-e2e --test engine", "-p runner --lib", "-p runner --bin runner"]);
-        let engine = built.programs[0].built.as_ref().unwrap();
+        let programs = Program::read_all(&said.join("\n")).unwrap();
+        let choices: Vec<&str> = programs.iter().map(|program| program.choice.as_str()).collect();
+        assert_eq!(choices, ["-p runner --bin runner", "-p runner --lib", "-p runner-e2e --test engine"]);
+        let engine = &programs[2];
         assert_eq!((engine.package.as_str(), engine.folder.as_path()), ("runner-e2e", Path::new("/x/folder")));
-        assert_eq!(built.runner, Path::new("/target/runner"));
     }
 
     #[test]
-    fn a_build_without_a_runner_or_without_an_end_is_an_error() {
-        let runner = artifact("path+file:///x/runner#0.1.0", "bin", "runner", false);
+    fn a_build_without_an_end_is_an_error() {
+        let program = artifact("path+file:///x/runner#0.1.0", "lib", "runner", true);
         let end = json!({ "reason": "build-finished", "success": true }).to_string();
-        assert!(Built::read(&end).is_err() && Built::read(&runner).is_err());
-        assert!(Built::read(&format!("{runner}\nprinted by a macro\n{end}")).is_ok());
+        assert!(Program::read_all(&program).is_err());
+        assert!(Program::read_all(&format!("{program}\nprinted by a macro\n{end}")).is_ok());
     }
 }

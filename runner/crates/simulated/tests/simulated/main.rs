@@ -25,6 +25,7 @@ mod seeded;
 mod silent;
 mod standby;
 mod suspended;
+mod tier;
 mod untested_versions;
 mod unwell;
 mod watch;

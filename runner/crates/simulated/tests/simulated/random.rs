@@ -6,6 +6,8 @@ use proptest::prelude::*;
 use runner_simulated::schedule::Schedule;
 use runner_simulated::world::VERSIONS;
 
+use crate::tier::read_sample_step;
+
 fn schedules() -> impl Strategy<Value = Schedule> {
     let crash = proptest::option::of((1..120_u64, any::<bool>()));
     (0..VERSIONS.len(), prop_oneof![Just(1_usize), Just(3), Just(5)], any::<u64>(), crash, any::<bool>())
@@ -13,7 +15,7 @@ fn schedules() -> impl Strategy<Value = Schedule> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 3000 / read_sample_step() as u32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn random_schedules_end_promoted_or_undone(schedule in schedules()) {
@@ -24,6 +26,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 #[allow(clippy::print_stdout, reason = "the figure is shown with --nocapture")]
 fn how_many_schedules_a_second() {
     let began = Instant::now();

@@ -6,6 +6,8 @@ use std::time::Instant;
 use runner_core::pipeline::Operation;
 use runner_simulated::rude::{Actor, Replaces, Rude};
 
+use crate::tier::read_sample_step;
+
 /// Clusters on both sides of each change of etcd's rules, in every size: version, voters, voters that are down, whether the
 /// newcomer begins with a copy, and whom it replaces.
 const CLUSTERS: [(&str, usize, usize, bool, Option<Replaces>); 20] = [
@@ -54,6 +56,7 @@ fn nobody_is_harmed_whoever_meddles_and_every_run_comes_to_its_end() {
             }
         }
     }
+    let schedules: Vec<_> = schedules.into_iter().step_by(read_sample_step()).collect();
     let (began, wrong, next) = (Instant::now(), Mutex::new(Vec::new()), Mutex::new(schedules.iter()));
     let work = || {
         loop {

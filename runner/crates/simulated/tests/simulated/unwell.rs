@@ -8,6 +8,8 @@ use runner_core::terms::Outcome;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Fault, Faults, Incident, Op, Simulation, When};
 
+use crate::tier::read_sample_step;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Command {
     Join,
@@ -103,9 +105,12 @@ fn no_command_harms_an_unwell_cluster() {
             assert_eq!(run(&calm).outcome.exit_status(), 0, "{command:?}");
             assert_eq!(calm.simulation.leaderless(), Duration::ZERO, "{command:?}");
             let calls = calm.simulation.calls() - before;
-            for fault in faults() {
+            for (number, fault) in faults().into_iter().enumerate() {
                 // The changes of the voters come at the end.
-                for call in (1..=calls).filter(|call| call % 13 == 1 || call + 50 > calls) {
+                let chosen = (1..=calls).filter(|call| call % 13 == 1 || call + 50 > calls);
+                let step = read_sample_step();
+                // Every fault is tried at the first call, and each has its own sample of the later ones.
+                for (_, call) in chosen.enumerate().filter(|(index, _)| *index == 0 || (index + number) % step == 0) {
                     ends.push(run_with_fault(&prepare(command, version, voters, write_rate), command, &fault, call));
                 }
             }

@@ -246,7 +246,7 @@ pub(crate) fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) 
 
 #[test]
 fn a_lost_voter_is_replaced_wherever_the_watcher_dies() {
-    for version in VERSIONS {
+    for version in crate::tier::versions_of_tier() {
         for k in 1.. {
             let (mut world, context) = (in_place_of_a_lost_one(version, 3, 1), format!("{version}, killed after call {k}"));
             let before = world.simulation.calls();

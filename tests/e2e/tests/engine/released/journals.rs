@@ -98,6 +98,7 @@ async fn a_rollback_removes_the_member_with_its_unit_or_manifest() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_joined_member_is_started_again() {
     for run in recorded_runs("join-process") {
         let site = Site::start("process").await;
@@ -109,6 +110,7 @@ async fn a_joined_member_is_started_again() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn init_is_repeated_over_a_released_unit_or_manifest() {
     for launcher in ["systemd", "static-pod"] {
         for run in recorded_runs(&format!("init-{launcher}")) {

@@ -124,6 +124,7 @@ async fn restore(stage: &mut Stage) {
 /// After a restore, etcd's database has the former cluster's configuration until a member is added. The first copy
 /// shows that, so the first join continues without one, and the next joins copy again.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn the_first_join_after_a_restore_goes_without() {
     for etcd in [of_minor("3.6"), of_minor("3.7")] {
         let mut stage = stage(3, &etcd, Tls::Off).await;

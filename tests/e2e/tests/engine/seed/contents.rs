@@ -13,6 +13,7 @@ use super::{cluster, copied};
 const REMOVED: usize = 250;
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn every_minor_tells_what_a_member_can_be_started_from() {
     for etcd in every_minor() {
         let cluster = cluster(&etcd).await;

@@ -107,6 +107,7 @@ async fn another_run_with_the_same_data_directory_is_refused() {
 
 /// A source keeps all old pages while it is copied, so a copy must not stand still because its operator pressed Ctrl-Z.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn ctrl_z_does_not_stop_a_copy() {
     let stage = stage(1, &of_minor("3.7"), Tls::Off).await;
     let join = slow(&stage).await;
@@ -118,6 +119,7 @@ async fn ctrl_z_does_not_stop_a_copy() {
 
 /// A copy remains valid if the leader changes while it is made, because it has its own term.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_leader_that_hands_over() {
     let stage = stage(3, &of_minor("3.6"), Tls::Off).await;
     let join = slow(&stage).await;
@@ -157,6 +159,7 @@ async fn log_compacted(minor: &str) {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_log_of_3_6_that_does_not_reach_back() {
     log_compacted("3.6").await;
 }

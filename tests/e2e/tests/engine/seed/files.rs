@@ -215,6 +215,7 @@ async fn they_are_what_etcd_itself_writes() {
 /// The files are also the same for a member whose name has to be escaped in HTML and JSON, and after more removals than
 /// the v2 store remembers.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn they_are_what_etcd_itself_writes_for_many() {
     for minor in MINORS {
         let etcd = of_minor(minor);

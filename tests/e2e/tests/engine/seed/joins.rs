@@ -110,6 +110,7 @@ async fn one_voter_of_3_7_over_tls() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn three_voters_of_3_7() {
     joins("3.7", 3, Tls::Off, &[]).await;
 }
@@ -238,6 +239,7 @@ async fn members_change(minor: &str) {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn members_that_change_after_a_copy_of_3_6() {
     members_change("3.6").await;
 }

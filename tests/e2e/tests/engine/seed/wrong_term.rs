@@ -150,16 +150,19 @@ async fn joins_all_the_same(minor: &str, members: usize, wrong: fn(u64) -> u64) 
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn one_too_low_on_3_6() {
     joins_all_the_same("3.6", 1, |term| term - 1).await;
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn one_too_low_on_3_7() {
     joins_all_the_same("3.7", 3, |term| term - 1).await;
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn one_too_high_on_3_6() {
     joins_all_the_same("3.6", 3, |term| term + 1).await;
 }

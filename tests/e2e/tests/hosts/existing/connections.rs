@@ -265,6 +265,7 @@ async fn serve_proxy(listener: TcpListener, target: String) {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn what_etcdctl_accepts_works_or_is_refused_with_its_cause() {
     if !in_a_network_of_its_own() {
         return;

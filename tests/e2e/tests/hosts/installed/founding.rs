@@ -65,6 +65,7 @@ fn init_refuses_a_node_whose_member_has_lost_its_data() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn files_of_earlier_releases_are_corrected_but_not_by_a_check() {
     at_once([Kind::Pod, Kind::Unit], async |kind| {
         let scratch = Scratch::new();
@@ -83,6 +84,7 @@ fn files_of_earlier_releases_are_corrected_but_not_by_a_check() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_pod_that_the_quorum_needs_is_neither_restarted_nor_stopped() {
     let scratch = Scratch::new();
     let first = Machine::found(&scratch, &newest(), Kind::Pod).await;
@@ -99,6 +101,7 @@ async fn a_pod_that_the_quorum_needs_is_neither_restarted_nor_stopped() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_join_refuses_while_a_former_members_unit_keeps_restarting() {
     let scratch = Scratch::new();
     let first = Machine::found(&scratch, &newest(), Kind::Unit).await;

@@ -28,6 +28,7 @@ fn the_leader_leaves_and_joins_again() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn a_removed_first_member_finds_the_cluster_in_its_database() {
     at_once(["3.4", "3.7"], async |minor| {
         let scratch = Scratch::new();
@@ -41,6 +42,7 @@ fn a_removed_first_member_finds_the_cluster_in_its_database() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_second_cluster_that_an_old_manifest_has_founded_is_taken_away() {
     let scratch = Scratch::new();
     let first = Machine::found(&scratch, &newest(), Kind::Pod).await;
@@ -59,6 +61,7 @@ async fn a_second_cluster_that_an_old_manifest_has_founded_is_taken_away() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_crashing_pod_with_an_emptied_disk_leaves_in_spite_of_a_kill() {
     let stage = Stage::set(2, &newest(), Tls::Off).await;
     let machine = Machine::new(&stage.cluster.scratch, stage.node.clone(), Kind::Pod);
@@ -83,6 +86,7 @@ async fn a_crashing_pod_with_an_emptied_disk_leaves_in_spite_of_a_kill() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_member_stays_until_its_cluster_answers_and_then_its_log_is_moved_too() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
     let machine = Machine::new(&stage.cluster.scratch, stage.node.clone(), Kind::Process);

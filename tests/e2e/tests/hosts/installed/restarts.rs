@@ -43,6 +43,7 @@ async fn a_start_in_systemds_queue_is_waited_for() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn edits_to_a_unit_and_its_environment_are_kept() {
     let scratch = Scratch::new();
     let first = Machine::found(&scratch, &newest(), Kind::Unit).await;

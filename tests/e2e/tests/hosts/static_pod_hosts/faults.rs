@@ -33,6 +33,7 @@ fn policy(site: &Site, settings: &Value) -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_join_that_fails_leaves_everything_as_it_was() {
     if !in_a_network_of_its_own() {
         return;
@@ -102,6 +103,7 @@ async fn a_kubelet_that_dies_once_etcd_runs_holds_up_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_join_that_was_killed_holds_up_others_no_longer_than_it_must() {
     if !in_a_network_of_its_own() {
         return;

@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use runner_harness::{EtcdBinary, Family, SOON, Spawned, every_minor, in_a_network_of_its_own, newest};
+use runner_harness::{EtcdBinary, Family, SOON, Spawned, in_a_network_of_its_own, minors_of_tier, newest};
 
 use super::site::{Machine, Site, done};
 
@@ -46,7 +46,7 @@ fn at_once(what: Vec<(Family, EtcdBinary)>) {
 #[test]
 fn three_hosts_on_every_minor() {
     if in_a_network_of_its_own() {
-        at_once(every_minor().into_iter().map(|etcd| (Family::V4, etcd)).collect());
+        at_once(minors_of_tier().into_iter().map(|etcd| (Family::V4, etcd)).collect());
     }
 }
 
@@ -58,6 +58,7 @@ fn three_hosts_over_ipv6_and_over_both() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn two_joiners_take_turns_though_one_has_no_api() {
     if !in_a_network_of_its_own() {
         return;

@@ -238,6 +238,7 @@ async fn whatever_fails_the_same_command_goes_on() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn the_three_commands_that_it_prints_do_the_same() {
     if !in_a_network_of_its_own() {
         return;

@@ -33,6 +33,7 @@ async fn no_rollback_ends_by_it() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn no_join_ends_by_it() {
     if !in_a_network_of_its_own() {
         return;

@@ -18,6 +18,7 @@ async fn what_is_unfinished_is_said_and_closed_without_the_certificates() {
 
 /// `kubeadm reset` empties only the data directory.
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_log_on_its_own_disk_is_removed_without_the_certificates() {
     if in_a_network_of_its_own() {
         is_said_and_closed(true).await;

@@ -41,6 +41,7 @@ fn the_check_in_javascript_passes_its_scenarios() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
 fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
     let read = |language| read_blocks("plugins/capabilities.md", "Call HTTP from TypeScript", language);
     let [scenario, policy] = read("yaml").try_into().expect("a scenario and a policy");

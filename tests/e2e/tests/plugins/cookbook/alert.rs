@@ -8,6 +8,7 @@ use super::commands::start;
 use super::page::{NETWORK, write_policy, write_secret};
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn an_alert_fires_while_a_voter_is_lost() {
     let mut stage = Stage::set(3, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;
