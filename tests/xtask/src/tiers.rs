@@ -32,6 +32,9 @@ const COMMANDS: [(&str, &str); 8] = [
 const PROJECT_FOLDERS: [&str; 3] =
     ["runner/crates/devkit/templates/go/", "runner/crates/devkit/templates/rust/", "plugins/examples/rust-caught-up/"];
 
+/// It holds on both architectures that runner supports.
+const ALWAYS_TRUE_CONDITION: &str = "#[cfg(target_endian = \"little\")]";
+
 /// The text of each source file, by its path from the workspace's root.
 type Sources = BTreeMap<PathBuf, String>;
 
@@ -88,7 +91,7 @@ fn names_its_command(attribute: &str, file: &str) -> bool {
 
 /// Whether these lines begin with the attributes of a test that a `cfg` can switch off.
 fn is_conditional_test(lines: &[&str]) -> bool {
-    let is_condition = |line: &str| line.starts_with("#[cfg");
+    let is_condition = |line: &str| line.starts_with("#[cfg") && line != ALWAYS_TRUE_CONDITION;
     let mut later = lines[1..].iter().take_while(|line| line.starts_with("#["));
     (is_condition(lines[0]) && later.clone().any(|line| is_test_attribute(line)))
         || (is_test_attribute(lines[0]) && later.any(|line| is_condition(line)))
