@@ -1,4 +1,4 @@
-//! Faults on real hosts: one run for each kind of change, which is quick enough for every test run. `cargo xtask chaos
+//! Faults on real hosts: one run for each kind of change, which is quick enough for the full tier. `cargo xtask chaos
 //! --only hosts` makes many more.
 
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
-//! Compares the oracle with real etcd of every minor version, over a sample of the grid that is quick enough for every
-//! test run.
+//! Compares the oracle with real etcd of every minor version, over a sample of the grid that is quick enough for the
+//! full tier.
 
 use std::time::{Duration, Instant};
 

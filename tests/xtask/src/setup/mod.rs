@@ -122,7 +122,7 @@ pub(crate) fn everything(context: &Context) -> Result<Outcome> {
 pub(crate) fn obtain(context: &Context, parts: &Parts) -> Result<Outcome> {
     let _held = begin(context)?;
     let items = thread::scope(|scope| {
-        let crates = scope.spawn(|| (*parts == Parts::All).then(|| fetch_crates(context)));
+        let crates = scope.spawn(|| parts.has(parts::RUST_TOOLS).then(|| fetch_crates(context)));
         let javascript = scope.spawn(|| parts.has(parts::JAVASCRIPT_TOOLS).then(|| javascript::install(context)));
         let python = scope.spawn(|| parts.has(parts::PYTHON_TOOLS).then(|| python::install(context)));
         // rustup does not lock anything, so its two steps run one after the other.

@@ -3,7 +3,7 @@
 /// Arguments of `cargo xtask test`.
 #[derive(Default, clap::Args)]
 pub(crate) struct Arguments {
-    /// Run the full tier: also the slow tests, every version of etcd, and every schedule of the simulator.
+    /// Run the full tier: also the slow tests, every version of etcd, and the simulator's whole sets.
     #[arg(long)]
     pub(super) full: bool,
     /// Only the tests of this package.

@@ -1,4 +1,4 @@
-//! A soak test of twenty joins, which is short enough for every test run. `cargo xtask soak` makes more of them.
+//! A soak test of twenty joins, which is short enough for the full tier. `cargo xtask soak` makes more of them.
 
 use runner_harness::of_minor;
 use runner_soak::Plan;
