@@ -11,6 +11,8 @@ use runner_simulated::{Fault, Faults, Incident, MutationKind, Op, Simulation, Wh
 
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 
+use crate::tier::versions_of_tier;
+
 /// A cluster that receives no writes from clients.
 fn idle(version: &str, voters: usize, faults: Faults) -> World {
     World::new(Simulation::builder().version(version).voters(voters).write_rate(0).faults(faults).seed(7))
@@ -26,7 +28,7 @@ fn waits(world: &World) {
 fn whatever_takes_the_learner_away_before_it_has_applied_the_entry_costs_no_quorum() {
     let hurts = || [Incident::CrashNewcomer, Incident::Split(vec![NODE.to_owned()]), Incident::Freeze(NODE.to_owned())];
     let (mut tried, mut late) = (0, 0);
-    for version in VERSIONS {
+    for version in versions_of_tier() {
         for voters in [1, 2] {
             let calls: Vec<_> = {
                 let world = idle(version, voters, Faults::none());
@@ -60,7 +62,8 @@ fn whatever_takes_the_learner_away_before_it_has_applied_the_entry_costs_no_quor
             }
         }
     }
-    assert!(tried > 500 && late == VERSIONS.len() * 5, "{tried} {late}");
+    let versions = versions_of_tier().count();
+    assert!(tried > 500 * versions / VERSIONS.len() && late == versions * 5, "{tried} {late}");
 }
 
 #[test]
