@@ -18,7 +18,8 @@ runs:
       run: rustup toolchain install
     - uses: actions/setup-go@v6
       with:
-        go-version-file: tests/etcd/v3.7/go.mod
+        # The action installs exactly this patch, and forbids Go to fetch another. No module may ask for a newer one.
+        go-version-file: tests/tools/packaging/go.mod
         cache-dependency-path: tests/**/go.sum
     - uses: Swatinem/rust-cache@v2
       with:
