@@ -3,6 +3,8 @@
 set -euo pipefail
 
 tag=${1:?the tag}
+# pkgid reads the version from Cargo.lock, so that file must be up to date.
+cargo fetch --locked --quiet
 id=$(cargo pkgid --package runner)
 version=${id##*[#@]}
 if [ "$tag" != "v$version" ]; then

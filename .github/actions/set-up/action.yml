@@ -16,6 +16,9 @@ runs:
     # Installs the toolchain of rust-toolchain.toml, on which the key of the cache depends.
     - shell: bash
       run: rustup toolchain install
+    # Fails if Cargo.lock is out of date, which `cargo xtask` would silently mend.
+    - shell: bash
+      run: cargo fetch --locked
     - uses: actions/setup-go@v6
       with:
         # The action installs exactly this patch, and forbids Go to fetch another. No module may ask for a newer one.
