@@ -19,7 +19,9 @@ jobs:
         command:
           - chaos --minutes 30
           - soak --seeded 100 --megabytes 16
-          - test -p runner-e2e --test engine --test hosts slow_script large_copy -- --ignored
+          # One filter in each command, because a filter that matches nothing fails only if it is alone.
+          - test -p runner-e2e --test engine slow_script -- --ignored
+          - test -p runner-e2e --test hosts large_copy -- --ignored
           - cosign
           - browser
     steps:
@@ -30,3 +32,10 @@ jobs:
       - if: matrix.command == 'cosign'
         run: go install oras.land/oras/cmd/oras@v1.3.0
       - run: cargo xtask ${{ matrix.command }}
+      # A seed does not repeat the timing, so a rejected history may never come again.
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: histories-${{ strategy.job-index }}
+          path: target/tmp/histories
+          if-no-files-found: ignore
