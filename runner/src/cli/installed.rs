@@ -1,5 +1,7 @@
 //! The units, manifests and processes that runs have left on this node.
 
+use runner_launch::recovery::follow_manifest;
+
 use super::context::Context;
 use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberRun, MemberState};
@@ -16,6 +18,14 @@ impl ChosenLauncher {
             Self::Systemd(config) => Installation::Systemd(SystemdLauncher::new(config).into()),
             Self::External(_) | Self::Unmanaged(_) => return None,
         })
+    }
+
+    /// Takes a pod's folders from its manifest, which is what really starts etcd.
+    pub(super) fn follow_manifest(self) -> Self {
+        match self {
+            Self::StaticPod(config) => Self::StaticPod(follow_manifest(config)),
+            other => other,
+        }
     }
 }
 

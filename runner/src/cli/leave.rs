@@ -1,5 +1,7 @@
 //! `runner leave`
 
+use runner_recovery::{FormerMember, Recovery, read_holdings};
+
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
@@ -8,7 +10,7 @@ use super::output::print_result;
 use super::own_member::read_stored_members;
 use super::plugin_args::PluginArgs;
 use super::promotions::{PromotionArgs, Promotions};
-use super::run_config::RunConfig;
+use super::run_config::{ChosenLauncher, RunConfig};
 use super::state_dir::{MemberState, StateArgs, StateDir};
 use super::{remove, signals};
 use crate::Problem;
@@ -28,6 +30,9 @@ pub(super) struct Args {
     /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
     #[arg(long)]
     after_recovery: bool,
+    /// With --after-recovery: go on although this node has writes that the recovered cluster lacks, or may have
+    #[arg(long, requires = "after_recovery")]
+    ignore_newer: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -77,7 +82,7 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
             .print_warning("this member joined under a policy; its backup and its notifiers apply here only with --plugins");
     }
     let removed = match args.after_recovery {
-        true => member.check_superseded(cluster, has_endpoints, &held.journal, context).await,
+        true => member.check_superseded(cluster, has_endpoints, args.ignore_newer, &state, &held.journal, context).await,
         false => member.remove(cluster, has_endpoints, args.yes, &mut held.journal, context).await,
     };
     let left = match removed {
@@ -129,8 +134,9 @@ impl OwnMember {
         // Only `init` finishes without the steps of a join.
         let is_founder = runs.iter().any(|run| !run.state.start_intended && run.state.finished == Some(Outcome::Joined));
         // A recovered member is alone on purpose, and has the data that counts.
-        let is_founder = is_founder && runner_recovery::Recovery::list_files(state.folder()).is_empty();
-        let installation = choose_launcher(&runs).and_then(|launcher| launcher.installation());
+        let is_founder = is_founder && Recovery::list_files(state.folder()).is_empty();
+        let installation =
+            choose_launcher(&runs).map(ChosenLauncher::follow_manifest).and_then(|launcher| launcher.installation());
         Ok(Self { identity, plan, config, is_founder, installation })
     }
 
@@ -139,23 +145,24 @@ impl OwnMember {
         &self,
         mut cluster: Promotions,
         has_endpoints: bool,
+        ignores_newer: bool,
+        state: &MemberState,
         journal: &Journal,
         context: &Context,
     ) -> Result<Outcome, Failure> {
         if has_endpoints {
             cluster.find().await?;
         }
-        let mut former = self.installation.as_ref().map(read_stored_members).unwrap_or_default();
-        former.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        let installation = self.installation.as_ref();
+        let mut members = installation.map(read_stored_members).unwrap_or_default();
+        members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        let last = Recovery::find_last(state.folder());
+        let holdings = installation.and_then(|installation| read_holdings(installation, last.as_ref(), true));
+        let member = FormerMember { identity: self.identity, plan: &RunConfig::of_journal(journal)?.0, members, holdings };
         let client = cluster.trust.cluster()?;
-        runner_recovery::check_superseded(
-            &*client,
-            &cluster.endpoints,
-            self.identity,
-            &former,
-            &RunConfig::of_journal(journal)?.0.endpoints,
-        )
-        .await?;
+        if let Some(sides) = runner_recovery::check_superseded(&*client, &cluster.endpoints, &member, ignores_newer).await? {
+            context.printer.say(&context.printer.stderr.style.clean(&sides));
+        }
         print_result(Outcome::Removed, format!("{} is not in the recovered cluster", self.plan.name), true, context);
         Ok(Outcome::Removed)
     }

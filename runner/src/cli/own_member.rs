@@ -4,8 +4,8 @@ use std::fs::File;
 
 use futures::future::join_all;
 use runner_core::diagnosis::Known;
-use runner_launch::recovery::describe_pod;
-use runner_recovery::{Phase, Recovery};
+use runner_launch::recovery::{Staging, describe_pod};
+use runner_recovery::{Phase, Recovery, read_holdings};
 
 use super::cluster_args::Trust;
 use super::defaults::Defaults;
@@ -44,7 +44,7 @@ impl OwnCluster {
             let states: Vec<_> = member.member_runs().ok()?.into_iter().map(|run| run.state).collect();
             let recoveries = Recovery::list_files(member.folder()).into_iter().filter_map(|path| Recovery::read(&path).ok());
             let recoveries = recoveries.filter(|recovery| recovery.phase == Phase::Recovered);
-            Self::read(&states, &recoveries.flat_map(|recovery| recovery.former_members).collect::<Vec<_>>())
+            Self::read(&states, &recoveries.collect::<Vec<_>>())
         };
         let mut clusters: Vec<Self> = folder.installed_members().iter().filter_map(read).collect();
         clusters.dedup_by_key(|cluster| cluster.id);
@@ -60,11 +60,18 @@ impl OwnCluster {
         Some(Self::describe(Identity { cluster_id, member_id }, &spec.client_urls, config, &[], &[]))
     }
 
-    /// `states` are those of the member's runs, the newest first. `left_behind` are the members that recoveries dropped.
-    fn read(states: &[JournalState], left_behind: &[Member]) -> Option<Self> {
+    /// `states` are those of the member's runs, the newest first. `recoveries` are this node's, the oldest first.
+    fn read(states: &[JournalState], recoveries: &[Recovery]) -> Option<Self> {
         let state = states.first()?;
-        let (plan, config) = RunConfig::of_state(state).ok()?;
-        Some(Self::describe(state.identity()?, &plan.client_urls, config, states, left_behind))
+        let (plan, mut config) = RunConfig::of_state(state).ok()?;
+        config.launcher = config.launcher.follow_manifest();
+        // The kubelet starts whatever data is there, also a snapshot that was restored by hand.
+        let pod = config.launcher.installation().filter(|installation| matches!(installation, Installation::StaticPod(_)));
+        let identity = match pod.map(|pod| Staging::of(&pod).inspect_live()) {
+            Some(Ok(DataDir::Member { cluster_id, member_id })) if !state.unfinished() => Identity { cluster_id, member_id },
+            _ => state.identity()?,
+        };
+        Some(Self::describe(identity, &plan.client_urls, config, states, recoveries))
     }
 
     fn describe(
@@ -72,8 +79,9 @@ impl OwnCluster {
         own_urls: &[String],
         config: RunConfig,
         states: &[JournalState],
-        left_behind: &[Member],
+        recoveries: &[Recovery],
     ) -> Self {
+        let left_behind: Vec<Member> = recoveries.iter().flat_map(|recovery| recovery.former_members.clone()).collect();
         let members = config.launcher.installation().as_ref().map(read_stored_members).unwrap_or_default();
         let current: Vec<String> =
             members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();
@@ -89,11 +97,15 @@ impl OwnCluster {
         earlier.retain(|url| !current.contains(url));
         earlier.sort();
         earlier.dedup();
-        let (mut former_client_urls, former_peer_urls) = collect_former_urls(states, left_behind);
+        let (mut former_client_urls, former_peer_urls) = collect_former_urls(states, &left_behind);
         former_client_urls.extend(earlier.iter().cloned());
         let known = Known {
             list: Some(MemberList { cluster_id: identity.cluster_id, members }),
             own: Some(identity.member_id),
+            holdings: config
+                .launcher
+                .installation()
+                .and_then(|installation| read_holdings(&installation, recoveries.last(), false)),
             former_client_urls,
             former_peer_urls,
             ..Known::default()

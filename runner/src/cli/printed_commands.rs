@@ -31,7 +31,8 @@ const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "
 const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
 const JOURNAL_FLAG: &str = "state-dir";
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 7] = ["yes", "override-policy", "if-present", "replace", "output", "color", "verbose"];
+const DROPPED_FLAGS: [&str; 8] =
+    ["yes", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
 /// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
 const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
 const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";

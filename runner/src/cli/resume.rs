@@ -46,18 +46,17 @@ pub(super) struct RollbackArgs {
     #[command(flatten)]
     which: Args,
     /// Close the run without undoing it, only for a cluster that is permanently lost: the member, if it still exists,
-    /// stays as it is
+    /// stays as it is. Also closes a recovery that can no longer be undone
     #[arg(long)]
     abandon: bool,
 }
 
 pub(super) async fn rollback(args: RollbackArgs, context: &Context) -> CommandResult {
-    if args.abandon {
-        return abandon(args.which, context);
-    }
-    match find_recovery(&args.which, context)? {
-        Some(state) => recover::roll_back(&state, context).await,
-        None => run(args.which, Operation::Rollback, context).await,
+    match (find_recovery(&args.which, context)?, args.abandon) {
+        (Some(state), true) => recover::abandon(&state, context).await,
+        (Some(state), false) => recover::roll_back(&state, context).await,
+        (None, true) => abandon(args.which, context),
+        (None, false) => run(args.which, Operation::Rollback, context).await,
     }
 }
 

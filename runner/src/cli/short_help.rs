@@ -34,7 +34,7 @@ const PAGES: [(&str, &str, &str); 49] = [
     ("plan", "--remove cp-2 --join", "remove promote join down endpoints"),
     ("snapshot", "before-the-upgrade.db", "endpoints pki-dir"),
     ("start", "", "restored name state-dir"),
-    ("recover", "", "snapshot yes ignore-newer state-dir"),
+    ("recover", "", "snapshot yes ignore-newer survivor state-dir"),
     ("resume", "", "name state-dir endpoints"),
     ("rollback", "", "name state-dir endpoints"),
     ("runs", "", "state-dir"),

@@ -26,6 +26,9 @@ const TELL_EVERY: Duration = Duration::from_secs(2);
 pub(super) struct Args {
     /// The new file
     file: PathBuf,
+    /// Save nothing and exit with 13 if no member has a quorum; for timers that rotate backups
+    #[arg(long)]
+    require_quorum: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -44,6 +47,11 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await?;
     let chosen = choose_snapshot_source(&*cluster, &known).await?;
     let source = chosen.source;
+    if !chosen.has_quorum && args.require_quorum {
+        let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
+        return Err(Failure::new(Outcome::Unreachable, text)
+            .hint("`runner status` says why; without --require-quorum, its data is saved"));
+    }
     if !chosen.has_quorum {
         context.printer.print_warning(&format!(
             "{} has the newest data of the members that answer, but no quorum: the snapshot may lack committed writes",

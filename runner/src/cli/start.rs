@@ -46,7 +46,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let name = folder.the_member(args.name)?;
     let state = folder.member(&name);
     if args.restored {
-        adopt_restored(&state, context).await?;
+        adopt_restored(&state, context)?;
     }
     let held = state.member_journal()?;
     let journal = &held.journal;

@@ -18,6 +18,7 @@ pub mod invisible;
 pub mod lockable_file;
 pub mod owned;
 pub mod pipeline;
+pub mod plain_record;
 mod problem;
 pub mod serving;
 pub mod summary;

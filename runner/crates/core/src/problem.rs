@@ -23,6 +23,15 @@ impl Problem {
         self.hints.push(hint.into());
         self
     }
+
+    /// Joins two problems, so that an operator can solve both before the next try.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn and(mut self, other: Self) -> Self {
+        self.message = format!("{}; also, {}", self.message, other.message);
+        self.hints.extend(other.hints);
+        self
+    }
 }
 
 impl From<String> for Problem {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::Problem;
-use crate::cluster::Cluster;
+use crate::cluster::{Class, Cluster};
 use crate::pipeline::{Failure, Interrupt, Launcher, Outcome, Running};
 
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -29,9 +29,34 @@ pub async fn wait_until_serving(
     limit: Duration,
     interrupt: &Interrupt,
 ) -> Result<(), Failure> {
+    wait(launcher, cluster, endpoint, limit, interrupt, false).await
+}
+
+/// Like [`wait_until_serving`], but also fails as soon as the member refuses this client.
+pub async fn wait_until_serving_this_client(
+    launcher: &dyn Launcher,
+    cluster: &dyn Cluster,
+    endpoint: &str,
+    limit: Duration,
+    interrupt: &Interrupt,
+) -> Result<(), Failure> {
+    wait(launcher, cluster, endpoint, limit, interrupt, true).await
+}
+
+async fn wait(
+    launcher: &dyn Launcher,
+    cluster: &dyn Cluster,
+    endpoint: &str,
+    limit: Duration,
+    interrupt: &Interrupt,
+    ends_at_refusal: bool,
+) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
         let Err(error) = cluster.linearizable_read(endpoint).await else { return Ok(()) };
+        if ends_at_refusal && error.class() == Class::Fatal {
+            return Err(Failure::cluster("the member runs, but refuses this client", &error));
+        }
         if let Running::No { log } = launcher.running().await {
             return Err(Failure::stopped(&log));
         }

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::rustls::{self, CertificateError};
 use tonic::codegen::Service;
 use tonic::codegen::http::Uri;
 use tonic::transport::Endpoint;
@@ -95,8 +96,26 @@ impl Target {
         Ok(Self { host, port, tls, fault: Arc::default() })
     }
 
-    pub(super) fn uses_tls(&self) -> bool {
-        self.tls.is_some()
+    /// Returns when the other side's own certificate expires, also if it has expired.
+    pub(super) async fn read_certificate_end(&self) -> Option<Timestamp> {
+        let tls = self.tls.as_ref()?;
+        let handshake = async {
+            let tcp = TcpStream::connect((self.host.as_str(), self.port)).await?;
+            tls.connector.connect(tls.name.clone(), tcp).await
+        };
+        let second = match timeout(CONNECT_TIMEOUT, handshake).await.ok()? {
+            Ok(stream) => {
+                let certificate = stream.get_ref().1.peer_certificates()?.first()?;
+                pem::parse(certificate, Path::new(&self.host)).ok()?.validity().not_after.timestamp()
+            }
+            Err(error) => match error.get_ref()?.downcast_ref()? {
+                rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+                    i64::try_from(not_after.as_secs()).ok()?
+                }
+                _ => return None,
+            },
+        };
+        Timestamp::from_second(second).ok()
     }
 
     /// Returns the host and the port, as a URL has them.
@@ -183,14 +202,6 @@ impl Stream {
             Io::Tls(stream) => stream.get_ref().0,
         };
         tcp.local_addr().ok().map(|address| address.ip())
-    }
-
-    /// Returns when the other side's own certificate expires.
-    pub(super) fn find_certificate_end(&self) -> Option<Timestamp> {
-        let Io::Tls(stream) = &self.io else { return None };
-        let certificate = stream.get_ref().1.peer_certificates()?.first()?;
-        let parsed = pem::parse(certificate, Path::new(&self.target.host)).ok()?;
-        Timestamp::from_second(parsed.validity().not_after.timestamp()).ok()
     }
 
     /// Checks the first byte that a plain-text endpoint sends: an HTTP/2 server starts with a SETTINGS frame, whose

@@ -26,6 +26,9 @@ pub use lock::{EtcdLock, LEASE_TTL, PREFIX as LOCK_PREFIX};
 pub use read::KeyValue;
 pub use snapshot::{Piece, Snapshot};
 
+#[doc(hidden)]
+pub mod claim;
+
 mod connect;
 mod error;
 mod hash;
@@ -39,6 +42,7 @@ mod peers;
 mod proxy;
 mod quota;
 mod read;
+mod recovery;
 mod snapshot;
 mod user;
 
@@ -222,8 +226,7 @@ impl Cluster for EtcdCluster {
 
     /// Makes a handshake of its own: a kept connection would show the certificate from before a renewal.
     async fn certificate_end(&self, url: &str) -> Option<Timestamp> {
-        let target = Target::parse(url, self.tls.as_ref()).ok().filter(Target::uses_tls)?;
-        target.connect().await.ok()?.inner().find_certificate_end()
+        Target::parse(url, self.tls.as_ref()).ok()?.read_certificate_end().await
     }
 
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {

@@ -6,7 +6,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use etcd_client::Channel;
+use etcd_client::{Channel, ConnectOptions};
 use http::{HeaderValue, Request};
 use tokio::time::{Instant, timeout};
 use tower::ServiceExt;
@@ -74,6 +74,10 @@ impl Token {
 }
 
 impl User {
+    pub(super) fn add_to(&self, options: ConnectOptions) -> ConnectOptions {
+        options.with_user(self.name.clone(), self.password.clone())
+    }
+
     /// Adds the current token to every request on this channel.
     pub(super) fn on(&self, channel: tonic::transport::Channel) -> Channel {
         let token = self.token.clone();

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use crate::kubeadm::shell;
-use crate::{MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
+use crate::static_pod::described;
+use crate::{MemberConfig, ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
 use runner_core::Problem;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
@@ -118,7 +119,7 @@ impl Installation {
         }
     }
 
-    fn own_file(&self) -> Option<OwnFile> {
+    pub(crate) fn own_file(&self) -> Option<OwnFile> {
         match self {
             Self::Process(_) => None,
             Self::StaticPod(launcher) => launcher.own_file(),
@@ -145,6 +146,7 @@ impl OwnFile {
         let in_quotes = plain.replace('\\', "\\\\").replace('"', "\\\"");
         let ends_word = |rest: &str| rest.chars().next().is_none_or(|c| c.is_whitespace() || "\"',]".contains(c));
         [plain, in_unit, in_quotes].iter().any(|flag| self.text.split(flag.as_str()).skip(1).any(ends_word))
+            || described::parse(&self.text, StaticPodConfig::default()).is_ok_and(|(_, pod)| pod.member.data_dir == data_dir)
     }
 
     /// Whether it is this member's, and so may hold the operator's edits for it.

@@ -1,11 +1,21 @@
 //! What the operator is told before and after a recovery.
 
-use runner_core::cluster::quorum;
-use runner_core::text::quote_for_shell;
-use runner_launch::recovery::Staging;
+use std::path::Path;
 
-use crate::survey::Survivor;
-use crate::{Recovery, Request, Survey};
+use jiff::Timestamp;
+use runner_core::cluster::{Alarm, AlarmKind, Member, quorum};
+use runner_core::diagnosis::{Fact, Presence};
+use runner_core::text::quote_for_shell;
+
+use crate::survey::{Survey, Survivor};
+use crate::{Clues, LocalMember, Recovery, Request};
+
+pub(crate) const LOGIN_HINT: &str = "add --user root, with its password in ETCDCTL_PASSWORD or --password-file";
+
+/// This node's etcd must go on running, as a pod's programs are taken from its container.
+pub(crate) const STOP_OTHERS_HINT: &str = "to go back to the snapshot all the same, first stop etcd on every other node: move \
+    etcd.yaml out of /etc/kubernetes/manifests, or disable and stop its unit. Leave this node as it is, and run the same \
+    command again with --ignore-newer";
 
 /// How the other nodes get their members back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,39 +27,73 @@ pub enum JoinMethod<'a> {
 }
 
 /// Returns the lines that say what is left, what would be lost, and what to do first.
-pub fn describe_risks(survey: &Survey, request: &Request) -> Vec<String> {
+pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, is_bumped: bool) -> Vec<String> {
     let name = survey.own.label();
     let mut lines = vec![format!("  {name} (this node): {}", describe_state(&survey.own))];
     lines.extend(survey.others.iter().map(|other| format!("  {}: {}", other.label(), describe_state(other))));
-    let index = survey.source_index;
+    lines.extend(clues.silent_sources.iter().cloned());
+    let position = survey.source.position;
     lines.push(match &request.snapshot {
         None => format!(
-            "{name} becomes the only voter of a new cluster, with its data up to entry {index}. Later writes are lost, \
+            "{name} becomes the only voter of a new cluster, with its data up to {position}. Later writes are lost, \
              even those that clients were told had succeeded."
         ),
         Some(snapshot) => format!(
-            "{name} becomes the only voter of a new cluster, with the data of {} up to entry {index}. All writes since \
+            "{name} becomes the only voter of a new cluster, with the data of {}{} up to {position}. All writes since \
              that snapshot are lost.",
-            snapshot.path.display()
+            snapshot.path.display(),
+            describe_file_time(&snapshot.path)
         ),
     });
-    if survey.is_foreign_snapshot {
+    if survey.is_foreign_snapshot() {
         lines.push("The snapshot may be another cluster's: none of its members was at an address of this one.".to_owned());
     }
-
-    let voters: Vec<_> = survey.others.iter().filter(|other| other.is_listed() && other.member.voter()).collect();
-    let needed = quorum(voters.len() + usize::from(survey.own.member.voter()));
-    let names = voters.iter().map(|voter| voter.label()).collect::<Vec<_>>().join(", ");
-    if !voters.is_empty() {
+    if !is_bumped {
+        let cause = match request.revision_bump {
+            0 => "The revision is not raised",
+            _ => "This node has no etcdutl to raise the revision (give one as --etcdutl)",
+        };
         lines.push(format!(
-            "runner cannot tell a lost node from one that is only cut off from here. If any of {names} still has its data, \
-             bring it back instead: that may end the outage, and loses nothing."
+            "{cause}, so revisions may go back, and a client that watches would miss writes without an error. Restart all \
+             clients afterwards: in Kubernetes also the kubelets and operators."
         ));
     }
-    if voters.len() >= needed {
+    for alarm in &survey.source.alarms {
+        let members = survey.source.members.iter().chain(survey.list_all().map(|survivor| &survivor.member));
         lines.push(format!(
-            "First make sure that {names} cannot come back with their old data: power them off, or wipe their disks. \
-             Any {needed} of them would be a second cluster, whose clients see other data."
+            "The data has {}. runner disarms the alarms of members that are gone, and says so if writes still fail.",
+            name_alarm(*alarm, members)
+        ));
+    }
+    lines.extend(describe_missing_members(survey, is_bumped));
+    lines
+}
+
+fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
+    if survey.others.is_empty() {
+        let text = "runner knows of no other member, and has asked nobody. If this cluster has had others, give them as --endpoints.";
+        return vec![text.to_owned()];
+    }
+    let is_voter = |other: &&Survivor| !other.member.peer_urls.is_empty() && other.member.voter();
+    let names = join_labels(survey.others.iter().filter(is_voter).filter(|voter| !voter.is_alive()));
+    if names.is_empty() {
+        return Vec::new();
+    }
+    let mut lines = vec![format!(
+        "runner cannot tell a lost node from one that is only cut off from here. If any of {names} still has its data, \
+         bring it back instead: that may end the outage, and loses nothing."
+    )];
+    let needed = quorum(survey.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
+    if survey.others.iter().filter(is_voter).count() >= needed {
+        // A restore gives the cluster another id, and members of different clusters ignore each other.
+        let fate = if is_bumped {
+            ""
+        } else {
+            " etcd shuts its members down for good once they reach this one, whatever writes they have."
+        };
+        lines.push(format!(
+            "First make sure that {names} cannot come back with their old data: power them off, and keep their disks until \
+             the new cluster works. A majority of the old voters would be a second cluster, whose clients see other data.{fate}"
         ));
     }
     lines
@@ -70,6 +114,8 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
         ]),
         JoinMethod::Kubeadm => {
             let names = recovery.former_members.iter().filter(|member| member.started() && !member.peer_urls.is_empty());
+            // An old source may have this node's name at another address.
+            let names = names.filter(|member| member.name != recovery.plan.name);
             let names: Vec<_> = names.map(|member| quote_for_shell(&member.name)).collect();
             steps.push(
                 "restart this node's control plane, whose caches may have lost writes: \
@@ -94,17 +140,42 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
 }
 
 /// Returns the hint for data that etcd cannot be forced to use.
-pub(crate) fn suggest_own_database(staging: &Staging) -> String {
-    let path = quote_for_shell(&staging.live_database().display().to_string());
+pub(crate) fn suggest_own_database(local: &LocalMember) -> String {
+    let path = quote_for_shell(&local.node.database_path().display().to_string());
     format!("to make a new cluster from this node's database alone, run `runner recover --snapshot {path}`")
+}
+
+pub(crate) fn join_labels<'a>(survivors: impl IntoIterator<Item = &'a Survivor>) -> String {
+    survivors.into_iter().map(Survivor::label).collect::<Vec<_>>().join(", ")
+}
+
+pub(crate) fn name_alarm<'a>(alarm: Alarm, mut members: impl Iterator<Item = &'a Member>) -> String {
+    let kind = match alarm.kind {
+        AlarmKind::Nospace => "the alarm NOSPACE",
+        AlarmKind::Corrupt => "the alarm CORRUPT",
+        AlarmKind::Unknown => "an unknown alarm",
+    };
+    match members.find(|member| member.id == alarm.member) {
+        _ if alarm.member.0 == 0 => kind.to_owned(),
+        Some(member) => format!("{kind} for {}", member.label()),
+        None => format!("{kind} for member {}", alarm.member),
+    }
+}
+
+fn describe_file_time(path: &Path) -> String {
+    let time = path.metadata().and_then(|file| file.modified()).ok().and_then(|time| Timestamp::try_from(time).ok());
+    time.map(|time| format!(" (last changed {})", time.strftime("%Y-%m-%d %H:%M UTC"))).unwrap_or_default()
 }
 
 fn describe_state(survivor: &Survivor) -> String {
     let role = if survivor.member.learner { "learner, " } else { "" };
-    match (survivor.is_alive, survivor.index) {
-        (true, Some(index)) => format!("{role}runs without a quorum, with data up to entry {index}"),
-        (true, None) => format!("{role}runs, but does not say how new its data is"),
-        (false, Some(index)) => format!("{role}stopped, with data up to entry {index}"),
-        (false, None) => format!("{role}no answer"),
+    let data = survivor.position.index.map(|_| format!("with data up to {}", survivor.position));
+    match (&survivor.presence, data) {
+        (Presence::Silent, Some(data)) => format!("{role}stopped, {data}"),
+        (Presence::Silent, None) => format!("{role}no answer"),
+        (Presence::Unaskable(reason), _) => format!("{role}runs, but cannot be asked ({reason})"),
+        (presence, Some(data)) if presence.has_quorum() != Fact::No => format!("{role}works, {data}"),
+        (_, Some(data)) => format!("{role}runs without a quorum, {data}"),
+        (_, None) => format!("{role}runs, but does not say how new its data is"),
     }
 }

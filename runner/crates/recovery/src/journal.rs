@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use runner_core::cluster::Member;
+use runner_core::diagnosis::Origin;
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
@@ -31,6 +32,15 @@ pub struct Request {
     pub ignores_newer: bool,
     /// Client URLs to ask, besides those of the members that the node knows.
     pub endpoints: Vec<String>,
+    /// The name of the member that the operator has chosen among the survivors.
+    #[serde(default)]
+    pub survivor: Option<String>,
+    /// The members that refuse nothing although they cannot be asked, or work in another cluster.
+    #[serde(default)]
+    pub ignored_members: Vec<String>,
+    /// What is added to the revision of the member's own data. A snapshot has its own bump.
+    #[serde(default)]
+    pub revision_bump: u64,
 }
 
 /// How far a recovery has come.
@@ -69,6 +79,9 @@ pub struct Recovery {
     pub programs: Programs,
     /// Whose the new data is, once it is complete.
     pub new_identity: Option<Identity>,
+    /// The data that the new cluster begins with, once it is complete.
+    #[serde(default)]
+    pub origin: Option<Origin>,
     /// How far it has come.
     pub phase: Phase,
     /// When it began.
@@ -125,6 +138,15 @@ impl Recovery {
         Ok(is_alone.then_some(last))
     }
 
+    /// Returns the last recovery in a member's folder that has made its data, if it can be read.
+    pub fn find_last(folder: &Path) -> Option<Self> {
+        Self::list_files(folder)
+            .iter()
+            .rev()
+            .filter_map(|path| Self::read(path).ok())
+            .find(|last| last.phase == Phase::Recovered)
+    }
+
     fn read_all(folder: &Path) -> Result<Vec<Self>, Failure> {
         Self::list_files(folder).iter().map(|path| Self::read(path)).collect()
     }
@@ -158,7 +180,7 @@ impl RecoveryJournal {
     }
 
     /// Returns the work folder of a new recovery, without what an earlier one has left.
-    pub fn renew_work_folder(&self) -> Result<PathBuf, Failure> {
+    pub(crate) fn renew_work_folder(&self) -> Result<PathBuf, Failure> {
         let path = self.work_folder();
         match fs::remove_dir_all(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(describe(&path, &error)),
@@ -171,6 +193,12 @@ impl RecoveryJournal {
         let path = self.work_folder();
         DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(|error| describe(&path, &error))?;
         Ok(path)
+    }
+
+    /// Returns the origin of the recovery that has made the member's present data, if one has.
+    pub(crate) fn find_last_origin(&self, local: &LocalMember) -> Option<Origin> {
+        let identity = local.node.read_identity().ok()??;
+        Recovery::find_last(&self.folder).filter(|last| last.new_identity == Some(identity))?.origin
     }
 
     pub(crate) fn work_folder(&self) -> PathBuf {

@@ -1,60 +1,32 @@
 //! This node's member, and what its files say while no etcd answers.
 
-use std::fs::File;
-use std::path::Path;
 use std::sync::Arc;
 
-use runner_core::Problem;
-use runner_core::cluster::{Cluster, Member};
-use runner_core::pipeline::{DataDir, Identity, JoinPlan, MemberSpec};
+use runner_core::cluster::Member;
+use runner_core::diagnosis::{Holdings, RecoveryClient};
+use runner_core::pipeline::{Identity, JoinPlan, MemberSpec};
+use runner_etcd::EtcdCluster;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
-use runner_seed::Contents;
+
+use crate::Recovery;
+use crate::installed::{InstalledNode, identify, read_database};
+use crate::node::Node;
 
 /// The member of this node.
 pub struct LocalMember {
     /// Has its name and URLs.
-    pub plan: JoinPlan,
-    /// What starts it.
-    pub installation: Installation,
-    /// A client for its cluster that needs no quorum to log in.
-    pub cluster: Arc<dyn Cluster>,
-}
-
-/// What a database or a snapshot says about itself.
-#[derive(Clone, Debug, Default)]
-pub struct StoredData {
-    /// The last entry of the log that it includes.
-    pub index: u64,
-    /// The members at that entry.
-    pub members: Vec<Member>,
-}
-
-impl StoredData {
-    /// Reads a database or a snapshot.
-    pub fn read(path: &Path) -> Result<Self, Problem> {
-        let unusable = |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", path.display()));
-        // Opening a pipe would wait for a writer.
-        if path.exists() && !path.is_file() {
-            return Err(unusable(&"it is not a file"));
-        }
-        let file = File::open(path).map_err(|error| unusable(&error))?;
-        Ok(Self {
-            index: Contents::read_index(&file).map_err(|error| unusable(&error))?,
-            members: Contents::read_members(&file).map_err(|error| unusable(&error))?,
-        })
-    }
+    pub(crate) plan: JoinPlan,
+    pub(crate) node: Box<dyn Node>,
+    pub(crate) cluster: Arc<dyn RecoveryClient>,
+    /// The user as whom etcd would know this client, if any.
+    pub(crate) client_name: Option<String>,
 }
 
 impl LocalMember {
-    /// Reads the member's database.
-    pub fn read_data(&self) -> Result<StoredData, Problem> {
-        StoredData::read(&Staging::of(&self.installation).live_database())
-    }
-
-    /// Returns whose data is in the data directory, or `None` if it holds no member's whole data.
-    pub async fn read_identity(&self) -> Result<Option<Identity>, Problem> {
-        Ok(identify(&self.installation.launcher().data_dir().await?))
+    /// Describes the member that `installation` starts. `client_name` is the user as whom etcd would know `cluster`.
+    pub fn new(plan: JoinPlan, installation: Installation, cluster: Arc<EtcdCluster>, client_name: Option<String>) -> Self {
+        Self { plan, node: Box::new(InstalledNode::new(installation, Arc::clone(&cluster))), cluster, client_name }
     }
 
     /// Returns what starts it from existing data.
@@ -68,11 +40,27 @@ impl LocalMember {
     pub(crate) fn is_at(&self, member: &Member) -> bool {
         member.has_peer_urls(&self.plan.peer_urls)
     }
+
+    pub(crate) fn endpoint(&self) -> &str {
+        self.plan.client_urls.first().map_or("", String::as_str)
+    }
 }
 
-pub(crate) fn identify(dir: &DataDir) -> Option<Identity> {
-    match *dir {
-        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
-        _ => None,
+/// Reads what the member has, or returns `None` if it has no database at all. `last` is the last recovery on this node.
+/// The log is read only with `reads_log`, as that may take a second.
+pub fn read_holdings(installation: &Installation, last: Option<&Recovery>, reads_log: bool) -> Option<Holdings> {
+    let staging = Staging::of(installation);
+    let path = staging.live_database();
+    if matches!(path.try_exists(), Ok(false)) {
+        return None;
     }
+    let position = read_database(&path).map(|data| data.position).unwrap_or_default();
+    let identity = staging.inspect_live().ok().as_ref().and_then(identify);
+    let last = last.filter(|last| identity.is_some() && last.new_identity == identity);
+    Some(Holdings {
+        ids: identity.map(|identity| identity.member_id).into_iter().chain(last.map(|last| last.member.id)).collect(),
+        position,
+        may_have_more: reads_log && position.index.is_some_and(|index| staging.may_have_writes_after(index)),
+        origin: last.and_then(|last| last.origin.clone()),
+    })
 }

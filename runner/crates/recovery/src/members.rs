@@ -1,16 +1,70 @@
 //! Puts together who was in the old cluster, from what is left of it.
 
-use futures::future::join_all;
-use runner_core::cluster::{Cluster, Member, MemberId};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::diagnosis::{Survey, Witness};
+use runner_core::pipeline::JoinPlan;
 
-/// Returns the members in this node's database, or else the `remembered` ones, completed by what
-/// the peer ports of any of them answer.
-pub(crate) async fn list_members(cluster: &dyn Cluster, stored: Option<&[Member]>, remembered: &[Member]) -> Vec<Member> {
-    let known = stored.unwrap_or(remembered);
-    let peer_urls = known.iter().flat_map(|member| &member.peer_urls);
-    let lists = join_all(peer_urls.map(|url| cluster.peer_members(url))).await;
-    let answered: Vec<Member> = lists.into_iter().flatten().flat_map(|list| list.members).collect();
-    merge(known, remembered, &answered)
+/// What this node knows of its cluster, besides its member's database.
+#[derive(Clone, Debug, Default)]
+pub struct Clues {
+    /// The members that its journal has seen last.
+    pub remembered: Vec<Member>,
+    /// The members in older journals.
+    pub mentioned: Vec<Member>,
+    /// Further client URLs, from journals and from Kubernetes.
+    pub endpoints: Vec<String>,
+    /// A sentence for each source that could not be read.
+    pub silent_sources: Vec<String>,
+}
+
+/// Everybody who may be a member of the old cluster.
+pub(crate) struct Candidates {
+    /// The cluster's own list, with this node's member.
+    pub(crate) listed: Vec<Member>,
+    /// The further addresses. Their members may have left long ago, or belong to another cluster.
+    pub(crate) unlisted: Vec<Member>,
+}
+
+impl Candidates {
+    /// Begins with the members in this node's database, or else the `remembered` ones. Completes them by their own
+    /// answers, or without a database by each list that has this node. All other members in the answers, and the `mentioned` ones, are unlisted.
+    pub(crate) fn sort(
+        own: &JoinPlan,
+        stored: Option<&[Member]>,
+        remembered: &[Member],
+        mentioned: &[Member],
+        answers: &Survey,
+    ) -> Self {
+        let addressed: Vec<Member> = remembered.iter().filter(|member| !member.peer_urls.is_empty()).cloned().collect();
+        let known = stored.unwrap_or(&addressed);
+        let is_ours = |witness: &&Witness| match stored {
+            // An old member still lists this node's address after a recovery here.
+            Some(stored) => witness.id.is_some_and(|id| stored.iter().any(|member| member.id == id)),
+            None => witness.list.using_peer_url(&own.peer_urls).is_some(),
+        };
+        let (ours, others): (Vec<_>, Vec<_>) = answers.witnesses.iter().partition(is_ours);
+        let collect =
+            |witnesses: Vec<&Witness>| witnesses.iter().flat_map(|witness| witness.list.members.clone()).collect::<Vec<_>>();
+        let listed = merge(known, remembered, &collect(ours));
+
+        // An answer comes first, because it has the client URLs that a manifest lacks.
+        let own = make_entry(&own.name, &own.peer_urls, &own.client_urls);
+        let mut unlisted: Vec<Member> = Vec::new();
+        for member in collect(others).iter().chain(remembered).chain(mentioned) {
+            let is_same = |other: &Member| match member.peer_urls.is_empty() {
+                true => member.client_urls.iter().all(|url| other.client_urls.contains(url)),
+                false => other.has_peer_urls(&member.peer_urls),
+            };
+            if !listed.iter().chain(&unlisted).chain([&own]).any(is_same) {
+                unlisted.push(member.clone());
+            }
+        }
+        Self { listed, unlisted }
+    }
+
+    pub(crate) fn list_all(&self) -> impl Iterator<Item = &Member> + Clone {
+        self.listed.iter().chain(&self.unlisted)
+    }
 }
 
 /// Returns the entry of a member whose id is not known.

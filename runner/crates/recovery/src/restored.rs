@@ -1,11 +1,25 @@
 //! The two sides of a recovery that another command meets: data that was restored by hand, and an
 //! old member whose cluster was recovered on another node.
 
-use runner_core::cluster::{Cluster, Member, MemberList};
-use runner_core::pipeline::{Failure, Identity, Outcome};
-use runner_launch::recovery::assign_identity;
+use runner_core::cluster::{Member, MemberList};
+use runner_core::diagnosis::{Fact, Holdings, RecoveryClient};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_launch::Installation;
+use runner_launch::recovery::{Staging, assign_identity};
 
-use crate::LocalMember;
+use crate::installed::{identify, read_database};
+
+/// This node's member, in a cluster that may have been recovered without it.
+pub struct FormerMember<'a> {
+    /// Its ids.
+    pub identity: Identity,
+    /// Its name and URLs, and the endpoints that it was set up with.
+    pub plan: &'a JoinPlan,
+    /// The members that its database and its journal list.
+    pub members: Vec<Member>,
+    /// Its data, or `None` if that is lost.
+    pub holdings: Option<Holdings>,
+}
 
 /// Accepts the data in the data directory as this node's member, whatever its ids. Returns them,
 /// with the members that the data lists.
@@ -13,54 +27,85 @@ use crate::LocalMember;
 /// # Errors
 ///
 /// Fails if the data is not that of a voter with this node's peer URLs.
-pub async fn adopt_restored(local: &LocalMember) -> Result<(Identity, MemberList), Failure> {
-    let path = local.installation.launcher().data_dir_name();
-    let identity = local.read_identity().await.map_err(Failure::bad_input)?.ok_or_else(|| {
+pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(Identity, MemberList), Failure> {
+    let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
+    let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
             .hint("restore the snapshot into that directory, or let `runner recover --snapshot FILE` do it")
     })?;
-    let members = local.read_data().map_err(Failure::bad_input)?.members;
+    let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
-    let peer_urls = local.plan.peer_urls.join(",");
-    if !list.get(identity.member_id).is_some_and(|member| member.voter() && local.is_at(member)) {
+    let peer_urls = plan.peer_urls.join(",");
+    if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
         let text = format!("the data in {path} is not that of a voter at {peer_urls}: not started");
         return Err(Failure::new(Outcome::CheckRefused, text).hint(format!(
             "restore it with --initial-advertise-peer-urls {peer_urls}, or let `runner recover --snapshot FILE` do it"
         )));
     }
-    assign_identity(&local.installation, &local.plan.name, Some(&identity)).map_err(Failure::bad_input)?;
+    assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     Ok((identity, list))
 }
 
-/// Checks that the cluster at `endpoints` has taken the place of this member's: it has a quorum, it
-/// does not list the member, and one of its members is on a node that `former` or `former_endpoints` names.
+/// Checks that the cluster at `endpoints` has taken the place of this member's: it has a quorum, it does not list the
+/// member, and it was recovered from the member's cluster or has a node in common with it. Unless `ignores_newer`, it must
+/// also have all of the member's writes. Returns both sides in words.
 ///
 /// The old members are not asked. They may be a second cluster that still counts this one.
 pub async fn check_superseded(
-    cluster: &dyn Cluster,
+    cluster: &dyn RecoveryClient,
     endpoints: &[String],
-    member: Identity,
-    former: &[Member],
-    former_endpoints: &[String],
-) -> Result<(), Failure> {
-    let refuse = |text: String| {
-        Err(Failure::new(Outcome::CheckRefused, text).hint("give only the --endpoints that `runner recover` has printed"))
-    };
-    if endpoints.is_empty() {
+    member: &FormerMember<'_>,
+    ignores_newer: bool,
+) -> Result<Option<String>, Failure> {
+    let Some(first) = endpoints.first() else {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
             .hint("give the --endpoints that `runner recover` has printed"));
-    }
+    };
     for endpoint in endpoints {
-        let list = cluster.member_list(endpoint).await;
-        let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
-        if list.get(member.member_id).is_some() {
-            return refuse(format!("{endpoint} still lists this node's member ({})", member.member_id));
-        }
-        let mut others = former.iter().filter(|other| other.id != member.member_id);
-        let is_former = list.members.iter().flat_map(|other| &other.client_urls).any(|url| former_endpoints.contains(url));
-        if !is_former && !others.any(|other| list.using_peer_url(&other.peer_urls).is_some()) {
-            return refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"));
+        check_is_successor(cluster, endpoint, member).await?;
+    }
+
+    let Some(holdings) = &member.holdings else { return Ok(None) };
+    let mut own_url = None;
+    for url in &member.plan.client_urls {
+        if cluster.status(url).await.is_ok_and(|status| status.member_id == member.identity.member_id) {
+            own_url = Some(url.as_str());
         }
     }
-    Ok(())
+    let comparison = holdings.compare(cluster, own_url, first).await;
+    let verb = match comparison.has_more {
+        Fact::Yes if !ignores_newer => "has",
+        Fact::Unknown if !ignores_newer => "may have",
+        _ => return Ok(Some(comparison.description)),
+    };
+    let text = format!("{} {verb} writes that the other cluster lacks: {}", member.plan.name, comparison.description);
+    Err(Failure::new(Outcome::CheckRefused, text)
+        .hint(
+            "to keep them, stop etcd for good on the other cluster's nodes, whose own writes are then lost; then run `runner start` \
+             on each old node, and `runner status` here",
+        )
+        .hint("to give them up, add --ignore-newer; this node's data is then moved aside, and not deleted"))
+}
+
+async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Result<(), Failure> {
+    let id = member.identity.member_id;
+    let refuse = |text: String| Failure::new(Outcome::CheckRefused, text);
+    let list = cluster.member_list(endpoint).await;
+    let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
+    if list.get(id).is_some() {
+        return Err(refuse(format!("{endpoint} still lists this node's member ({id})"))
+            .hint("give only the --endpoints that `runner recover` has printed")
+            .hint("to take the member out of that cluster, run the same command without --after-recovery"));
+    }
+
+    let mut others = member.members.iter().filter(|other| other.id != id);
+    let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
+        || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
+    if has_common_node
+        || cluster.read_origins(endpoint).await.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&id)))
+    {
+        return Ok(());
+    }
+    Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
+        .hint("give only the --endpoints that `runner recover` has printed"))
 }

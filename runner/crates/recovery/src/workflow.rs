@@ -3,20 +3,21 @@
 
 use std::time::Duration;
 
-use runner_core::Problem;
-use runner_core::cluster::{Member, MemberList, Reason};
+use runner_core::cluster::{Member, MemberList};
+use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::serving::wait_until_serving;
-use runner_launch::recovery::{Staging, format_archive_time, reinstate, suspend};
+use runner_core::text::quote_for_shell;
+use runner_launch::recovery::format_archive_time;
 
-use crate::advice::suggest_own_database;
-use crate::local::identify;
-use crate::{LocalMember, Phase, Recovery, RecoveryJournal, StoredData, Survey};
+use crate::decision::Case;
+use crate::preparation::{Preparation, is_recovering};
+use crate::survey::{Inquiry, Survey, Survivor};
+use crate::{Clues, LocalMember, Phase, Recovery, RecoveryJournal, Request, settle};
 
 /// What a recovery needs of the command that runs it.
 pub trait Host: Sync {
-    /// Tells the operator of progress.
-    fn say(&self, text: &str);
+    /// Tells the operator that the next step begins.
+    fn begin_step(&self, name: &'static str, text: &str);
 
     /// Tells the operator of something that is left to do.
     fn warn(&self, text: &str);
@@ -29,7 +30,8 @@ pub trait Host: Sync {
 ///
 /// # Errors
 ///
-/// A failure before the exchange is undone. After it, the recovery stays unfinished.
+/// A failure before the exchange is undone. After it, the recovery stays unfinished, unless its member works
+/// and only an alarm or a second cluster is left to the operator.
 pub async fn run(
     local: &LocalMember,
     journal: &RecoveryJournal,
@@ -38,36 +40,68 @@ pub async fn run(
     interrupt: &Interrupt,
     host: &dyn Host,
 ) -> Result<(), Failure> {
-    reopen_unless_exchanged(local, journal, recovery).await?;
-    if recovery.phase == Phase::Preparing {
-        let prepared = match prepare(local, journal, recovery, timeout, interrupt, host).await {
+    reopen_unless_exchanged(local, journal, recovery)?;
+    let is_checked = recovery.phase == Phase::Preparing;
+    if is_checked {
+        let prepared = match (Preparation { local, journal, recovery, timeout, interrupt, host }).run().await {
             Ok(_) if interrupt.undo.is_cancelled() => Err(Failure::interrupted()),
             other => other,
         };
         match prepared {
-            Ok(identity) => recovery.new_identity = Some(identity),
+            Ok((identity, origin)) => (recovery.new_identity, recovery.origin) = (Some(identity), origin),
             Err(failure) => {
+                local.node.release_peer_ports().await;
                 let undone = interrupt.leave.run_until_cancelled(roll_back(local, journal, recovery)).await;
                 return Err(conclude_undo(failure, undone, recovery));
             }
         }
         journal.write(recovery, Phase::Exchanging).map_err(mark_unfinished)?;
     }
-    activate(local, journal, recovery, timeout, interrupt, host).await.map_err(mark_unfinished)
+    let identity = exchange(local, journal, recovery, host).await.map_err(mark_unfinished)?;
+    if !is_checked && !local.node.is_running().await {
+        check_none_works(local, recovery).await?;
+    }
+    let settled = start(local, journal, recovery, identity, timeout, interrupt, host).await.map_err(mark_unfinished)?;
+    finish(journal, recovery, Phase::Recovered).map_err(mark_unfinished)?;
+
+    // Nothing shows this recovery to the others between its last step and the start of its etcd.
+    match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
+        Some(other) => {
+            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label()))
+                .hint("keep all clients away from one of them; `runner status` here says how to end either"))
+        }
+        None => settled,
+    }
+}
+
+/// Closes a recovery whose new data is in place, and leaves its member as it is.
+pub async fn abandon(
+    local: &LocalMember,
+    journal: &RecoveryJournal,
+    recovery: &mut Recovery,
+    host: &dyn Host,
+) -> Result<(), Failure> {
+    reopen_unless_exchanged(local, journal, recovery)?;
+    if recovery.phase == Phase::Preparing {
+        return Err(Failure::bad_input("this recovery can still be undone").hint("run `runner rollback` without --abandon"));
+    }
+    exchange(local, journal, recovery, host).await?;
+    // The work folder stays, because it may have the pod's manifest.
+    journal.write(recovery, Phase::Recovered)
 }
 
 /// Undoes a recovery whose new data is not in place yet: the member has its old data again, and runs if it did.
 pub async fn roll_back(local: &LocalMember, journal: &RecoveryJournal, recovery: &mut Recovery) -> Result<(), Failure> {
-    reopen_unless_exchanged(local, journal, recovery).await?;
+    reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase != Phase::Preparing {
         return Err(Failure::bad_input(format!("the recovery of {} can no longer be undone", recovery.plan.name))
             .hint("its new data may be in place and have clients: `runner resume` finishes it, and keeps the old data"));
     }
     let undo = async {
-        Staging::of(&local.installation).discard(&recovery.programs).await?;
-        let identity = local.read_identity().await?.filter(|_| recovery.was_running);
+        local.node.discard_staged(&recovery.programs).await?;
+        let identity = local.node.read_identity()?.filter(|_| recovery.was_running);
         let spec = identity.map(|identity| local.make_spec(Some(identity)));
-        reinstate(&local.installation, &journal.work_folder(), spec.as_ref()).await
+        local.node.reinstate(&journal.work_folder(), spec.as_ref()).await
     };
     undo.await.map_err(|problem| problem.ends(Outcome::Stuck))?;
     finish(journal, recovery, Phase::RolledBack)
@@ -75,18 +109,14 @@ pub async fn roll_back(local: &LocalMember, journal: &RecoveryJournal, recovery:
 
 /// Takes a recovery back to its first phase if it was killed before it had moved anything. Its member may have run since,
 /// and the others may be back, so what it has prepared and checked counts no more.
-async fn reopen_unless_exchanged(
-    local: &LocalMember,
-    journal: &RecoveryJournal,
-    recovery: &mut Recovery,
-) -> Result<(), Failure> {
-    let staging = Staging::of(&local.installation);
-    if recovery.phase != Phase::Exchanging || !staging.find_old_data(&format_archive_time(recovery.started_at)).is_empty() {
+fn reopen_unless_exchanged(local: &LocalMember, journal: &RecoveryJournal, recovery: &mut Recovery) -> Result<(), Failure> {
+    if recovery.phase != Phase::Exchanging || !local.node.find_old_data(&format_archive_time(recovery.started_at)).is_empty()
+    {
         return Ok(());
     }
     // With neither kind of data to be seen, the disk may not be mounted.
-    let identity = local.read_identity().await.ok().flatten();
-    if staging.is_prepared() || identity.is_some_and(|identity| !is_new_data(local, recovery, identity)) {
+    let identity = local.node.read_identity().ok().flatten();
+    if local.node.is_prepared() || identity.is_some_and(|identity| !is_new_data(local, recovery, identity)) {
         journal.write(recovery, Phase::Preparing)?;
     }
     Ok(())
@@ -94,105 +124,27 @@ async fn reopen_unless_exchanged(
 
 /// Whether the member's data, which has this identity, is what the recovery has prepared. A forced member keeps its ids.
 fn is_new_data(local: &LocalMember, recovery: &Recovery, identity: Identity) -> bool {
-    let listed = local.read_data().map(|data| data.members).unwrap_or_default();
+    let listed = local.node.read_data().map(|data| data.members).unwrap_or_default();
     let mut former_voters = recovery.former_members.iter().filter(|former| former.voter());
     Some(identity) == recovery.new_identity
         && !former_voters.any(|former| listed.iter().any(|member| member.id == former.id))
 }
 
-/// Returns whose the new data is.
-async fn prepare(
-    local: &LocalMember,
-    journal: &RecoveryJournal,
-    recovery: &Recovery,
-    timeout: Duration,
-    interrupt: &Interrupt,
-    host: &dyn Host,
-) -> Result<Identity, Failure> {
-    let staging = Staging::of(&local.installation);
-    let spec = local.make_spec(None);
-    let programs = &recovery.programs;
-    let snapshot = recovery.request.snapshot.as_ref();
-    let take_survey = || Survey::take(local, &recovery.request, &recovery.former_members, recovery.source_index);
-
-    // Minutes may have passed since the question, or days since a kill: a quorum that is back may need this member.
-    interrupt.undo.run_until_cancelled(take_survey()).await.ok_or_else(Failure::interrupted)??;
-
-    host.say(&format!("stop: stopping {}", spec.name));
-    let folder = journal.make_work_folder()?;
-    let stopped = interrupt.undo.run_until_cancelled(suspend(&local.installation, &folder)).await;
-    stopped.ok_or_else(Failure::interrupted)?.map_err(Failure::launch)?;
-
-    // What an earlier attempt has prepared may be older than the member's data.
-    staging.discard(programs).await.map_err(Failure::launch)?;
-    match snapshot {
-        Some(snapshot) => {
-            host.say(&format!("copy: restoring {}", snapshot.path.display()));
-            let restored = staging.restore(programs, &snapshot.path, &spec, &recovery.plan.run, snapshot.revision_bump);
-            let restored = interrupt.undo.run_until_cancelled(restored).await;
-            restored.ok_or_else(Failure::interrupted)?.map_err(Failure::launch)?;
-        }
-        // Not interrupted: the thread that copies would go on during the undo.
-        None => {
-            host.say("copy: copying its data");
-            staging.copy_live().await.map_err(Failure::launch)?;
-        }
-    }
-
-    host.say("found: starting etcd once on the copy, where no client can reach it");
-    let log_file = journal.log_file();
-    let started = tokio::time::timeout(timeout, staging.run_etcd(programs, &spec, snapshot.is_none(), &log_file));
-    let started = interrupt.undo.run_until_cancelled(started).await.ok_or_else(Failure::interrupted)?.map_err(|_| {
-        Failure::new(Outcome::TimedOut, "etcd has not started from the copy in time")
-            .hint(format!("see {}; if it was still loading, give a longer --start-timeout", log_file.display()))
-    })?;
-    let checked = match started {
-        Ok(()) => check_staged(local, &staging, &recovery.former_members).await,
-        Err(problem) => Err(problem),
-    };
-    let identity = checked.map_err(|mut problem| {
-        problem.hints.extend(snapshot.is_none().then(|| suggest_own_database(&staging)));
-        Failure::launch(problem)
-    })?;
-    staging.seal().await.map_err(Failure::launch)?;
-
-    host.say("check: asking the other members again");
-    take_survey().await.map(|_| identity)
-}
-
-/// Fails unless the prepared data lists this node's member, and none of the other voters. Returns whose it is.
-async fn check_staged(local: &LocalMember, staging: &Staging, former: &[Member]) -> Result<Identity, Problem> {
-    let identity = identify(&staging.inspect().await?).ok_or("the prepared data is not a member's")?;
-    let members = StoredData::read(&staging.staged_database())?.members;
-    let is_own = |member: &Member| member.id == identity.member_id && local.is_at(member);
-    // The database's own roles can be outdated.
-    let was_learner = |member: &Member| former.iter().any(|other| other.id == member.id && other.learner);
-    if members.iter().any(is_own) && members.iter().all(|member| is_own(member) || was_learner(member)) {
-        return Ok(identity);
-    }
-    // Older releases drop the entries that a killed member had applied but not marked as committed,
-    // and the database then skips as many new ones (etcd#20009).
-    let names = members.iter().map(Member::label).collect::<Vec<_>>().join(", ");
-    Err(Problem::new(format!("etcd has not made a cluster of one voter: its database lists {names}")))
-}
-
-async fn activate(
+/// Puts the new data in place, and makes its member this node's. Returns whose the data is.
+async fn exchange(
     local: &LocalMember,
     journal: &RecoveryJournal,
     recovery: &mut Recovery,
-    timeout: Duration,
-    interrupt: &Interrupt,
     host: &dyn Host,
-) -> Result<(), Failure> {
-    let staging = Staging::of(&local.installation);
-    host.say("exchange: moving the old data aside, and the new data into its place");
-    if staging.staged_database().exists() {
+) -> Result<Identity, Failure> {
+    host.begin_step("exchange", "moving the old data aside, and the new data into its place");
+    if local.node.has_staged_database() {
         // After a kill, somebody may have started the member by hand.
-        suspend(&local.installation, &journal.make_work_folder()?).await.map_err(Failure::launch)?;
+        local.node.suspend(&journal.make_work_folder()?).await.map_err(Failure::launch)?;
     }
-    recovery.old_data = staging.exchange(&format_archive_time(recovery.started_at)).map_err(Failure::launch)?;
+    recovery.old_data = local.node.exchange(&format_archive_time(recovery.started_at)).await.map_err(Failure::launch)?;
 
-    let identity = local.read_identity().await.map_err(Failure::launch)?;
+    let identity = local.node.read_identity().map_err(Failure::launch)?;
     let identity = identity.filter(|identity| is_new_data(local, recovery, *identity));
     let identity = identity.ok_or_else(|| explain_missing_data(local, recovery))?;
     let own = Member {
@@ -203,20 +155,67 @@ async fn activate(
         learner: false,
     };
     host.record_member(recovery, identity, MemberList { cluster_id: identity.cluster_id, members: vec![own] })?;
+    Ok(identity)
+}
 
-    host.say(&format!("start: starting {}", local.plan.name));
+/// Starts the member, and returns what [`settle`] leaves to the operator.
+async fn start(
+    local: &LocalMember,
+    journal: &RecoveryJournal,
+    recovery: &Recovery,
+    identity: Identity,
+    timeout: Duration,
+    interrupt: &Interrupt,
+    host: &dyn Host,
+) -> Result<Result<(), Failure>, Failure> {
+    host.begin_step("start", &format!("starting {}", local.plan.name));
+    local.node.release_peer_ports().await;
     let spec = local.make_spec(Some(identity));
-    reinstate(&local.installation, &journal.work_folder(), Some(&spec)).await.map_err(Failure::launch)?;
+    local.node.reinstate(&journal.work_folder(), Some(&spec)).await.map_err(Failure::launch)?;
 
-    host.say("verify: waiting until it serves");
-    let endpoint = local.plan.client_urls.first().cloned().unwrap_or_default();
-    wait_until_serving(local.installation.launcher(), &*local.cluster, &endpoint, timeout, interrupt).await?;
-    remove_former_learners(local, recovery, &endpoint, host).await;
-    finish(journal, recovery, Phase::Recovered)
+    host.begin_step("verify", "waiting until it serves, and writing an entry");
+    local.node.wait_until_serving(local.endpoint(), timeout, interrupt).await.map_err(|failure| match failure.outcome {
+        Outcome::TimedOut | Outcome::Interrupted => failure,
+        _ => failure.hint("the same `runner recover` also continues the recovery, and takes other flags for the connection"),
+    })?;
+    settle(local, recovery, host).await
+}
+
+/// Returns a former member that works, or whose node is being recovered.
+async fn find_second_cluster(local: &LocalMember, recovery: &Recovery) -> Option<Survivor> {
+    let clues = Clues { remembered: recovery.former_members.clone(), ..Clues::default() };
+    // The snapshot has been used, and may be gone.
+    let request = Request { snapshot: None, ..recovery.request.clone() };
+    let survey =
+        Survey::take(Inquiry { local, request: &request, clues: &clues, origin: None, is_suspended: true }).await.ok()?;
+    if let Some(working) = (Case { survey: &survey, request: &request }).find_working_other() {
+        // Clients' usual address may lead to this node.
+        let is_this =
+            working.presence.status().map(|status| status.member_id) == recovery.new_identity.map(|own| own.member_id);
+        return (!is_this).then(|| working.clone());
+    }
+    for rival in survey.others.into_iter().filter(|other| other.presence == Presence::Recovering) {
+        if is_recovering(local, &rival.member, true).await && !local.node.is_running().await {
+            return Some(rival);
+        }
+    }
+    None
+}
+
+/// Fails if another cluster has come up while the recovery lay unfinished.
+async fn check_none_works(local: &LocalMember, recovery: &Recovery) -> Result<(), Failure> {
+    let Some(other) = find_second_cluster(local, recovery).await else { return Ok(()) };
+    let (label, endpoints) = (other.label(), quote_for_shell(&other.member.client_urls.join(",")));
+    let state = if other.presence.has_quorum() == Fact::Yes { "has a quorum" } else { "is being recovered" };
+    Err(Failure::new(Outcome::Stuck, format!("{label} {state} by now: the recovered member would be a second cluster, and stays stopped"))
+        .hint(format!(
+            "to keep that cluster, run `runner rollback --abandon` and then `runner leave --after-recovery --endpoints {endpoints}`"
+        ))
+        .hint("to keep this node's data instead, stop etcd for good on the nodes of that cluster, and run `runner resume`"))
 }
 
 fn explain_missing_data(local: &LocalMember, recovery: &Recovery) -> Failure {
-    let failure = Failure::bad_input(format!("the new data is not in {}", local.installation.launcher().data_dir_name()))
+    let failure = Failure::bad_input(format!("the new data is not in {}", local.node.data_dir_name()))
         .hint("if a disk of this node is not mounted, mount it");
     let places: Vec<_> = recovery.old_data.iter().map(|place| place.display().to_string()).collect();
     if places.is_empty() {
@@ -226,23 +225,6 @@ fn explain_missing_data(local: &LocalMember, recovery: &Recovery) -> Failure {
         "if it was deleted, move the old data back from {}, so that it is prepared again",
         places.join(" and ")
     ))
-}
-
-/// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).
-/// They may have entries that the new cluster lacks, and they block every join.
-async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, endpoint: &str, host: &dyn Host) {
-    let listed = local.read_data().map(|data| data.members).unwrap_or_default();
-    let is_former = |member: &&Member| recovery.former_members.iter().any(|former| former.id == member.id);
-    for learner in listed.iter().filter(|member| member.learner).filter(is_former) {
-        match local.cluster.remove(endpoint, learner.id).await {
-            Err(error) if error.reason != Reason::MemberNotFound => host.warn(&format!(
-                "the learner {} is still listed ({error}): run `runner remove {}`",
-                learner.label(),
-                learner.id
-            )),
-            _ => {}
-        }
-    }
 }
 
 fn finish(journal: &RecoveryJournal, recovery: &mut Recovery, phase: Phase) -> Result<(), Failure> {

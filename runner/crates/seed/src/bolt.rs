@@ -41,6 +41,10 @@ const PAGE_SIZES: std::ops::RangeInclusive<u32> = 512..=65_536;
 /// foreign file has longer pages in the buckets that are read here.
 const LARGEST_PAGE: usize = 1 << 20;
 
+/// The largest page with clients' values that is read, in bytes. bbolt splits no page of four values, and etcd advises
+/// against requests above 10 MiB.
+const LARGEST_PAGE_OF_KEYS: usize = 64 << 20;
+
 /// How deep a tree may be. Each branch of a real tree has at least two children, so 32 levels would be 4 billion pages.
 const DEEPEST: usize = 32;
 
@@ -116,6 +120,7 @@ type Result<T> = std::result::Result<T, BoltError>;
 pub(super) struct Database<'a, F: ?Sized> {
     file: &'a F,
     page_size: usize,
+    largest_page: usize,
     /// The first page that is not in use.
     end: u64,
     root: u64,
@@ -191,7 +196,7 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
         if !in_use.is_some_and(|in_use| fits(in_use, length)) {
             return Err(BoltError::NotBolt("its length does not match its pages"));
         }
-        Ok(Self { file, page_size: page_size as usize, end: newer.end, root: newer.root })
+        Ok(Self { file, page_size: page_size as usize, largest_page: LARGEST_PAGE, end: newer.end, root: newer.root })
     }
 
     /// Returns the bucket with this name, or `None` if there is none.
@@ -208,6 +213,27 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
         };
         let found = self.seek(first, key)?;
         found.map(|(page, leaf)| page.value(&leaf).map(<[u8]>::to_vec)).transpose()
+    }
+
+    /// Returns the greatest key, or `None` if the bucket is empty.
+    pub(super) fn find_last_key(&self, bucket: &Bucket) -> Result<Option<Vec<u8>>> {
+        let mut page = match bucket {
+            Bucket::At(id) => self.page(*id)?,
+            Bucket::Inside(page) => page.clone(),
+        };
+        for _ in 0..=DEEPEST {
+            let Some(last) = page.count.checked_sub(1) else { return Ok(None) };
+            if page.kind == LEAF {
+                return Ok(Some(page.part(page.leaf(last)?.key).to_vec()));
+            }
+            page = self.page(page.branch(last)?.child)?;
+        }
+        Err(BoltError::TooMuch("levels"))
+    }
+
+    /// Also reads the pages of the bucket `key`, whose values are the clients'.
+    pub(super) fn allow_large_pages(self) -> Self {
+        Self { largest_page: LARGEST_PAGE_OF_KEYS, ..self }
     }
 
     /// Returns all keys with their values, in order.
@@ -280,7 +306,7 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
             return Err(damaged("it is longer than the file"));
         }
         let length = usize::try_from(overflow + 1).ok().and_then(|pages| pages.checked_mul(self.page_size));
-        let length = length.filter(|length| *length <= LARGEST_PAGE).ok_or(BoltError::TooMuch("bytes in a page"))?;
+        let length = length.filter(|length| *length <= self.largest_page).ok_or(BoltError::TooMuch("bytes in a page"))?;
         if u64_at(&header, 0) != id {
             return Err(damaged("it has the number of another page"));
         }

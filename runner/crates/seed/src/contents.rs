@@ -157,7 +157,7 @@ impl Contents {
     }
 }
 
-fn entries<F: ReadAt + ?Sized>(database: &Database<'_, F>, name: &[u8]) -> Result<Vec<Pair>, BoltError> {
+pub(super) fn entries<F: ReadAt + ?Sized>(database: &Database<'_, F>, name: &[u8]) -> Result<Vec<Pair>, BoltError> {
     database.bucket(name)?.map_or_else(|| Ok(Vec::new()), |bucket| database.entries(&bucket))
 }
 

@@ -12,6 +12,7 @@ use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider};
 use runner_core::event::EventSink;
 use runner_core::human;
+use runner_core::plain_record::PlainRecord;
 use runner_core::terms::{Outcome, RunKind};
 
 use crate::exporter::{Exporter, Settings, Warn};
@@ -60,9 +61,34 @@ impl Traces {
 
     /// Returns a reader for the events of one run. `cluster` is the cluster's name in a watcher's list.
     pub fn create_sink(&self, cluster: Option<&'static str>) -> Arc<dyn EventSink> {
-        let tracer = self.tracer.clone();
-        let caller = self.caller.clone();
-        Arc::new(Timeline::new(RunSpans { tracer, caller, cluster, run: None, step: None, calls: HashMap::new() }))
+        Arc::new(Timeline::new(self.create_spans(cluster)))
+    }
+
+    /// Sends the spans of a run that is over, and has had no events.
+    pub fn add_run(&self, record: &PlainRecord) {
+        let mut spans = self.create_spans(None);
+        spans.begin(
+            record.run.clone(),
+            record.operation,
+            record.member.clone(),
+            to_system_time(record.started.as_microsecond()),
+        );
+        for step in &record.steps {
+            let (began, duration) = (to_system_time(step.started.as_microsecond()), Duration::from_millis(step.duration_ms));
+            spans.begin_step(step.name, began);
+            spans.end_step(&EndedStep {
+                name: step.name.to_owned(),
+                at: began + duration,
+                duration,
+                has_failed: step.error.is_some(),
+            });
+        }
+        spans.end(record.outcome, record.exit_status, to_system_time(record.finished.as_microsecond()));
+    }
+
+    fn create_spans(&self, cluster: Option<&'static str>) -> RunSpans {
+        let (tracer, caller) = (self.tracer.clone(), self.caller.clone());
+        RunSpans { tracer, caller, cluster, run: None, step: None, calls: HashMap::new() }
     }
 
     /// Sends the last spans. Blocks for half a second at most.
@@ -89,17 +115,21 @@ fn describe_program(program: &'static str, version: &'static str) -> Resource {
     resource.build()
 }
 
+fn to_system_time(microseconds: i64) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_micros(microseconds.unsigned_abs())
+}
+
 fn read_caller() -> Context {
     let read = |name: &str| Some((name.to_ascii_lowercase(), std::env::var(name).ok()?));
     let headers: HashMap<String, String> = ["TRACEPARENT", "TRACESTATE"].into_iter().filter_map(read).collect();
     TraceContextPropagator::new().extract_with_context(&Context::new(), &headers)
 }
 
-impl Observer for RunSpans {
-    fn begin_run(&mut self, id: String, operation: RunKind, member: String, at: SystemTime) {
+impl RunSpans {
+    fn begin(&mut self, id: String, operation: &'static str, member: String, at: SystemTime) {
         let attributes = [
             KeyValue::new("runner.run.id", id),
-            KeyValue::new("runner.operation", operation.name()),
+            KeyValue::new("runner.operation", operation),
             KeyValue::new("runner.member", member),
         ];
         let cluster = self.cluster.map(|name| KeyValue::new("runner.cluster", name));
@@ -108,6 +138,27 @@ impl Observer for RunSpans {
             .with_attributes(attributes.into_iter().chain(cluster))
             .start_with_context(&self.tracer, &self.caller);
         self.run = Some(self.caller.with_span(span));
+    }
+
+    fn end(&mut self, outcome: &'static str, exit_status: u8, at: SystemTime) {
+        let Some(context) = self.run.take() else { return };
+        let omitted: u32 = self.calls.values().map(|count| count.saturating_sub(MAX_EQUAL_CALLS)).sum();
+        let span = context.span();
+        span.set_attributes([
+            KeyValue::new("runner.outcome", outcome),
+            KeyValue::new("runner.exit_status", i64::from(exit_status)),
+            KeyValue::new("runner.omitted_plugin_calls", i64::from(omitted)),
+        ]);
+        if exit_status != 0 {
+            span.set_status(Status::error(outcome));
+        }
+        span.end_with_timestamp(at);
+    }
+}
+
+impl Observer for RunSpans {
+    fn begin_run(&mut self, id: String, operation: RunKind, member: String, at: SystemTime) {
+        self.begin(id, operation.name(), member, at);
     }
 
     fn begin_step(&mut self, name: &str, at: SystemTime) {
@@ -150,18 +201,7 @@ impl Observer for RunSpans {
     }
 
     fn end_run(&mut self, outcome: Outcome, exit_status: u8, at: SystemTime) {
-        let Some(context) = self.run.take() else { return };
-        let omitted: u32 = self.calls.values().map(|count| count.saturating_sub(MAX_EQUAL_CALLS)).sum();
-        let span = context.span();
-        span.set_attributes([
-            KeyValue::new("runner.outcome", outcome.name()),
-            KeyValue::new("runner.exit_status", i64::from(exit_status)),
-            KeyValue::new("runner.omitted_plugin_calls", i64::from(omitted)),
-        ]);
-        if exit_status != 0 {
-            span.set_status(Status::error(outcome.name()));
-        }
-        span.end_with_timestamp(at);
+        self.end(outcome.name(), exit_status, at);
     }
 }
 

@@ -13,7 +13,9 @@ use crate::cli::member_args::Planned;
 use crate::cli::run_config::{ChosenLauncher, RunConfig};
 use crate::cli::state_dir::{MemberState, StateDir};
 use crate::cluster::{Member, MemberList};
+use crate::launch::Installation;
 use crate::pipeline::{Failure, Identity, JoinPlan};
+use crate::pki;
 
 /// This node's member, as a new run describes it.
 pub(super) struct KnownMember {
@@ -55,9 +57,12 @@ impl KnownMember {
             let text = format!("runner starts no member on this node ({}), and the kubelet has none", folder.path.display());
             return Err(Failure::bad_input(text)
                 .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
+                .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
                 .hint(
-                    "if no node is left: run `runner init` here with the old CA, stop its etcd, and recover with --snapshot",
-                ));
+                    "if this node has a member's data, but no state folder: stop its etcd, run `runner init` with the old CA and \
+                     another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
+                )
+                .hint("if no node is left: run `runner init` here with the old CA, and recover with --snapshot"));
         };
         // The name becomes that of a folder.
         if spec.name.is_empty() || spec.name.starts_with('.') || spec.name.contains('/') {
@@ -88,9 +93,22 @@ pub(super) fn read_config(setup: &serde_json::Value) -> Result<RunConfig, Failur
 /// Creates the launcher and the client of a member.
 pub(super) fn connect(plan: &JoinPlan, setup: &serde_json::Value) -> Result<LocalMember, Failure> {
     let config = read_config(setup)?;
-    let installation =
-        config.launcher.installation().ok_or_else(|| Failure::bad_input("runner does not start this member"))?;
-    Ok(LocalMember { plan: plan.clone(), installation, cluster: config.cluster_without_quorum()? })
+    let trust = &config.trust;
+    let user = trust.user.as_ref().filter(|user| user.password().is_ok()).map(|user| user.name().to_owned());
+    let client_name = user.or_else(|| pki::read_common_name(trust.cert.as_ref()?));
+    Ok(LocalMember::new(plan.clone(), find_installation(&config)?, config.cluster_without_quorum()?, client_name))
+}
+
+fn find_installation(config: &RunConfig) -> Result<Installation, Failure> {
+    config.launcher.installation().ok_or_else(|| Failure::bad_input("runner does not start this member"))
+}
+
+/// Lets the flags for the connection take the place of those in a journal's set-up.
+pub(super) fn use_connection(setup: &mut serde_json::Value, mut trust: TrustArgs, context: &Context) -> Result<(), Failure> {
+    trust.check()?;
+    trust.fall_back_to(&read_config(setup)?.trust);
+    setup["trust"] = serde_json::json!(trust.trust(&context.defaults));
+    Ok(())
 }
 
 /// Writes a finished run, so that later commands know the member. Can be repeated.
@@ -106,7 +124,7 @@ pub(super) fn record_member(
 }
 
 /// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
-pub(in crate::cli) async fn adopt_restored(state: &MemberState, context: &Context) -> Result<(), Failure> {
+pub(in crate::cli) fn adopt_restored(state: &MemberState, context: &Context) -> Result<(), Failure> {
     let held = state.member_journal()?;
     if held.journal.state().unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
@@ -115,7 +133,7 @@ pub(in crate::cli) async fn adopt_restored(state: &MemberState, context: &Contex
     let (planned, config, remembered) = read_installed(state)?
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
     let mut known = KnownMember::describe(planned, &config, remembered, context)?;
-    let (identity, members) = runner_recovery::adopt_restored(&connect(&known.plan, &known.setup)?).await?;
+    let (identity, members) = runner_recovery::adopt_restored(&find_installation(&config)?, &known.plan)?;
     if held.journal.state().identity() == Some(identity) {
         return Ok(());
     }
@@ -128,7 +146,9 @@ pub(in crate::cli) async fn adopt_restored(state: &MemberState, context: &Contex
 /// Returns the member that runner starts, with the members that it has seen, or `None` if runner starts none.
 fn read_installed(state: &MemberState) -> Result<Option<(Planned, RunConfig, Vec<Member>)>, Failure> {
     let runs = state.member_runs()?;
-    let (Some(newest), Some(launcher)) = (runs.first(), choose_launcher(&runs)) else { return Ok(None) };
+    let (Some(newest), Some(launcher)) = (runs.first(), choose_launcher(&runs).map(ChosenLauncher::follow_manifest)) else {
+        return Ok(None);
+    };
     let (plan, config) = RunConfig::of_state(&newest.state)?;
     let remembered = newest.state.members.clone().unwrap_or_default().members;
     Ok(Some((make_planned(plan.name, plan.peer_urls, plan.client_urls), RunConfig { launcher, ..config }, remembered)))

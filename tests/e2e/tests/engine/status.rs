@@ -90,6 +90,11 @@ async fn a_cluster_decays_until_nothing_answers() {
     let text = text.expect_code(13).stdout;
     assert!(text.contains("INDEX") && text.contains("the quorum is lost"), "{text}");
     assert!(saved.expect_code(0).stderr.contains("may lack") && file.exists());
+    let timer =
+        run(build_command(&cluster, "snapshot", &[&first]), &[&format!("{}.new", file.display()), "--require-quorum"]).await;
+    assert!(
+        timer.expect_code(13).stderr.contains("no snapshot was saved") && !cluster.scratch.join("survivor.db.new").exists()
+    );
     let said = planned.expect_code(13).stderr;
     assert!(said.contains("has no quorum") && !said.contains("firewall"), "{said}");
 
@@ -198,4 +203,28 @@ async fn a_certificate_near_its_end_is_seen_in_the_handshake() {
     drop(lines);
     let ended = eventually("the watch's end", SOON, async || watch.try_wait().unwrap().ok_or("it runs")).await;
     assert!(ended.success());
+}
+
+/// Nodes that are restored with etcdutl's defaults all get the same ids.
+#[tokio::test]
+async fn one_snapshot_restored_on_each_node_is_not_one_cluster() {
+    let mut cluster = RealCluster::start(2, &newest(), Tls::Off).await;
+    let endpoints = cluster.endpoints();
+    let endpoints = [endpoints[0].as_str(), &endpoints[1]];
+    let file = cluster.scratch.join("snapshot.db").display().to_string();
+    run(build_command(&cluster, "snapshot", &endpoints), &[&file]).await.expect_code(0);
+    for number in 0..2 {
+        cluster.kill(number);
+    }
+    for number in 0..2 {
+        let data_dir = cluster.members[number].data_dir.display().to_string();
+        std::fs::remove_dir_all(&data_dir).unwrap();
+        run(Command::new(find_etcdutl()), &["snapshot", "restore", &file, "--data-dir", &data_dir]).await.expect_code(0);
+        cluster.restart(number).await;
+    }
+
+    let shown = run(build_command(&cluster, "status", &endpoints), &["--output=json"]).await.expect_code(13);
+    assert!(list_codes(&serde_json::from_str(&shown.stdout).unwrap()).contains(&"second-cluster"), "{}", shown.stdout);
+    run(build_command(&cluster, "snapshot", &endpoints), &[&format!("{file}.new")]).await.expect_code(13);
+    run(build_command(&cluster, "plan", &endpoints), &[]).await.expect_code(13);
 }

@@ -1,10 +1,12 @@
 //! Tells apart clusters that have the same id.
 //!
 //! etcd derives the ids from a new cluster's flags. So a first member that starts again without its
-//! data founds a second cluster with the same ids, and `--force-new-cluster` keeps them, too.
+//! data founds a second cluster with the same ids, and `--force-new-cluster` keeps them, too. Nodes on
+//! which one snapshot was restored with etcdutl's defaults even have the same member id.
 
 use std::collections::BTreeSet;
 
+use super::member::same_url;
 use super::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason};
 
 /// A member list, and where it was read.
@@ -17,26 +19,28 @@ pub(crate) struct Reference {
 
 impl Reference {
     /// Returns an error if the member with this status belongs to another cluster that works.
-    /// Sends no request if it is listed and follows the same leader.
+    /// Sends no request if it answers at a URL that the list has for it, and follows the same leader.
     pub(crate) async fn detect_split(
         &self,
         cluster: &dyn Cluster,
         endpoint: &str,
         status: &MemberStatus,
     ) -> Option<ClusterError> {
-        let agrees = status.leader == self.leader && self.list.get(status.member_id).is_some();
-        if agrees || status.leader.is_none() || status.learner {
+        let listed = self.list.get(status.member_id).filter(|_| status.leader == self.leader);
+        let is_at_own_url = |member: &Member| member.client_urls.iter().any(|url| same_url(url, endpoint));
+        let is_known = listed.is_some_and(|member| endpoint == self.endpoint || is_at_own_url(member));
+        if is_known || status.leader.is_none() || status.learner {
             return None;
         }
 
         // An election or a removal looks the same for a moment. But in one cluster, a linearizable
         // list cannot differ from two equal ones that were read before and after it.
         let other = cluster.member_list(endpoint).await.ok()?;
-        if voter_ids(&other) == voter_ids(&self.list) {
-            return None;
+        if list_voters(&other) == list_voters(&self.list) {
+            return self.detect_twin(cluster, endpoint, status.member_id).await;
         }
         let again = cluster.member_list(&self.endpoint).await.ok()?;
-        if voter_ids(&again) != voter_ids(&self.list) {
+        if list_voters(&again) != list_voters(&self.list) {
             return None;
         }
 
@@ -51,8 +55,30 @@ impl Reference {
         );
         Some(ClusterError::new(Reason::ClusterIdMismatch, text, String::new()))
     }
+
+    /// Whether this list has the same cluster id and the same voters' ids.
+    pub(crate) fn has_same_ids(&self, list: &MemberList) -> bool {
+        let list_ids = |list: &MemberList| list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>();
+        list.cluster_id == self.list.cluster_id && list_ids(list) == list_ids(&self.list)
+    }
+
+    /// Tells two single voters with equal lists apart by their logs: the index of one etcd never goes back.
+    async fn detect_twin(&self, cluster: &dyn Cluster, endpoint: &str, id: MemberId) -> Option<ClusterError> {
+        if self.list.members.len() > 1 {
+            return None;
+        }
+        let mut indexes = Vec::new();
+        for url in [self.endpoint.as_str(), endpoint, self.endpoint.as_str()] {
+            indexes.push(cluster.status(url).await.ok().filter(|status| status.member_id == id)?.raft_index);
+        }
+        let text = format!(
+            "two clusters have the id {:x}: member {id} answers at {} and at {endpoint}, with different data",
+            self.list.cluster_id, self.endpoint
+        );
+        (!indexes.is_sorted()).then(|| ClusterError::new(Reason::ClusterIdMismatch, text, String::new()))
+    }
 }
 
-fn voter_ids(list: &MemberList) -> BTreeSet<MemberId> {
-    list.voters().map(|voter| voter.id).collect()
+fn list_voters(list: &MemberList) -> BTreeSet<(MemberId, &String, &Vec<String>)> {
+    list.voters().map(|voter| (voter.id, &voter.name, &voter.client_urls)).collect()
 }

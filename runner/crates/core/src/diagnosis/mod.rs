@@ -1,23 +1,31 @@
 //! Finds out what is wrong with a cluster, and what to do about it. Needs no quorum, and writes nothing.
 //!
 //! A survey asks every known address what its etcd knows by itself. The other modules each draw one kind of
-//! conclusion from that, and from the [`View`] if the cluster works.
+//! conclusion from that, and from the [`View`] if the cluster works. A recovery decides from the same survey.
 
 use futures::future::{join, join3};
 use serde::Serialize;
 
-use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, View};
+use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
 use crate::pipeline::{Finding, checks};
 use crate::terms::Severity;
-use survey::Survey;
 
 pub use certificates::CertificateFile;
+pub use client::RecoveryClient;
+pub use fact::Fact;
+pub use history::{Comparison, Holdings, Origin, Position};
+pub use presence::Presence;
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
+pub use survey::{MAX_ROUNDS, Survey, Witness};
 pub(crate) use urls::{find_local_peer_url, is_local};
 
 mod certificates;
+mod client;
+mod fact;
+mod history;
 mod members;
 mod outsiders;
+mod presence;
 mod quorum;
 mod snapshot;
 mod survey;
@@ -32,6 +40,8 @@ pub struct Known {
     pub list: Option<MemberList>,
     /// This node's member.
     pub own: Option<MemberId>,
+    /// The data of this node's member, if it has any.
+    pub holdings: Option<Holdings>,
     /// Client URLs that members have had. Nothing needs to answer there.
     pub former_client_urls: Vec<String>,
     /// Peer URLs that members have had.
@@ -78,7 +88,7 @@ pub struct Cause {
 }
 
 /// Asks the cluster, and explains its answers.
-pub async fn diagnose(cluster: &dyn Cluster, known: &Known) -> Diagnosis {
+pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
     let (observed, survey) = join(View::observe(cluster, &known.endpoints), Survey::take(cluster, known)).await;
     let error = observed.as_ref().err().cloned();
     let working = match (observed, survey.find_working(known)) {
@@ -101,7 +111,7 @@ pub async fn diagnose(cluster: &dyn Cluster, known: &Known) -> Diagnosis {
     Diagnosis { error, ..diagnosis }
 }
 
-async fn diagnose_working(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: View) -> Diagnosis {
+async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &Survey, view: View) -> Diagnosis {
     let (outsiders, mut faults, wrong_urls) = join3(
         outsiders::find(cluster, known, survey, &view),
         members::find_faults(cluster, &view),

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Known, list_names};
+use super::{Cause, Fact, Known, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
 use crate::terms::Severity;
@@ -18,11 +18,13 @@ pub(super) struct Outsiders {
     pub(super) departed: BTreeSet<MemberId>,
 }
 
-pub(super) async fn find(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: &View) -> Outsiders {
+pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &Survey, view: &View) -> Outsiders {
     let mut found = Outsiders::default();
     let Some(endpoint) = view.endpoints().into_iter().next() else { return found };
     let reference = Reference { list: view.list(), endpoint, leader: view.leader };
 
+    found.causes.extend(find_writes_left_behind(cluster, known, survey, &reference).await);
+    found.causes.extend(find_twins(cluster, survey, &reference).await);
     let others = find_second_clusters(cluster, known, survey, view, &reference).await;
     for other in &others {
         let departed = view.members.iter().filter(|seen| !seen.healthy() && has_node_of(other, &seen.member));
@@ -64,6 +66,45 @@ pub(super) async fn find(cluster: &dyn Cluster, known: &Known, survey: &Survey, 
     found
 }
 
+/// Finds writes that only this node has, because the cluster that works does not list its member.
+async fn find_writes_left_behind(
+    cluster: &dyn RecoveryClient,
+    known: &Known,
+    survey: &Survey,
+    reference: &Reference,
+) -> Option<Cause> {
+    let own = known.own.filter(|own| reference.list.get(*own).is_none())?;
+    let running = survey.witnesses.iter().find(|witness| witness.id == Some(own) && witness.status.is_some());
+    let own_url = running.map(|witness| witness.url.as_str());
+    let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint).await;
+    let names = list_names(&reference.list.members);
+    let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
+    let cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own).then(format!(
+        "to keep them, stop etcd for good on the node of {names}, whose own writes are then lost; then run `runner start` on \
+         each old node, and `runner status` here"
+    ));
+    (comparison.has_more == Fact::Yes).then_some(cause)
+}
+
+/// Finds clusters whose members have the same ids, as after a restore of one snapshot on each node.
+async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Reference) -> Option<Cause> {
+    let mut urls = vec![reference.endpoint.as_str()];
+    for witness in survey.witnesses.iter().filter(|witness| witness.has_quorum && reference.has_same_ids(&witness.list)) {
+        if let Some(status) = &witness.status
+            && reference.detect_split(cluster, &witness.url, status).await.is_some()
+        {
+            urls.push(&witness.url);
+        }
+    }
+    urls.sort_unstable();
+    let message =
+        format!("there are separate clusters with the same ids, whose clients see different data: {}", urls.join(", "));
+    let cause = Cause::new(Severity::Error, "second-cluster", message)
+        .then("decide which one counts, and keep all clients away from the others; `runner snapshot` with --endpoints saves each")
+        .then("on the other nodes, stop etcd for good and move its data aside; then join them to the cluster that counts");
+    (urls.len() > 1).then_some(cause)
+}
+
 /// Returns the lists of the other clusters that have a common origin with this one.
 async fn find_second_clusters<'a>(
     cluster: &dyn Cluster,
@@ -92,6 +133,7 @@ async fn find_second_clusters<'a>(
     {
         lists.push(stored);
     }
+    lists.retain(|list| !reference.has_same_ids(list));
     let mut seen = BTreeSet::new();
     lists.retain(|list| seen.insert((list.cluster_id, list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>())));
     lists

@@ -5,48 +5,42 @@
 use futures::future::join_all;
 
 use super::survey::{Survey, rank_data};
-use super::{Cause, Diagnosis, Known, is_local, list_names};
+use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
 use crate::clock;
-use crate::cluster::{Class, Cluster, ClusterError, Member, MemberList, MemberView, Reason, View, advice};
+use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View, advice};
 use crate::terms::Severity;
 
-/// What a member shows of itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Presence {
-    /// It says that it has no leader.
-    Leaderless,
-    /// Its peer port answers, and its client port is open and silent: it has found no quorum since it started.
-    Waiting,
-    /// It runs, or may run, and may have a leader.
-    Running,
-    /// Nothing of it can be reached.
-    Missing,
-}
-
 pub(super) async fn diagnose_stopped(
-    cluster: &dyn Cluster,
+    cluster: &dyn RecoveryClient,
     known: &Known,
     survey: &Survey,
     error: Option<&ClusterError>,
 ) -> Diagnosis {
     let Some(list) = find_newest_list(known, survey) else {
         let cause = explain_silence(cluster, known, survey, error).await;
-        return Diagnosis { causes: vec![cause], ..Diagnosis::default() };
+        return Diagnosis { causes: vec![add_own_position(cause, known)], ..Diagnosis::default() };
     };
     let view = build_view(list, survey);
     let presences = join_all(view.members.iter().map(|seen| find_presence(cluster, survey, list, seen))).await;
     let members: Vec<_> = view.members.iter().zip(presences).collect();
 
+    let is_leaderless = |presence: &Presence| match presence {
+        Presence::Answers(status) => status.leader.is_none(),
+        Presence::Waiting | Presence::Recovering => true,
+        Presence::Silent | Presence::Unaskable(_) | Presence::Serves(_) => false,
+    };
+    let running = select_voters(&members, |presence| !matches!(presence, Presence::Silent | Presence::Recovering));
+    // A learner names its dead leader for ever, but shows that this machine reaches the cluster's network.
+    let has_only_learners = running.is_empty() && members.iter().any(|(_, presence)| presence.status().is_some());
     let is_stopped = survey.find_working(known).is_none()
-        && members.iter().any(|(_, presence)| matches!(presence, Presence::Leaderless | Presence::Waiting));
-    let running = members.iter().filter(|(seen, presence)| seen.member.voter() && *presence != Presence::Missing).count();
-    let newest = view.voters().filter_map(|seen| Some((seen, seen.status.as_ref().ok()?)));
-    let newest = newest.max_by_key(|(seen, status)| (rank_data(status), Some(seen.member.id) == known.own));
-    let newest = newest.map(|(seen, _)| seen);
-    let cause = match (is_stopped, running >= view.quorum()) {
-        (true, false) => explain_lost_quorum(&view, &members, newest),
-        (true, true) => explain_missing_leader(&members),
-        (false, _) => explain_unknown_quorum(&view),
+        && (has_only_learners || members.iter().any(|(_, presence)| is_leaderless(presence)));
+    let newest = find_newest(&members);
+    let recovering: Vec<_> = members.iter().filter(|(_, presence)| *presence == Presence::Recovering).collect();
+    let cause = match (is_stopped, running.len() >= view.quorum()) {
+        _ if !recovering.is_empty() => explain_recovery(recovering.iter().map(|(seen, _)| &seen.member)),
+        (true, false) => explain_lost_quorum(known, &view, &members, newest),
+        (true, true) => add_own_position(explain_missing_leader(&members), known),
+        (false, _) => add_own_position(explain_unknown_quorum(&view), known),
     };
     let waiting = members.iter().filter(|(_, presence)| *presence == Presence::Waiting).map(|(seen, _)| seen.member.id);
     Diagnosis {
@@ -57,6 +51,12 @@ pub(super) async fn diagnose_stopped(
         view: Some(view),
         ..Diagnosis::default()
     }
+}
+
+/// Another node may have sent the operator here, to find out how new this node's data is.
+fn add_own_position(cause: Cause, known: &Known) -> Cause {
+    let Some(holdings) = &known.holdings else { return cause };
+    cause.then(format!("if you are comparing survivors: this node has data up to {}", holdings.position))
 }
 
 /// Returns the list of the member with the newest data, or `None` if no member of the cluster can be read.
@@ -100,57 +100,79 @@ fn build_view(list: &MemberList, survey: &Survey) -> View {
     View { cluster_id: list.cluster_id, members, leader: None, alarms, observed_at: clock::now(), silent: Vec::new() }
 }
 
-async fn find_presence(cluster: &dyn Cluster, survey: &Survey, list: &MemberList, seen: &MemberView) -> Presence {
-    let error = match &seen.status {
-        Ok(status) if status.leader.is_none() => return Presence::Leaderless,
-        Ok(_) => return Presence::Running,
-        Err(error) => error,
-    };
-    if survey.find_answers(list.cluster_id, seen.member.id).next().is_some() {
-        let is_unanswered = error.class() != Class::Fatal && survey.errors.contains_key(&error.endpoint);
-        let is_waiting = is_unanswered && cluster.listens(&error.endpoint).await;
-        return if is_waiting { Presence::Waiting } else { Presence::Running };
+/// A member is missing if another etcd has taken its address.
+async fn find_presence(cluster: &dyn RecoveryClient, survey: &Survey, list: &MemberList, seen: &MemberView) -> Presence {
+    if let Ok(status) = &seen.status {
+        return Presence::Answers(status.clone());
     }
-    // An etcd that is frozen, loads its data or refuses this machine's certificate accepts connections, too.
-    let unanswered = seen.member.peer_urls.iter().filter(|url| survey.get(url).is_none());
-    let listens = join_all(unanswered.map(|url| cluster.listens(url))).await.contains(&true);
-    if listens || error.reason == Reason::Tls { Presence::Running } else { Presence::Missing }
+    let has_answered = survey.find_answers(list.cluster_id, seen.member.id).next().is_some();
+    match survey.find_presence(cluster, &seen.member).await {
+        _ if !has_answered && survey.find_witness(&seen.member).is_some() => Presence::Silent,
+        Presence::Answers(_) | Presence::Serves(_) => {
+            Presence::Unaskable("another member answers at its client URL".to_owned())
+        }
+        presence => presence,
+    }
 }
 
-fn select_voters<'a>(members: &[(&'a MemberView, Presence)], wanted: impl Fn(Presence) -> bool) -> Vec<&'a Member> {
-    let selected = members.iter().filter(|(seen, presence)| seen.member.voter() && wanted(*presence));
+/// Returns the member with the newest data, or `None` if one that runs does not tell how new its data is.
+fn find_newest<'a>(members: &[(&'a MemberView, Presence)]) -> Option<&'a MemberView> {
+    let running = members.iter().filter(|(_, presence)| *presence != Presence::Silent);
+    let ranked: Option<Vec<_>> = running.map(|(seen, presence)| Some((*seen, rank_data(presence.status()?)))).collect();
+    ranked?.into_iter().max_by(|(_, one), (_, other)| one.cmp(other)).map(|(seen, _)| seen)
+}
+
+fn select_voters<'a>(members: &[(&'a MemberView, Presence)], wanted: impl Fn(&Presence) -> bool) -> Vec<&'a Member> {
+    let selected = members.iter().filter(|(seen, presence)| seen.member.voter() && wanted(presence));
     selected.map(|(seen, _)| &seen.member).collect()
 }
 
-fn explain_lost_quorum(view: &View, members: &[(&MemberView, Presence)], newest: Option<&MemberView>) -> Cause {
-    let missing = select_voters(members, |presence| presence == Presence::Missing);
-    let untold = select_voters(members, |presence| presence != Presence::Missing);
-    let untold: Vec<_> = untold.into_iter().filter(|m| view.get(m.id).is_some_and(|seen| seen.status.is_err())).collect();
+fn explain_recovery<'a>(members: impl Iterator<Item = &'a Member>) -> Cause {
+    let message = format!("the quorum is lost, and a recovery is under way on the node of {}", list_names(members));
+    Cause::new(Severity::Error, "quorum-lost", message)
+        .then("wait for it, and start no other recovery: it prints the next steps")
+}
+
+fn explain_lost_quorum(
+    known: &Known,
+    view: &View,
+    members: &[(&MemberView, Presence)],
+    newest: Option<&MemberView>,
+) -> Cause {
+    let missing = select_voters(members, |presence| *presence == Presence::Silent);
+    let running: Vec<_> =
+        members.iter().filter(|(_, presence)| *presence != Presence::Silent).map(|(seen, _)| &seen.member).collect();
     let names = list_names(missing.iter().copied());
 
     let mut message = format!("the quorum is lost: it takes {} voters, and nothing answers for {names}", view.quorum());
     if missing.len() >= view.quorum() {
         message.push_str("; a network fault looks the same from here, so see on their machines whether they run");
     }
+    if let Some(holdings) = &known.holdings {
+        message.push_str(&format!("; this node has data up to {}", holdings.position));
+    }
     let newest = newest.and_then(|seen| Some((seen.member.label(), seen.status.as_ref().ok()?.raft_index)));
-    let place = match (newest, untold.as_slice()) {
-        (Some((name, index)), []) => format!("the node of {name}, which has the newest data (raft index {index})"),
-        (Some((name, index)), _) => format!(
-            "the node of {name} (raft index {index}), unless the data of {} is newer, whose index cannot be read",
-            list_names(untold.iter().copied())
+    let step = match (newest, running.as_slice()) {
+        (Some((name, index)), _) => {
+            format!("`runner recover` on the node of {name}, which has the newest data (raft index {index})")
+        }
+        (None, [only]) if only.voter() => {
+            format!("`runner recover` on the node of {}, the only voter that runs", only.label())
+        }
+        (None, _) => format!(
+            "`runner recover --survivor NAME` on one node only. The data of {} cannot be compared from here: run `runner status` \
+             on each of their nodes, and choose the member with the highest revision",
+            list_names(running)
         ),
-        (None, [only]) => format!("the node of {}, the only voter that runs", only.label()),
-        (None, []) => "one node that has a voter's data, or with --snapshot".to_owned(),
-        (None, _) => format!("the node of only one of {}, whose indexes cannot be read", list_names(untold.iter().copied())),
     };
     Cause::new(Severity::Error, "quorum-lost", message)
         .then(format!("bring back {names} if the data is still there, which loses nothing: `runner start` on each node"))
-        .then(format!("only if they are gone for good, not just cut off from here: `runner recover` on {place}"))
+        .then(format!("only if they are gone for good, not just cut off from here: {step}"))
 }
 
 fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {
-    let running = list_names(select_voters(members, |presence| presence != Presence::Missing));
-    let missing = select_voters(members, |presence| presence == Presence::Missing);
+    let running = list_names(select_voters(members, |presence| *presence != Presence::Silent));
+    let missing = select_voters(members, |presence| *presence == Presence::Silent);
     let message = format!("enough voters run for a quorum ({running}), but none is known to have a leader");
     let cause = Cause::new(Severity::Error, "no-leader", message).then(
         "an election takes seconds; if this lasts, read etcd's logs on those nodes: a member may hang, or not reach the \
@@ -172,14 +194,22 @@ fn explain_unknown_quorum(view: &View) -> Cause {
         .then("try again after an election has had time, or run `runner status` on a member's own node")
 }
 
-async fn explain_silence(cluster: &dyn Cluster, known: &Known, survey: &Survey, error: Option<&ClusterError>) -> Cause {
+async fn explain_silence(
+    cluster: &dyn RecoveryClient,
+    known: &Known,
+    survey: &Survey,
+    error: Option<&ClusterError>,
+) -> Cause {
     let telling = survey.errors.values().min_by_key(|error| (error.class() != Class::Fatal, is_local(&error.endpoint)));
     let Some(error) = error.filter(|_| !known.endpoints.is_empty()).or(telling) else {
         let message = "no member of the cluster answers at its addresses".to_owned();
         return Cause::new(Severity::Error, "cluster-unreachable", message).then("give its members' URLs as --endpoints");
     };
     let mut cause = Cause::new(Severity::Error, "cluster-unreachable", format!("no member can be read: {error}"));
-    if error.class() == Class::Fatal {
+    if error.reason == Reason::Tls && cluster.certificate_end(&error.endpoint).await.is_some_and(|end| end < clock::today())
+    {
+        cause = cause.then("run `runner certs renew` on that member's node");
+    } else if error.class() == Class::Fatal {
         cause.next_steps.extend(advice(error.reason).map(str::to_owned));
     } else if known.own.is_some() {
         cause = cause.then("if this node's etcd is stopped, start it with `runner start`, and look again");

@@ -1,8 +1,8 @@
 //! Chooses the member whose database `runner snapshot` saves, with or without a quorum.
 
 use super::survey::{Survey, Witness, rank_data};
-use super::{Known, quorum};
-use crate::cluster::{Class, Cluster, View};
+use super::{Known, RecoveryClient, quorum};
+use crate::cluster::{Class, View};
 use crate::pipeline::{Failure, Source, backup_source};
 use crate::terms::Outcome;
 
@@ -21,7 +21,7 @@ pub struct SnapshotSource {
 /// # Errors
 ///
 /// Fails if no member serves clients, if one refuses this client, or if the endpoints lead to two clusters.
-pub async fn choose_snapshot_source(cluster: &dyn Cluster, known: &Known) -> Result<SnapshotSource, Failure> {
+pub async fn choose_snapshot_source(cluster: &dyn RecoveryClient, known: &Known) -> Result<SnapshotSource, Failure> {
     let error = match View::observe(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
         Ok(Some(source)) => return Ok(SnapshotSource { source, has_quorum: true }),
         Ok(None) => None,

@@ -3,72 +3,80 @@
 //! Both ports are asked. An etcd that starts without a quorum opens its client port and answers nothing there
 //! (`serve`, server/embed/serve.go), but its peer port returns the member list.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all};
 
 use super::{Known, is_local};
-use crate::cluster::{AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
+use crate::cluster::{AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result};
 
 /// How often the addresses in the answers are followed: a stale list leads to a current one, and that to the rest.
-const MAX_ROUNDS: usize = 3;
+pub const MAX_ROUNDS: usize = 3;
 
 /// The answer of one etcd at one of its ports.
-pub(super) struct Witness {
-    pub(super) url: String,
+pub struct Witness {
+    /// The URL that was asked.
+    pub url: String,
     /// `None` at a peer URL that its own list does not have.
-    pub(super) id: Option<MemberId>,
+    pub id: Option<MemberId>,
     /// `None` at a peer port.
-    pub(super) status: Option<MemberStatus>,
+    pub status: Option<MemberStatus>,
     /// Its own list. A learner's client port returns no members.
-    pub(super) list: MemberList,
+    pub list: MemberList,
     /// Whether it has served a linearizable read.
-    pub(super) has_quorum: bool,
+    pub has_quorum: bool,
 }
 
 /// The answers of all addresses.
 #[derive(Default)]
-pub(super) struct Survey {
+pub struct Survey {
     /// In the order in which they were asked, so the given endpoints come first.
-    pub(super) witnesses: Vec<Witness>,
+    pub witnesses: Vec<Witness>,
     /// The errors of the client URLs.
     pub(super) errors: BTreeMap<String, ClusterError>,
+    asked: BTreeSet<String>,
 }
 
 impl Survey {
     pub(super) async fn take(cluster: &dyn Cluster, known: &Known) -> Self {
         let mut survey = Self::default();
-        let mut asked = BTreeSet::new();
-        for _ in 0..MAX_ROUNDS {
-            let members = survey.collect_members(known);
+        for round in 0..MAX_ROUNDS {
+            // A learner has no vote, and its port may hang for long. But without a quorum, its data may be the newest.
+            let asks_learners = round > 0 && survey.find_working(known).is_none();
+            let mut members = survey.collect_members(known);
+            members.retain(|member| asks_learners || member.voter() || Some(member.id) == known.own);
             let client_urls = members.iter().flat_map(|member| &member.client_urls);
-            let client_urls = known.endpoints.iter().chain(client_urls).chain(&known.former_client_urls);
-            let client_urls: Vec<_> = client_urls.filter(|url| asked.insert((*url).clone())).collect();
-            let peer_urls = members.iter().flat_map(|member| &member.peer_urls).chain(&known.former_peer_urls);
-            let peer_urls: Vec<_> = peer_urls.filter(|url| asked.insert((*url).clone())).collect();
-
-            let (clients, peers) = join(
-                join_all(client_urls.iter().map(|url| ask_client_port(cluster, url))),
-                join_all(peer_urls.iter().map(|url| ask_peer_port(cluster, url))),
-            )
-            .await;
-            for (url, answer) in client_urls.into_iter().zip(clients) {
-                match answer {
-                    Ok(witness) => survey.witnesses.push(witness),
-                    Err(error) => drop(survey.errors.insert(url.clone(), error)),
-                }
-            }
-            survey.witnesses.extend(peers.into_iter().flatten());
+            let client_urls = known.endpoints.iter().chain(client_urls).chain(&known.former_client_urls).collect();
+            let peer_urls = members.iter().flat_map(|member| &member.peer_urls).chain(&known.former_peer_urls).collect();
+            survey.ask(cluster, client_urls, peer_urls).await;
         }
         survey
     }
 
-    /// Returns the members whose URLs are worth asking. A learner has no vote, and its port may hang for long.
+    /// Asks those of these URLs that were not asked yet.
+    pub async fn ask(&mut self, cluster: &dyn Cluster, mut client_urls: Vec<&String>, mut peer_urls: Vec<&String>) {
+        client_urls.retain(|url| self.asked.insert((*url).clone()));
+        peer_urls.retain(|url| self.asked.insert((*url).clone()));
+        let (clients, peers) = join(
+            join_all(client_urls.iter().map(|url| ask_client_port(cluster, url))),
+            join_all(peer_urls.iter().map(|url| ask_peer_port(cluster, url))),
+        )
+        .await;
+        for (url, answer) in client_urls.into_iter().zip(clients) {
+            match answer {
+                Ok(witness) => self.witnesses.push(witness),
+                Err(error) => drop(self.errors.insert(url.clone(), error)),
+            }
+        }
+        self.witnesses.extend(peers.into_iter().flatten());
+    }
+
+    /// Returns the members in all lists of the cluster that is meant.
     fn collect_members(&self, known: &Known) -> Vec<Member> {
         let id = self.find_meant(known).map(|list| list.cluster_id);
         let lists = self.witnesses.iter().map(|witness| &witness.list).chain(&known.list);
-        let members = lists.filter(|list| Some(list.cluster_id) == id).flat_map(|list| &list.members);
-        members.filter(|member| member.voter() || Some(member.id) == known.own).cloned().collect()
+        lists.filter(|list| Some(list.cluster_id) == id).flat_map(|list| &list.members).cloned().collect()
     }
 
     /// Returns a list of the cluster that is meant.
@@ -111,11 +119,12 @@ impl Witness {
     }
 }
 
-/// Orders members by the worth of their data: newer is better, and corrupt is worst.
-pub(super) fn rank_data(status: &MemberStatus) -> (bool, u64, u64) {
+/// Orders members by the worth of their data: newer is better, and corrupt is worst. Of equal ones a voter is best, and
+/// then the lowest id, so that every node chooses the same member.
+pub(super) fn rank_data(status: &MemberStatus) -> impl Ord + use<> {
     let is_corrupt =
         status.alarms().iter().any(|alarm| alarm.kind == AlarmKind::Corrupt && alarm.member == status.member_id);
-    (!is_corrupt, status.raft_index, status.raft_applied_index)
+    (!is_corrupt, status.raft_index, !status.learner, Reverse(status.member_id))
 }
 
 async fn ask_client_port(cluster: &dyn Cluster, url: &str) -> Result<Witness> {
@@ -131,7 +140,12 @@ async fn ask_client_port(cluster: &dyn Cluster, url: &str) -> Result<Witness> {
         }
     }
     if !has_quorum && !status.learner {
-        list = cluster.local_member_list(url).await?;
+        match cluster.local_member_list(url).await {
+            Ok(own) => list = own,
+            // A login needs a quorum, so nobody could do better. The peer port has the list, too.
+            Err(error) if error.reason == Reason::Unauthenticated && status.leader.is_none() => {}
+            Err(error) => return Err(error),
+        }
     }
     Ok(Witness { url: url.to_owned(), id: Some(status.member_id), status: Some(status), list, has_quorum })
 }

@@ -59,9 +59,8 @@ pub async fn read_membership(
                         "{url} belongs to cluster {:x}, but this node's member to cluster {:x}",
                         list.cluster_id, member.cluster_id
                     );
-                    return Err(Failure::new(Outcome::CheckRefused, text).hint(
-                        "correct --endpoints; if that cluster was recovered from a snapshot of this one, add --after-recovery",
-                    ));
+                    return Err(Failure::new(Outcome::CheckRefused, text)
+                        .hint("correct --endpoints; if that cluster was recovered from this one, add --after-recovery"));
                 }
                 Err(error) if is_sufficient(url) => errors.push(error),
                 Ok(_) | Err(_) => {}

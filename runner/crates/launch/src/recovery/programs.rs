@@ -21,44 +21,48 @@ const RELEASE_HINT: &str = "both programs are in the archive of each etcd releas
 pub struct Programs {
     /// An etcd of the member's minor version.
     pub(super) etcd: PathBuf,
-    /// `None` if no snapshot is restored.
+    /// `None` if nothing is restored. It may be an etcdctl.
     pub(super) etcdutl: Option<PathBuf>,
+}
+
+/// Whether a recovery restores a database, which also raises its revision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restore {
+    /// It does not.
+    Never,
+    /// It does if the node has a program for that.
+    IfPossible,
+    /// It must.
+    Always,
 }
 
 impl Programs {
     /// Finds the programs that are not given, and checks all. Changes nothing. A pod's programs are
-    /// those in its running container.
+    /// those in its running container. The problem names all that is missing.
     pub async fn find(
         installation: &Installation,
         etcd: Option<&Path>,
         etcdutl: Option<&Path>,
-        restores: bool,
+        restore: Restore,
     ) -> Result<Self, Problem> {
         let own = find_own_program(installation);
-        let etcd = EtcdProgram::new(etcd.or(own.as_deref()).unwrap_or(Path::new("etcd")));
-        let wanted = match (installation, &own) {
-            (_, Some(own)) => EtcdProgram::new(own).version().await.ok(),
-            (Installation::StaticPod(launcher), None) => launcher.read_version(),
-            (_, None) => None,
+        let program = EtcdProgram::new(etcd.or(own.as_deref()).unwrap_or(Path::new("etcd")));
+        let checked = check_etcd(installation, &program, own.as_deref()).await;
+        let restorer = match restore {
+            Restore::Never => Ok(None),
+            Restore::IfPossible if etcdutl.is_none() => Ok(find_etcdutl(program.path(), None).await.ok()),
+            Restore::IfPossible | Restore::Always => find_etcdutl(program.path(), etcdutl).await.map(Some),
         };
-        let hint = match &wanted {
-            Some(version) => format!("give an etcd 3.{} as --etcd: {RELEASE_HINT}", version.minor),
-            None => format!("give an etcd of the member's version as --etcd: {RELEASE_HINT}"),
-        };
-        let found = etcd.version().await.map_err(|problem| {
-            Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint)
-        })?;
-        // A newer one would raise the cluster's version, and the member could no longer start.
-        if let Some(wanted) = wanted.filter(|wanted| wanted.minor != found.minor) {
-            let text = format!("{} is etcd {found}, but the member runs {wanted}", etcd.path().display());
-            return Err(Problem::new(text).hint(hint));
+        match (checked, restorer) {
+            (Ok(()), Ok(etcdutl)) => Ok(Self { etcd: program.path().to_owned(), etcdutl }),
+            (Err(problem), Ok(_)) | (Ok(()), Err(problem)) => Err(problem),
+            (Err(first), Err(second)) => Err(first.and(second)),
         }
+    }
 
-        let etcdutl = match restores {
-            true => Some(find_etcdutl(etcd.path(), etcdutl).await?),
-            false => None,
-        };
-        Ok(Self { etcd: etcd.path().to_owned(), etcdutl })
+    /// Whether there is a program that restores a database.
+    pub fn can_restore(&self) -> bool {
+        self.etcdutl.is_some()
     }
 
     /// Copies the programs of a container to `folder`, because its files go with it.
@@ -100,16 +104,50 @@ fn find_own_program(installation: &Installation) -> Option<PathBuf> {
     running.filter(|program| program.is_file()).or(configured)
 }
 
+async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option<&Path>) -> Result<(), Problem> {
+    let wanted = match (installation, own) {
+        (_, Some(own)) => EtcdProgram::new(own).version().await.ok(),
+        (Installation::StaticPod(launcher), None) => launcher.read_version(),
+        (_, None) => None,
+    };
+    let hint = match &wanted {
+        Some(version) => format!("give an etcd 3.{} as --etcd: {RELEASE_HINT}", version.minor),
+        None => format!("give an etcd of the member's version as --etcd: {RELEASE_HINT}"),
+    };
+    let found = etcd.version().await.map_err(|problem| {
+        Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint)
+    })?;
+    // A newer one would raise the cluster's version, and the member could no longer start.
+    match wanted.filter(|wanted| wanted.minor != found.minor) {
+        Some(wanted) => {
+            Err(Problem::new(format!("{} is etcd {found}, but the member runs {wanted}", etcd.path().display())).hint(hint))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Kubernetes' images of etcd 3.5 have no etcdutl, but their etcdctl restores as well.
 async fn find_etcdutl(etcd: &Path, given: Option<&Path>) -> Result<PathBuf, Problem> {
-    let beside = etcd.with_file_name("etcdutl");
-    let program = given.or(beside.is_file().then_some(beside.as_path())).unwrap_or(Path::new("etcdutl"));
+    if let Some(given) = given {
+        return check_etcdutl(given).await;
+    }
+    for beside in ["etcdutl", "etcdctl"].map(|name| etcd.with_file_name(name)).iter().filter(|program| program.is_file()) {
+        if let Ok(program) = check_etcdutl(beside).await {
+            return Ok(program);
+        }
+    }
+    check_etcdutl(Path::new("etcdutl")).await
+}
+
+async fn check_etcdutl(program: &Path) -> Result<PathBuf, Problem> {
     let program = EtcdProgram::new(program).path().to_owned();
     let refuse = |why: String| {
         Problem::new(format!("{} {why}", program.display()))
-            .hint(format!("give an etcdutl of 3.5.10 or later, and not newer than the member, as --etcdutl: {RELEASE_HINT}"))
+            .hint(format!("give an etcdutl of 3.5.10 or later as --etcdutl, best of the member's version: {RELEASE_HINT}"))
     };
 
     let mut command = Command::new(&program);
+    crate::keep_environment_away(command.as_std_mut());
     command.args(["snapshot", "restore", "--help"]).stdin(Stdio::null()).kill_on_drop(true);
     let help = match tokio::time::timeout(HELP_TIMEOUT, command.output()).await {
         Ok(Ok(output)) => [output.stdout, output.stderr].concat(),

@@ -10,8 +10,14 @@ use runner_core::pipeline::{Identity, MemberSpec};
 const KEPT_MANIFEST: &str = "etcd.yaml";
 
 /// Fails if the member's unit or manifest has the flag that forces a new cluster. Each restart
-/// would then drop the members that have joined since.
+/// would then drop the members that have joined since. Also fails if runner's unit has been given another data directory.
 pub fn check_service(installation: &Installation) -> Result<(), Problem> {
+    let data_dir = &installation.member().data_dir;
+    if let Some(file) = installation.own_file().filter(|file| !file.uses(data_dir)) {
+        let text = format!("{} does not start etcd from {}, as it did at the join", file.path.display(), data_dir.display());
+        return Err(Problem::new(text)
+            .hint("stop etcd, move its present data back to that directory, and undo the change of --data-dir"));
+    }
     let files = match installation {
         Installation::Process(_) => Vec::new(),
         Installation::StaticPod(launcher) => Vec::from_iter(launcher.read_manifest()?),
@@ -22,6 +28,14 @@ pub fn check_service(installation: &Installation) -> Result<(), Problem> {
         Some(file) => Err(Problem::new(format!("{} starts etcd with --force-new-cluster", file.path.display()))
             .hint("take that setting out: with it, each restart of etcd removes all other members")),
     }
+}
+
+/// Returns the names and peer URLs in the `--initial-cluster` of a pod's manifest, which another tool may have written.
+/// The list is empty without a manifest that can be read.
+pub fn list_initial_members(installation: &Installation) -> Vec<(String, String)> {
+    let Installation::StaticPod(launcher) = installation else { return Vec::new() };
+    let described = super::describe_pod(launcher.config().clone()).ok().flatten();
+    described.map(|(spec, _)| spec.initial_cluster).unwrap_or_default()
 }
 
 /// Stops the member so that not even a reboot starts it. A pod's manifest is moved to `folder`. Can be repeated.

@@ -8,10 +8,10 @@ use std::process::Stdio;
 
 use tokio::process::Command;
 
-use super::{Programs, private_etcd};
-use crate::data_dir::{self, Directories, MEMBER, UNFINISHED};
+use super::{PrivateEtcd, Programs};
+use crate::data_dir::{self, Directories, MEMBER, UNFINISHED, wal_dir};
 use crate::process_table::{self, Process};
-use crate::{Installation, blocking, flags, log};
+use crate::{Installation, blocking, flags, log, wal};
 use runner_core::pipeline::{DataDir, MemberSpec};
 use runner_core::{Problem, human};
 
@@ -65,10 +65,33 @@ impl Staging {
         data_dir::inspected(self.staged.clone()).await
     }
 
-    /// Fails if the data directory has no room for this snapshot, or else for a copy of the member's data.
-    pub async fn check_room(&self, snapshot: Option<&Path>) -> Result<(), Problem> {
+    /// Returns whose data is in the data directory.
+    pub fn inspect_live(&self) -> Result<DataDir, Problem> {
+        data_dir::inspect(&self.live)
+    }
+
+    /// Whether the member's log may have committed writes after this entry.
+    pub fn may_have_writes_after(&self, index: u64) -> bool {
+        let folder = self.live.wal.clone().unwrap_or_else(|| self.live.data.join(wal_dir::USUAL));
+        wal::has_write_after(&folder, index).unwrap_or(true)
+    }
+
+    /// Fails if a disk is mounted in the member's data. It would move with the old data, and hide the new after a reboot.
+    pub fn check_mounts(&self) -> Result<(), Problem> {
+        let inner = [MEMBER, wal_dir::USUAL, "member/snap"].map(|folder| self.live.data.join(folder));
+        match inner.iter().chain(&self.live.wal).find(|folder| wal_dir::is_mount_point(folder)) {
+            None => Ok(()),
+            Some(folder) => Err(Problem::new(format!("a disk is mounted at {}, so runner cannot exchange the data", folder.display()))
+                .hint("stop etcd, copy that folder aside, and unmount the disk, also in /etc/fstab; then put the copy in its place")),
+        }
+    }
+
+    /// Fails if the data directory has no room for this snapshot, or else for a copy of the member's data. With
+    /// `bumps_copy`, the copy's database is there twice for a moment.
+    pub async fn check_room(&self, snapshot: Option<&Path>, bumps_copy: bool) -> Result<(), Problem> {
         let source = snapshot.map_or_else(|| self.live.data.join(MEMBER), Path::to_owned);
-        let needed = measure(&source) + LOG_RESERVE_BYTES;
+        let for_bump = if bumps_copy { 2 * measure(&self.live_database()) } else { 0 };
+        let needed = measure(&source).max(for_bump) + LOG_RESERVE_BYTES;
         let free = data_dir::free_space(&self.live.data).await.map(|free| free + measure(&self.staged.data));
         match free.filter(|free| *free < needed) {
             None => Ok(()),
@@ -91,14 +114,22 @@ impl Staging {
                 }
             }
         }
+        self.remove_staged()?;
+        remove_folder(&self.forced_folder())
+    }
+
+    /// Returns where the forced copy's database is while it is restored.
+    fn forced_folder(&self) -> PathBuf {
+        self.staged.data.with_added_extension("forced")
+    }
+
+    fn remove_staged(&self) -> Result<(), Problem> {
         let unfinished_log = self.staged.wal.as_ref().map(|wal| wal.with_added_extension("tmp"));
-        for folder in [&self.staged.data].into_iter().chain(&self.staged.wal).chain(&unfinished_log) {
-            match fs::remove_dir_all(folder) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(describe("remove", folder, &error)),
-                _ => {}
-            }
-        }
-        Ok(())
+        [&self.staged.data]
+            .into_iter()
+            .chain(&self.staged.wal)
+            .chain(&unfinished_log)
+            .try_for_each(|folder| remove_folder(folder))
     }
 
     /// Copies the stopped member's data.
@@ -152,15 +183,25 @@ impl Staging {
             .hint("if the file is damaged, fetch it again, or use an older snapshot"))
     }
 
-    /// Has etcd start once from the prepared data. With `is_forced`, that drops the other members.
-    pub async fn run_etcd(
+    /// Replaces the prepared data by a restore of its own database: etcd has no other way to raise a revision.
+    pub async fn bump(&self, programs: &Programs, spec: &MemberSpec, token: &str, bump: u64) -> Result<(), Problem> {
+        let folder = self.forced_folder();
+        fs::rename(&self.staged.data, &folder).map_err(|error| describe("rename", &self.staged.data, &error))?;
+        self.remove_staged()?;
+        remove_folder(&folder.join(wal_dir::USUAL))?;
+        self.restore(programs, &folder.join(DATABASE), spec, token, bump).await?;
+        remove_folder(&folder)
+    }
+
+    /// Starts etcd from the prepared data. With `is_forced`, that drops the other members.
+    pub async fn start_etcd(
         &self,
         programs: &Programs,
         spec: &MemberSpec,
         is_forced: bool,
         log_file: &Path,
-    ) -> Result<(), Problem> {
-        private_etcd::run_once(&programs.etcd, &self.staged, spec, is_forced, log_file).await
+    ) -> Result<PrivateEtcd, Problem> {
+        PrivateEtcd::start(&programs.etcd, &self.staged, spec, is_forced, log_file).await
     }
 
     /// Gives the prepared data to the owner of the data directory, and writes it to the disk.
@@ -211,6 +252,13 @@ impl Staging {
     fn list_parts(&self) -> Vec<(PathBuf, PathBuf)> {
         let log = self.staged.wal.clone().zip(self.live.wal.clone());
         log.into_iter().chain([(self.staged.data.join(MEMBER), self.live.data.join(MEMBER))]).collect()
+    }
+}
+
+fn remove_folder(folder: &Path) -> Result<(), Problem> {
+    match fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(describe("remove", folder, &error)),
+        _ => Ok(()),
     }
 }
 

@@ -17,7 +17,18 @@ pub fn describe_pod(base: StaticPodConfig) -> Result<Option<(MemberSpec, StaticP
     parse(&file.text, base).map(Some).map_err(unusable)
 }
 
-pub(super) fn parse(text: &str, base: StaticPodConfig) -> Result<(MemberSpec, StaticPodConfig), Problem> {
+/// Returns the pod's settings with the folders that its manifest has now: an operator may have moved the data.
+pub fn follow_manifest(mut config: StaticPodConfig) -> StaticPodConfig {
+    let Ok(Some((_, now))) = describe_pod(config.clone()) else { return config };
+    if now.member.wal_dir() != config.member.wal_dir() {
+        let wal_dir = now.member.wal_dir().unwrap_or_default();
+        config.member.extra_args.push(format!("--wal-dir={}", wal_dir.display()));
+    }
+    config.member.data_dir = now.member.data_dir;
+    config
+}
+
+pub(crate) fn parse(text: &str, base: StaticPodConfig) -> Result<(MemberSpec, StaticPodConfig), Problem> {
     let pod: Pod = serde_json::from_value(edit::parse(text)?).map_err(|error| format!("it is not a pod: {error}"))?;
     let pod = pod.spec.unwrap_or_default();
     let etcd = pod.containers.iter().find(|container| container.name == "etcd").ok_or("it has no container `etcd`")?;
@@ -34,7 +45,11 @@ pub(super) fn parse(text: &str, base: StaticPodConfig) -> Result<(MemberSpec, St
     };
     let split = |urls: String| urls.split(',').map(str::to_owned).collect::<Vec<_>>();
 
+    let initial_cluster = read("initial-cluster").map(split).unwrap_or_default();
+    let pairs = initial_cluster.iter().filter_map(|pair| pair.split_once('='));
+
     let spec = MemberSpec {
+        initial_cluster: pairs.map(|(name, url)| (name.to_owned(), url.to_owned())).collect(),
         name: require("name")?,
         peer_urls: split(require("initial-advertise-peer-urls")?),
         client_urls: split(require("advertise-client-urls")?),

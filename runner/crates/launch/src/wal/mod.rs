@@ -9,9 +9,11 @@
 pub mod messages;
 mod read;
 mod write;
+mod writes;
 
 pub use read::{WalError, read_header};
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
+pub(crate) use writes::has_write_after;
 
 /// The length of the word before each record, in bytes.
 const WORD: usize = 8;
@@ -20,6 +22,8 @@ const WORD: usize = 8;
 mod kind {
     /// The member to which the log belongs.
     pub(super) const METADATA: i64 = 1;
+    /// An entry of raft's log.
+    pub(super) const ENTRY: i64 = 2;
     /// The current term, the vote, and the last committed entry.
     pub(super) const STATE: i64 = 3;
     /// The checksum so far.

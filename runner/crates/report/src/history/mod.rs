@@ -154,7 +154,7 @@ impl Run {
         let (recorded, journaled) = if self.record.is_some() { (self, other) } else { (other, self) };
         // That journal only describes the recovered member for later commands.
         if recorded.operation == recovery::OPERATION {
-            return Self { journal: journaled.journal, ..recorded };
+            return Self { journal: journaled.journal.or(recorded.journal), ..recorded };
         }
         // A record is written last, so that of a stuck run outlives a resume that was killed.
         let outcome = journaled.outcome.or(recorded.outcome.clone());

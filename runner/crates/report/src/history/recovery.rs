@@ -73,11 +73,14 @@ pub(super) fn read_record(path: &Path) -> io::Result<StoredRecord> {
     let recovery = read(path)?;
     let outcome = recovery.find_outcome();
     let source = recovery.request.snapshot.map_or_else(|| "its own data".to_owned(), |file| file.path.display().to_string());
-    let mut record = StoredRecord::default();
+    // A killed recovery has no record, and neither has one of an earlier release.
+    let mut record = StoredRecord::read(&path.with_file_name(format!("run-{}.json", recovery.plan.run))).unwrap_or_default();
     record.outcome = outcome;
     record.started = Some(recovery.started_at);
-    record.message = Some(format!("a cluster of one voter from {source}, up to entry {}", recovery.source_index));
-    record.hints = recovery.old_data.iter().map(|place| format!("the old data is in {}", place.display())).collect();
+    let data = format!("a cluster of one voter from {source}, up to entry {}", recovery.source_index);
+    let failure = record.message.take().filter(|_| record.exit_status != Some(0));
+    record.message = Some(failure.map_or(data.clone(), |failure| format!("{data}: {failure}")));
+    record.hints.extend(recovery.old_data.iter().map(|place| format!("the old data is in {}", place.display())));
 
     let listed = recovery.former_members.into_iter().filter(|member| !member.peer_urls.is_empty());
     let members = [recovery.member].into_iter().chain(listed).collect();

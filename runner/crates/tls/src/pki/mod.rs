@@ -427,6 +427,14 @@ pub fn end_of(path: &Path) -> Result<Timestamp, TlsError> {
     expiry(path).map(|expiry| expiry.not_after)
 }
 
+/// Returns the common name of the file's first certificate, by which etcd knows a client that names no user.
+#[doc(hidden)]
+pub fn read_common_name(path: &Path) -> Option<String> {
+    let certs = pem::certificates(path).ok()?;
+    let cert = pem::parse(certs.first()?, path).ok()?;
+    Some(cert.subject().iter_common_name().next()?.as_str().ok()?.to_owned())
+}
+
 /// Whether the file's first certificate names this host name or address, or `None` if the file cannot be used.
 pub fn names_host(path: &Path, host: &str) -> Option<bool> {
     let certs = pem::certificates(path).ok()?;

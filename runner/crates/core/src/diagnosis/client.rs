@@ -1,0 +1,28 @@
+//! The further calls that a diagnosis and a recovery make.
+
+use async_trait::async_trait;
+
+use super::Origin;
+use crate::cluster::{Alarm, Cluster, Result};
+
+/// A client that can also compare members' data, and finish a recovery.
+#[async_trait]
+pub trait RecoveryClient: Cluster {
+    /// Returns the revision of the endpoint's own keys, or `None` if it does not tell. Needs no quorum.
+    async fn read_revision(&self, endpoint: &str) -> Option<u64>;
+
+    /// Returns the number of the endpoint's own keys, or `None` if it does not tell. Needs no quorum.
+    async fn count_keys(&self, endpoint: &str) -> Option<u64>;
+
+    /// Whether a recovery holds this peer port. With `waits`, a recovery that then yields to another one does not count.
+    async fn is_recovering(&self, peer_url: &str, waits: bool) -> bool;
+
+    /// Returns the recoveries that the cluster's data has gone through, the oldest first.
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>>;
+
+    /// Stores a recovery's origin in the cluster, unless it is there already.
+    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()>;
+
+    /// Disarms one alarm.
+    async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()>;
+}

@@ -1,0 +1,90 @@
+//! The calls that only a diagnosis and a recovery make.
+
+use std::path::Path;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use etcd_client::{
+    AlarmAction, AlarmOptions, AlarmType, Channel, Client, Compare, CompareOp, ConnectOptions, GetOptions, Txn, TxnOp,
+};
+use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
+use runner_core::diagnosis::{Origin, RecoveryClient};
+use tokio::time::timeout;
+use tonic::transport::Endpoint;
+
+use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
+
+/// Each recovery leaves one key here, named after its run.
+const ORIGIN_PREFIX: &str = "/runner.dev/recoveries/";
+
+const MAX_ORIGINS: usize = 1000;
+const MAX_ORIGINS_BYTES: usize = 1 << 20;
+
+/// How long an etcd that has just started may take to check a password.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
+
+impl EtcdCluster {
+    /// Logs in at the etcd behind this Unix socket, and reads a key. Returns etcd's refusal, if there is one. Without a
+    /// user there is none: that etcd would not see a client certificate.
+    #[doc(hidden)]
+    pub async fn find_login_refusal(&self, socket: &Path) -> Option<ClusterError> {
+        let options = self.user.as_ref()?.add_to(ConnectOptions::new());
+        let channel = Endpoint::from_shared(format!("unix://{}", socket.display())).ok()?.connect_lazy();
+        let read = async {
+            let client = Client::from_channel(Channel::Tonic(channel), Some(options)).await?;
+            client.kv_client().get(READ_KEY, None).await
+        };
+        let Ok(Err(etcd_client::Error::GRpcStatus(status))) = timeout(LOGIN_TIMEOUT, read).await else { return None };
+        let reason = Reason::from_message(status.message())?;
+        matches!(reason, Reason::Unauthenticated | Reason::PermissionDenied)
+            .then(|| ClusterError::new(reason, status.message(), ""))
+    }
+}
+
+#[async_trait]
+impl RecoveryClient for EtcdCluster {
+    async fn read_revision(&self, endpoint: &str) -> Option<u64> {
+        let status = self.call(endpoint, READ_TIMEOUT, |client| async move { client.maintenance_client().status().await });
+        u64::try_from(status.await.ok()?.header()?.revision()).ok()
+    }
+
+    async fn count_keys(&self, endpoint: &str) -> Option<u64> {
+        let options = GetOptions::new().with_all_keys().with_count_only().with_serializable();
+        let counted =
+            self.call(endpoint, READ_TIMEOUT, |client| async move { client.kv_client().get("", Some(options)).await });
+        u64::try_from(counted.await.ok()?.count()).ok()
+    }
+
+    async fn is_recovering(&self, peer_url: &str, waits: bool) -> bool {
+        claim::is_held(peer_url, waits).await
+    }
+
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
+        let mut pairs = self.read_prefix(endpoint, ORIGIN_PREFIX, MAX_ORIGINS, MAX_ORIGINS_BYTES).await?.unwrap_or_default();
+        // The clocks of two nodes may differ.
+        pairs.sort_by_key(|pair| pair.mod_revision);
+        Ok(pairs.iter().filter_map(|pair| serde_json::from_slice(&pair.value).ok()).collect())
+    }
+
+    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
+        let key = format!("{ORIGIN_PREFIX}{}", origin.run);
+        let value = serde_json::json!(origin).to_string();
+        let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
+        let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);
+        self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)
+    }
+
+    async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()> {
+        let kind = match alarm.kind {
+            AlarmKind::Nospace => AlarmType::Nospace,
+            AlarmKind::Corrupt => AlarmType::Corrupt,
+            AlarmKind::Unknown => return Err(ClusterError::new(Reason::Other, "runner does not know this alarm", endpoint)),
+        };
+        let mut options = AlarmOptions::new();
+        options.with_member(alarm.member.0);
+        let disarm = |client: Client| async move {
+            client.maintenance_client().alarm(AlarmAction::Deactivate, kind, Some(options)).await
+        };
+        self.call(endpoint, CHANGE_TIMEOUT, disarm).await.map(drop)
+    }
+}

@@ -1,0 +1,320 @@
+//! Decides from a survey whether a new cluster may be made on this node. Nothing here asks anybody.
+//!
+//! A member that is silent at all of its addresses refuses nothing: such members are what a recovery is for.
+
+use std::cmp::{Ordering, Reverse};
+
+use runner_core::Problem;
+use runner_core::cluster::{Alarm, AlarmKind, quorum};
+use runner_core::diagnosis::{Fact, Presence};
+use runner_core::pipeline::{Failure, Outcome};
+use runner_core::text::quote_for_shell;
+
+use crate::Request;
+use crate::advice::{STOP_OTHERS_HINT, join_labels};
+use crate::survey::{Survey, Survivor};
+
+/// A survey, and what the operator has asked for.
+#[derive(Clone, Copy)]
+pub(crate) struct Case<'a> {
+    pub(crate) survey: &'a Survey,
+    pub(crate) request: &'a Request,
+}
+
+pub(crate) fn refuse(message: String) -> Failure {
+    Failure::new(Outcome::CheckRefused, message)
+}
+
+impl<'a> Case<'a> {
+    /// Fails if a new cluster must not be made here. The tie among equal survivors is not looked at.
+    pub(crate) fn check(self) -> Result<(), Failure> {
+        self.check_is_possible()?;
+        self.find_risks(false).map_or(Ok(()), |risks| Err(risks.ends(Outcome::CheckRefused)))
+    }
+
+    /// Fails for what no flag should be added to: another command or another node is the way on.
+    pub(crate) fn check_is_possible(self) -> Result<(), Failure> {
+        self.check_named_survivor()?;
+        self.check_none_recovers()?;
+        self.check_none_has_quorum()?;
+        self.check_majority_is_gone()?;
+        self.check_own_data()
+    }
+
+    /// Returns all risks that the operator has not accepted, each with its flag.
+    pub(crate) fn find_risks(self, with_tie: bool) -> Option<Problem> {
+        let of_data =
+            self.find_newer().or_else(|| self.find_uncompared()).or_else(|| self.find_winner().filter(|_| with_tie));
+        self.find_unaskable().into_iter().chain(of_data.filter(|_| !self.request.ignores_newer)).reduce(Problem::and)
+    }
+
+    /// Returns a member on another node that has a quorum, unless the operator has said that it is another cluster's.
+    pub(crate) fn find_working_other(self) -> Option<&'a Survivor> {
+        self.list_others().find(|other| other.presence.has_quorum() == Fact::Yes)
+    }
+
+    /// Lists the other members, without those that the operator may leave out and has named.
+    fn list_others(self) -> impl Iterator<Item = &'a Survivor> + Clone {
+        self.survey.others.iter().filter(move |other| {
+            // What a member of this cluster says by itself always counts.
+            let may_be_ignored = !other.is_listed || other.presence.has_quorum() == Fact::Unknown;
+            !(may_be_ignored && other.is_named_in(&self.request.ignored_members))
+        })
+    }
+
+    fn list_counted(self) -> impl Iterator<Item = &'a Survivor> + Clone {
+        [&self.survey.own].into_iter().chain(self.list_others())
+    }
+
+    /// Whether runner itself may stop a working cluster: its only voter goes back to a snapshot.
+    fn is_going_back_alone(self) -> bool {
+        let survey = self.survey;
+        let has_other_voter = survey.others.iter().any(|other| other.is_listed && other.member.voter());
+        survey.is_from_file && !has_other_voter
+    }
+
+    fn is_corrupt(self, survivor: &Survivor) -> bool {
+        self.survey.alarms.contains(&Alarm { member: survivor.member.id, kind: AlarmKind::Corrupt })
+            && survivor.member.id.0 != 0
+    }
+
+    /// Whether the member has writes that the new cluster would lack.
+    fn is_newer(self, survivor: &Survivor) -> Fact {
+        let Self { survey, .. } = self;
+        let (its, source) = (survivor.position, survey.source.position);
+        let is_source = survey.is_own(survivor) && !survey.is_from_file;
+        if is_source || (its.index.is_none() && !survivor.is_alive()) || self.is_corrupt(survivor) {
+            return Fact::No;
+        }
+        let by_index = its.index.map(|index| Some(index) > source.index).into();
+        let shares_log = match survey.is_from_file {
+            // A restore gives new ids.
+            true => survey.source.members.iter().any(|member| member.id == survivor.member.id),
+            false if survivor.shares_log == Fact::Yes => return by_index,
+            false => false,
+        };
+        let revision = survivor.revision_before_bump.or(its.revision);
+        match (revision.zip(source.revision).map(|(its, source)| its.cmp(&source)), shares_log) {
+            (Some(Ordering::Greater), _) => Fact::Yes,
+            (Some(Ordering::Less), _) | (Some(Ordering::Equal), false) => Fact::No,
+            // Leases, users and members change without a new revision.
+            (Some(Ordering::Equal) | None, true) => by_index,
+            (None, false) => Fact::Unknown,
+        }
+    }
+
+    fn check_named_survivor(self) -> Result<(), Failure> {
+        let own = &self.survey.own;
+        match &self.request.survivor {
+            Some(name) if !own.is_named_in(std::slice::from_ref(name)) => {
+                let text = format!("--survivor names {}, but this node's member is {}", quote_for_shell(name), own.label());
+                Err(refuse(text).hint("run the same command on the node of that member, and on no other"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_none_recovers(self) -> Result<(), Failure> {
+        let rival = self.survey.others.iter().find(|other| other.presence == Presence::Recovering);
+        rival.map_or(Ok(()), |rival| Err(refuse_rival(&rival.label())))
+    }
+
+    fn check_none_has_quorum(self) -> Result<(), Failure> {
+        let own = &self.survey.own;
+        let own_works =
+            own.presence.status().is_some() && own.presence.has_quorum() != Fact::No && !self.is_going_back_alone();
+        let Some(working) = own_works.then_some(own).or_else(|| self.find_working_other()) else { return Ok(()) };
+        if working.presence.has_quorum() == Fact::Unknown {
+            return Err(refuse(format!(
+                "{} names a leader, but serves no read: its cluster may have a quorum",
+                own.label()
+            ))
+            .hint("try again in a minute; if its etcd hangs, stop it first"));
+        }
+        let urls = working.member.client_urls.join(",");
+        let endpoints = quote_for_shell(&urls);
+        let mut failure = refuse(format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()))
+            .hint(format!(
+                "`runner status --endpoints {endpoints}` shows that cluster; to give it a voter for a lost one, use `runner replace` \
+                 on a new node"
+            ));
+        if self.request.snapshot.is_some() {
+            failure = failure.hint(STOP_OTHERS_HINT);
+        } else if !self.survey.is_own(working) && working.shares_log == Fact::No {
+            failure.message.push_str(&format!(
+                "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
+                working.position, own.position
+            ));
+            failure = failure
+                .hint(format!(
+                    "if this node's data is the one that counts, stop etcd for good on the node of {}, and run the same command again",
+                    working.label()
+                ))
+                .hint(format!(
+                    "if the cluster was recovered there, run `runner leave --after-recovery --endpoints {endpoints}`, and join again"
+                ));
+        }
+        if working.is_listed {
+            return Err(failure);
+        }
+        let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
+        let flags = format_ignore_flags(unrelated);
+        Err(failure.hint(format!("only if that is another cluster, whose clients will never use this node: add {flags}")))
+    }
+
+    fn check_majority_is_gone(self) -> Result<(), Failure> {
+        let Self { survey, request } = self;
+        let is_voter = |survivor: &&Survivor| survivor.is_listed && survivor.member.voter();
+        let is_left = |voter: &&Survivor| match survey.is_own(voter) {
+            // With a snapshot, the data of this node is given up, and so is its vote.
+            true => voter.is_alive() || request.snapshot.is_none(),
+            false => voter.is_alive() && voter.shares_log != Fact::No,
+        };
+        let voters = survey.list_all().filter(is_voter).count();
+        let left: Vec<_> = self.list_counted().filter(is_voter).filter(is_left).collect();
+        if left.len() < quorum(voters) || self.is_going_back_alone() {
+            return Ok(());
+        }
+        let unaskable: Vec<_> =
+            self.list_others().filter(is_voter).filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
+        let text = format!("{} of {voters} voters are left ({}), which is a quorum", left.len(), join_labels(left));
+        let failure = refuse(format!("{text}: the cluster can go on without a recovery, and lose nothing"));
+        let failure = match (survey.is_running, &request.snapshot) {
+            (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
+            (false, None) => failure.hint("`runner start` starts this node's member"),
+            (true, None) => {
+                failure.hint("`runner status` says why they have no leader; check their peer ports and certificates")
+            }
+        };
+        Err(match unaskable.is_empty() {
+            true => failure,
+            false => failure.hint(format!(
+                "{} cannot be asked; only if you have seen there that no etcd can work again: add {}",
+                join_labels(unaskable.iter().copied()),
+                format_ignore_flags(unaskable.into_iter())
+            )),
+        })
+    }
+
+    fn check_own_data(self) -> Result<(), Failure> {
+        let own = &self.survey.own;
+        if self.request.snapshot.is_some() {
+            return Ok(());
+        }
+        if self.is_corrupt(own) {
+            return Err(refuse(format!("the data of {} is corrupt, says an alarm", own.label()))
+                .hint("recover on another survivor, or here with `runner recover --snapshot FILE`"));
+        }
+        // etcd would remove the last voter, and stop.
+        if own.member.learner {
+            return Err(refuse(format!("{} is a learner, which etcd cannot force into a cluster", own.label()))
+                .hint(&self.survey.own_database_hint)
+                .hint("or recover on a voter's node, if one is left that has the same data"));
+        }
+        Ok(())
+    }
+
+    fn find_unaskable(self) -> Option<Problem> {
+        let unknown: Vec<_> = self.list_others().filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
+        let reasons = unknown.iter().map(|other| match &other.presence {
+            Presence::Unaskable(reason) => format!("{} runs, but cannot be asked ({reason})", other.label()),
+            _ => format!("{} names a leader, but serves no read", other.label()),
+        });
+        let reasons = reasons.reduce(|all, reason| format!("{all}; {reason}"))?;
+        let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
+        let problem = Problem::new(format!("{reasons}: a recovery might make a second cluster, or lose writes"))
+            .hint(format!(
+                "run `runner status` on the node of {names}: it shows whether that member works, and how new its data is"
+            ))
+            .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
+        Some(problem)
+    }
+
+    fn find_newer(self) -> Option<Problem> {
+        let survey = self.survey;
+        let newer = self.list_counted().filter(|survivor| self.is_newer(survivor) == Fact::Yes);
+        let newest = newer.max_by_key(|survivor| (survivor.position.revision, rank(survivor)))?;
+        let source = match survey.is_from_file {
+            true if survey.is_foreign_snapshot() => "the snapshot, which may be another cluster's,",
+            true => "the snapshot",
+            false => "this node",
+        };
+        let way = match survey.is_own(newest) {
+            true if newest.presence.has_quorum() == Fact::Yes => {
+                "leave the cluster as it is, or save them with `runner snapshot`".to_owned()
+            }
+            true => "run `runner recover` without --snapshot".to_owned(),
+            false => format!("run `runner recover` on {}", describe_node(newest)),
+        };
+        let (its, ours) = (newest.position, survey.source.position);
+        let problem = Problem::new(format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()))
+            .hint(format!("to keep those writes, {way}"))
+            .hint("to give them up, add --ignore-newer");
+        Some(problem)
+    }
+
+    fn find_uncompared(self) -> Option<Problem> {
+        let Self { survey, request } = self;
+        let is_unknown =
+            |other: &&Survivor| self.is_newer(other) == Fact::Unknown && other.presence.has_quorum() != Fact::Unknown;
+        let names = join_labels(self.list_others().filter(is_unknown));
+        if names.is_empty() || request.survivor.is_some() {
+            return None;
+        }
+        let (source, choice) = match survey.is_from_file {
+            true => (
+                "the snapshot",
+                "if no node has more than the snapshot, add --ignore-newer; otherwise recover without --snapshot",
+            ),
+            false => ("this node", "then recover"),
+        };
+        let ours = survey.source.position;
+        let problem = Problem::new(format!(
+            "{source} has data up to {ours}, and {names} may have more, which cannot be read from here"
+        ))
+        .hint(format!("run `runner status` on the node of {names}: it shows how far that node's data reaches"))
+        .hint(format!(
+            "{choice} on the node with the highest revision, and on no other: add --survivor NAME, with its member's name"
+        ));
+        Some(problem)
+    }
+
+    /// Of survivors with the same data, every node must choose the same one, as `runner status` does.
+    fn find_winner(self) -> Option<Problem> {
+        let Self { survey, request } = self;
+        if survey.is_from_file || request.survivor.is_some() {
+            return None;
+        }
+        let is_rival = |other: &&Survivor| {
+            other.shares_log == Fact::Yes && other.position.index == survey.own.position.index && !self.is_corrupt(other)
+        };
+        let winner = self
+            .list_others()
+            .filter(is_rival)
+            .max_by_key(|other| rank(other))
+            .filter(|other| rank(other) > rank(&survey.own))?;
+        let problem = Problem::new(format!("{} has the same data as this node, and is the one to recover", winner.label()))
+            .hint(format!("run `runner recover` on {}", describe_node(winner)))
+            .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&survey.own.member.name)));
+        Some(problem)
+    }
+}
+
+pub(crate) fn refuse_rival(label: &str) -> Failure {
+    refuse(format!("a recovery is under way on the node of {label}"))
+        .hint("wait for it, and follow the steps that it prints")
+}
+
+/// Orders survivors: by their data, then voters first, then those that answer, then by the lowest id.
+fn rank(survivor: &Survivor) -> impl Ord + use<> {
+    (survivor.position.index, survivor.member.voter(), survivor.presence.status().is_some(), Reverse(survivor.member.id))
+}
+
+fn describe_node(survivor: &Survivor) -> String {
+    format!("the node of {} ({})", survivor.label(), survivor.member.client_urls.join(", "))
+}
+
+fn format_ignore_flags<'a>(survivors: impl Iterator<Item = &'a Survivor>) -> String {
+    let flags = survivors.map(|survivor| format!("--ignore-member {}", quote_for_shell(&survivor.argument())));
+    flags.collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,216 @@
+//! The real node.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use runner_core::Problem;
+use runner_core::cluster::Member;
+use runner_core::diagnosis::Position;
+use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
+use runner_core::serving::wait_until_serving_this_client;
+use runner_etcd::EtcdCluster;
+use runner_etcd::claim::Claim;
+use runner_launch::Installation;
+use runner_launch::recovery::{Programs, Restore, Staging, check_service, list_initial_members, reinstate, suspend};
+use runner_seed::{Contents, stored};
+use tokio::sync::Mutex;
+
+use crate::advice::LOGIN_HINT;
+use crate::members::make_entry;
+use crate::node::{GivenPrograms, Node, StoredData};
+use crate::{Request, Snapshot};
+
+pub(crate) struct InstalledNode {
+    installation: Installation,
+    staging: Staging,
+    cluster: Arc<EtcdCluster>,
+    claim: Mutex<Claim>,
+}
+
+impl InstalledNode {
+    pub(crate) fn new(installation: Installation, cluster: Arc<EtcdCluster>) -> Self {
+        Self { staging: Staging::of(&installation), installation, cluster, claim: Mutex::default() }
+    }
+
+    async fn find_programs(&self, request: &Request, given: &GivenPrograms) -> Result<Programs, Problem> {
+        let restore = match (&request.snapshot, request.revision_bump) {
+            (Some(_), _) => Restore::Always,
+            (None, 0) => Restore::Never,
+            (None, _) => Restore::IfPossible,
+        };
+        Programs::find(&self.installation, given.etcd.as_deref(), given.etcdutl.as_deref(), restore).await
+    }
+}
+
+/// Reads a database or a snapshot.
+pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
+    let unusable = |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", path.display()));
+    // Opening a pipe would wait for a writer.
+    if path.exists() && !path.is_file() {
+        return Err(unusable(&"it is not a file"));
+    }
+    let file = File::open(path).map_err(|error| unusable(&error))?;
+    let index = Contents::read_index(&file).map_err(|error| unusable(&error))?;
+    Ok(StoredData {
+        position: Position { index: Some(index), revision: stored::read_revision(&file).ok() },
+        members: Contents::read_members(&file).map_err(|error| unusable(&error))?,
+        alarms: stored::read_alarms(&file).map_err(|error| unusable(&error))?,
+        users: stored::read_users(&file).map_err(|error| unusable(&error))?,
+    })
+}
+
+pub(crate) fn identify(dir: &DataDir) -> Option<Identity> {
+    match *dir {
+        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
+        _ => None,
+    }
+}
+
+#[async_trait]
+impl Node for InstalledNode {
+    fn data_dir_name(&self) -> String {
+        self.installation.launcher().data_dir_name()
+    }
+
+    fn database_path(&self) -> PathBuf {
+        self.staging.live_database()
+    }
+
+    fn election_timeout(&self) -> Duration {
+        self.installation.launcher().election_timeout()
+    }
+
+    fn list_initial_members(&self) -> Vec<Member> {
+        list_initial_members(&self.installation).into_iter().map(|(name, url)| make_entry(&name, &[url], &[])).collect()
+    }
+
+    fn read_data(&self) -> Result<StoredData, Problem> {
+        read_database(&self.database_path())
+    }
+
+    fn read_identity(&self) -> Result<Option<Identity>, Problem> {
+        Ok(identify(&self.staging.inspect_live()?))
+    }
+
+    fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem> {
+        let data = read_database(&snapshot.path)
+            .map_err(|problem| problem.hint("give a file that `runner snapshot` or `etcdctl snapshot save` has written"))?;
+        snapshot.check_unchanged()?;
+        Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
+    }
+
+    async fn is_running(&self) -> bool {
+        self.installation.launcher().running().await == Running::Yes
+    }
+
+    async fn check_ready(&self, request: &Request, given: &GivenPrograms) -> Result<Programs, Problem> {
+        request.snapshot.as_ref().map_or(Ok(()), Snapshot::verify)?;
+        let programs = self.find_programs(request, given).await;
+        let snapshot = request.snapshot.as_ref().map(|snapshot| snapshot.path.as_path());
+        let bumps_copy = snapshot.is_none() && programs.as_ref().is_ok_and(Programs::can_restore);
+        let room = self.staging.check_room(snapshot, bumps_copy).await.map_err(|problem| match bumps_copy {
+            true => problem.hint("with --bump-revision=0 it needs less, but revisions may go back"),
+            false => problem,
+        });
+        let checks = [check_service(&self.installation), self.staging.check_mounts(), room];
+        let problems = checks.into_iter().filter_map(Result::err).chain(programs.as_ref().err().cloned());
+        problems.reduce(Problem::and).map_or(programs, Err)
+    }
+
+    async fn secure_programs(&self, request: &Request, given: &GivenPrograms, folder: &Path) -> Result<Programs, Problem> {
+        self.find_programs(request, given).await?.secure(folder)
+    }
+
+    async fn suspend(&self, folder: &Path) -> Result<(), Problem> {
+        suspend(&self.installation, folder).await
+    }
+
+    async fn reinstate(&self, folder: &Path, spec: Option<&MemberSpec>) -> Result<(), Problem> {
+        reinstate(&self.installation, folder, spec).await
+    }
+
+    async fn hold_peer_port(&self, url: &str) -> Result<(), Problem> {
+        self.claim.lock().await.hold(url).await.map_err(|error| Problem::new(format!("cannot listen at {url}: {error}")))
+    }
+
+    async fn announce_win(&self) {
+        self.claim.lock().await.win();
+    }
+
+    async fn release_peer_ports(&self) {
+        let claim = std::mem::take(&mut *self.claim.lock().await);
+        claim.release().await;
+    }
+
+    async fn discard_staged(&self, programs: &Programs) -> Result<(), Problem> {
+        self.staging.discard(programs).await
+    }
+
+    async fn stage_copy(&self) -> Result<(), Problem> {
+        self.staging.copy_live().await
+    }
+
+    async fn stage_restore(
+        &self,
+        programs: &Programs,
+        snapshot: Option<&Path>,
+        spec: &MemberSpec,
+        token: &str,
+        bump: u64,
+    ) -> Result<(), Problem> {
+        match snapshot {
+            Some(snapshot) => self.staging.restore(programs, snapshot, spec, token, bump).await,
+            None => self.staging.bump(programs, spec, token, bump).await,
+        }
+    }
+
+    async fn run_staged(
+        &self,
+        programs: &Programs,
+        spec: &MemberSpec,
+        is_forced: bool,
+        log_file: &Path,
+    ) -> Result<u64, Failure> {
+        let etcd = self.staging.start_etcd(programs, spec, is_forced, log_file).await.map_err(Failure::launch)?;
+        let refusal = self.cluster.find_login_refusal(&etcd.client_socket()).await;
+        let discarded = etcd.stop().await.map_err(Failure::launch)?;
+        match refusal {
+            Some(error) => {
+                Err(Failure::bad_input(format!("the new cluster would refuse this login: {error}")).hint(LOGIN_HINT))
+            }
+            None => Ok(discarded),
+        }
+    }
+
+    async fn read_staged(&self) -> Result<(Identity, StoredData), Problem> {
+        let identity = identify(&self.staging.inspect().await?).ok_or("the prepared data is not a member's")?;
+        Ok((identity, read_database(&self.staging.staged_database())?))
+    }
+
+    async fn seal_staged(&self) -> Result<(), Problem> {
+        self.staging.seal().await
+    }
+
+    fn is_prepared(&self) -> bool {
+        self.staging.is_prepared()
+    }
+
+    fn has_staged_database(&self) -> bool {
+        self.staging.staged_database().exists()
+    }
+
+    fn find_old_data(&self, time: &str) -> Vec<PathBuf> {
+        self.staging.find_old_data(time)
+    }
+
+    async fn exchange(&self, time: &str) -> Result<Vec<PathBuf>, Problem> {
+        self.staging.exchange(time)
+    }
+
+    async fn wait_until_serving(&self, endpoint: &str, limit: Duration, interrupt: &Interrupt) -> Result<(), Failure> {
+        wait_until_serving_this_client(self.installation.launcher(), &*self.cluster, endpoint, limit, interrupt).await
+    }
+}

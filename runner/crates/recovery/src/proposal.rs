@@ -1,0 +1,99 @@
+//! All checks before a recovery, and what the operator is asked.
+
+use runner_core::cluster::Member;
+use runner_core::pipeline::{Failure, Outcome};
+use runner_core::{Problem, clock};
+
+use crate::advice::{LOGIN_HINT, describe_risks};
+use crate::decision::Case;
+use crate::survey::{Inquiry, Survey};
+use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request};
+
+/// A recovery that has passed its checks, and has changed nothing yet.
+pub struct Proposal {
+    /// The lines that say what is left, what would be lost, and what to do first.
+    pub risks: Vec<String>,
+    survey: Survey,
+    request: Request,
+    given: GivenPrograms,
+    can_restore: bool,
+}
+
+impl Proposal {
+    /// Asks the members, and checks this node.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a new cluster must not or cannot be made here. The failure names all flags that are missing.
+    pub async fn make(
+        local: &LocalMember,
+        request: Request,
+        given: GivenPrograms,
+        clues: &Clues,
+        journal: &RecoveryJournal,
+    ) -> Result<Self, Failure> {
+        let origin = journal.find_last_origin(local);
+        let survey =
+            Survey::take(Inquiry { local, request: &request, clues, origin: origin.as_ref(), is_suspended: false }).await?;
+        let case = Case { survey: &survey, request: &request };
+        case.check_is_possible()?;
+
+        let programs = local.node.check_ready(&request, &given).await;
+        let risks = case.find_risks(true);
+        let outcome = if risks.is_some() { Outcome::CheckRefused } else { Outcome::BadInput };
+        let problems = [risks, find_missing_login(local, &survey), programs.as_ref().err().cloned()];
+        if let Some(problem) = problems.into_iter().flatten().reduce(Problem::and) {
+            return Err(problem.ends(outcome));
+        }
+
+        let can_restore = programs.is_ok_and(|programs| programs.can_restore());
+        let risks = describe_risks(&survey, &request, clues, can_restore);
+        Ok(Self { risks, survey, request, given, can_restore })
+    }
+
+    /// Writes the journal of the new recovery. `setup` is what the command needs to describe this member again.
+    pub async fn accept(
+        self,
+        local: &LocalMember,
+        journal: &RecoveryJournal,
+        setup: serde_json::Value,
+    ) -> Result<Recovery, Failure> {
+        // A pod may have been restarted while the operator read.
+        let folder = journal.renew_work_folder()?;
+        let programs = local.node.secure_programs(&self.request, &self.given, &folder).await.map_err(Failure::bad_input)?;
+        if self.can_restore && !programs.can_restore() {
+            return Err(
+                Failure::bad_input("the program that raises the revision is gone").hint("run the same command again")
+            );
+        }
+
+        let former_members: Vec<Member> = self.survey.others.iter().map(|other| other.member.clone()).collect();
+        let mut plan = local.plan.clone();
+        plan.endpoints.extend(former_members.iter().flat_map(|member| member.client_urls.clone()));
+        let mut recovery = Recovery {
+            plan,
+            setup,
+            request: self.request,
+            member: self.survey.own.member,
+            former_members,
+            source_index: self.survey.source.position.index.unwrap_or_default(),
+            was_running: local.node.is_running().await,
+            programs,
+            new_identity: None,
+            origin: None,
+            phase: Phase::Preparing,
+            started_at: clock::now(),
+            updated_at: clock::now(),
+            old_data: Vec::new(),
+        };
+        journal.write(&mut recovery, Phase::Preparing)?;
+        Ok(recovery)
+    }
+}
+
+/// A password cannot be tried without a quorum, but the data tells whether one is needed.
+fn find_missing_login(local: &LocalMember, survey: &Survey) -> Option<Problem> {
+    let users = survey.source.users.as_ref()?;
+    let is_known = local.client_name.as_ref().is_some_and(|name| users.contains(name));
+    (!is_known).then(|| Problem::new("etcd asks for a login, and this command has none of its users").hint(LOGIN_HINT))
+}

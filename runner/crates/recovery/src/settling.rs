@@ -1,0 +1,85 @@
+//! Makes a recovered member that serves reads fit for clients: it must take writes, too.
+
+use runner_core::cluster::{Alarm, AlarmKind, Member, MemberId, Reason, advice};
+use runner_core::pipeline::{Failure, Outcome};
+
+use crate::advice::name_alarm;
+use crate::{Host, LocalMember, Recovery};
+
+/// Removes what the old members have left behind, and writes the recovery's origin. Can be repeated.
+///
+/// # Errors
+///
+/// The outer error says that the member has applied no entry. The inner one is an alarm that remains: the recovery is
+/// over, but clients cannot write.
+pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -> Result<Result<(), Failure>, Failure> {
+    let (cluster, endpoint) = (&local.cluster, local.endpoint());
+    let read_status =
+        async || cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read the member's status", &error));
+    remove_former_learners(local, recovery, host).await;
+    cluster.propose(endpoint).await.map_err(|error| Failure::cluster("the member applies no entry", &error))?;
+
+    // etcd obeys the alarms of members that are gone. One without a member may be about this data.
+    let status = read_status().await?;
+    for alarm in status.alarms().into_iter().filter(|alarm| ![status.member_id, MemberId(0)].contains(&alarm.member)) {
+        match cluster.disarm(endpoint, alarm).await {
+            Ok(()) => host.warn(&format!("disarmed {} of the old cluster", describe(recovery, alarm))),
+            Err(error) => host.warn(&format!("cannot disarm {}: {error}", describe(recovery, alarm))),
+        }
+    }
+
+    // This write also raises NOSPACE again if the database is still above the quota.
+    let written = match &recovery.origin {
+        Some(origin) => cluster.write_origin(endpoint, origin).await,
+        None => Ok(()),
+    };
+    let remaining = read_status().await?.alarms().first().map(|alarm| alarm.kind);
+    let is_full = written.as_ref().is_err_and(|error| error.reason == Reason::NoSpace);
+    if let Some(kind) = remaining.or(is_full.then_some(AlarmKind::Nospace)) {
+        return Ok(Err(explain_alarm(recovery, kind)));
+    }
+    match written {
+        Err(error) if error.reason == Reason::PermissionDenied => {
+            host.warn(&format!(
+                "this user may not write, so old nodes will not find out what the new cluster has of their data: {error}"
+            ));
+            Ok(Ok(()))
+        }
+        written => written.map(Ok).map_err(|error| Failure::cluster("the member takes no write", &error)),
+    }
+}
+
+fn describe(recovery: &Recovery, alarm: Alarm) -> String {
+    name_alarm(alarm, recovery.former_members.iter().chain([&recovery.member]))
+}
+
+fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
+    let (name, hint) = match kind {
+        AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default()),
+        AlarmKind::Corrupt => {
+            ("CORRUPT", "if you trust this data, run `etcdctl alarm disarm`; otherwise recover from a snapshot")
+        }
+        AlarmKind::Unknown => {
+            ("of an unknown kind", "see `etcdctl alarm list`, and disarm the alarm once its cause is gone")
+        }
+    };
+    let text = format!("{} is recovered, but refuses writes: an alarm {name} is raised", recovery.plan.name);
+    Failure::new(Outcome::Stuck, text).hint(hint).hint("then run the same `runner recover` again, which only tries a write")
+}
+
+/// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).
+/// They may have entries that the new cluster lacks, and they block every join.
+async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, host: &dyn Host) {
+    let listed = local.node.read_data().map(|data| data.members).unwrap_or_default();
+    let is_former = |member: &&Member| recovery.former_members.iter().any(|former| former.id == member.id);
+    for learner in listed.iter().filter(|member| member.learner).filter(is_former) {
+        match local.cluster.remove(local.endpoint(), learner.id).await {
+            Err(error) if error.reason != Reason::MemberNotFound => host.warn(&format!(
+                "the learner {} is still listed ({error}): run `runner remove {}`",
+                learner.label(),
+                learner.id
+            )),
+            _ => {}
+        }
+    }
+}

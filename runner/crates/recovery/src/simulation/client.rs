@@ -1,0 +1,192 @@
+//! What the simulated members answer.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use runner_core::cluster::{
+    Alarm, Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
+};
+use runner_core::diagnosis::{Origin, RecoveryClient};
+use tokio::time::sleep;
+
+use super::world::{Data, Process, State, World};
+
+const ROUND_TRIP: Duration = Duration::from_millis(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+const READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The client on one host. It has the login for that host's member.
+pub(super) struct Client {
+    pub(super) world: World,
+    pub(super) host: usize,
+}
+
+fn find_host(url: &str) -> usize {
+    url.trim_start_matches("http://m").split(':').next().unwrap().parse().unwrap()
+}
+
+fn list(data: &Data) -> MemberList {
+    MemberList { cluster_id: data.cluster_id, members: data.members.clone() }
+}
+
+impl Client {
+    /// Returns the host at this URL if something accepts the connection.
+    async fn connect(&self, url: &str) -> Result<usize> {
+        let host = find_host(url);
+        sleep(if self.world.is_usable(host) { ROUND_TRIP } else { CONNECT_TIMEOUT }).await;
+        let state = self.world.lock();
+        let node = &state.hosts[host];
+        let is_open = node.process != Process::Stopped || (node.claim.is_some() && url.ends_with(":2380"));
+        let tells_nothing = node.process != Process::Serving || node.asks_for_login;
+        let is_hidden = state.is_blind && tells_nothing && host != self.host;
+        match is_open && !node.is_cut_off && !is_hidden {
+            true => Ok(host),
+            false => Err(ClusterError::new(Reason::Unreachable, "cannot connect", url)),
+        }
+    }
+
+    async fn call<T: Send>(
+        &self,
+        url: &str,
+        needs_quorum: bool,
+        answer: impl FnOnce(&mut State, usize) -> T + Send,
+    ) -> Result<T> {
+        let host = self.connect(url).await?;
+        {
+            let mut state = self.world.lock();
+            let node = &state.hosts[host];
+            if node.process == Process::Serving {
+                if node.asks_for_login && host != self.host {
+                    return Err(ClusterError::new(Reason::Unauthenticated, "etcdserver: user name is empty", url));
+                }
+                if needs_quorum && node.data.as_ref().unwrap().is_learner() {
+                    return Err(ClusterError::new(Reason::NotSupportedForLearner, "rpc not supported for learner", url));
+                }
+                if !needs_quorum || state.find_cluster(host).is_some() {
+                    return Ok(answer(&mut state, host));
+                }
+            }
+        }
+        sleep(READ_TIMEOUT).await;
+        Err(ClusterError::new(Reason::DeadlineExceeded, "no answer", url))
+    }
+
+    async fn read<T: Send>(&self, url: &str, needs_quorum: bool, answer: impl FnOnce(&Data) -> T + Send) -> Result<T> {
+        self.call(url, needs_quorum, |state, host| answer(state.get_running(host).unwrap())).await
+    }
+}
+
+#[async_trait]
+impl Cluster for Client {
+    async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.read(endpoint, true, list).await
+    }
+
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.read(endpoint, false, list).await
+    }
+
+    async fn status(&self, endpoint: &str) -> Result<MemberStatus> {
+        let describe = |state: &mut State, host: usize| {
+            let data = state.get_running(host).unwrap();
+            let leader = state.find_cluster(host).map(|peers| state.get_running(peers[0]).unwrap().id);
+            MemberStatus {
+                cluster_id: data.cluster_id,
+                member_id: data.id,
+                version: "3.7.5".to_owned(),
+                db_size: 0,
+                db_size_in_use: 0,
+                // A learner never campaigns.
+                leader: leader.or(data.is_learner().then(|| data.members[0].id)),
+                raft_index: data.index,
+                raft_applied_index: data.index,
+                raft_term: 2,
+                learner: data.is_learner(),
+                errors: Vec::new(),
+                round_trip: ROUND_TRIP,
+            }
+        };
+        self.call(endpoint, false, describe).await
+    }
+
+    async fn propose(&self, endpoint: &str) -> Result<()> {
+        self.read(endpoint, true, |_| ()).await
+    }
+
+    async fn add_learner(&self, _: &str, _: &[String]) -> Result<MemberId> {
+        panic!("a recovery adds nobody")
+    }
+
+    async fn promote(&self, _: &str, _: MemberId) -> Result<()> {
+        panic!("a recovery promotes nobody")
+    }
+
+    async fn remove(&self, _: &str, _: MemberId) -> Result<()> {
+        panic!("this etcd keeps no learner when it is forced")
+    }
+
+    async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
+        self.read(endpoint, true, |_| ()).await
+    }
+
+    async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
+        let host = self.connect(peer_url).await?;
+        self.world
+            .lock()
+            .get_running(host)
+            .map(list)
+            .ok_or_else(|| ClusterError::new(Reason::ConnectionLost, "closed", peer_url))
+    }
+
+    async fn listens(&self, url: &str) -> bool {
+        self.connect(url).await.is_ok()
+    }
+
+    async fn connected(&self, _: &str, _: MemberId) -> Result<Option<bool>> {
+        Ok(Some(true))
+    }
+
+    async fn metrics(&self, url: &str) -> Result<MemberMetrics> {
+        Err(ClusterError::new(Reason::Unreachable, "no metrics", url))
+    }
+}
+
+#[async_trait]
+impl RecoveryClient for Client {
+    async fn read_revision(&self, endpoint: &str) -> Option<u64> {
+        self.read(endpoint, false, |data| data.revision).await.ok()
+    }
+
+    async fn count_keys(&self, endpoint: &str) -> Option<u64> {
+        self.read(endpoint, false, |data| data.writes).await.ok()
+    }
+
+    async fn is_recovering(&self, peer_url: &str, waits: bool) -> bool {
+        let Ok(host) = self.connect(peer_url).await else { return false };
+        loop {
+            let claim = self.world.lock().hosts[host].claim;
+            if claim != Some(false) || !waits {
+                return claim.is_some();
+            }
+            sleep(ROUND_TRIP).await;
+        }
+    }
+
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
+        self.read(endpoint, true, |data| data.origins.clone()).await
+    }
+
+    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
+        let write = |state: &mut State, host: usize| {
+            if let Some(data) = state.hosts[host].data.as_mut().filter(|data| !data.origins.contains(origin)) {
+                data.origins.push(origin.clone());
+                (data.index, data.revision) = (data.index + 1, data.revision + 1);
+            }
+        };
+        self.call(endpoint, true, write).await
+    }
+
+    async fn disarm(&self, _: &str, _: Alarm) -> Result<()> {
+        panic!("no alarm is raised")
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads what a recovery must know of a member's own database or of a snapshot: revision, alarms and users.
+//!
+//! Source: etcd's `server/storage/schema/{bucket,alarm,auth,auth_users}.go`. The buckets are the same from 3.4 to 3.7.
+
+use prost::Message;
+use runner_core::cluster::{Alarm, AlarmKind, MemberId};
+
+use super::bolt::{Database, ReadAt};
+use super::contents::{ContentsError, entries};
+
+/// A key of the bucket `alarm` (`etcdserverpb.AlarmMember`).
+#[derive(Message)]
+struct AlarmMember {
+    #[prost(uint64, tag = "1")]
+    member: u64,
+    #[prost(int32, tag = "2")]
+    kind: i32,
+}
+
+/// Returns the revision of the keys.
+pub fn read_revision<F: ReadAt + ?Sized>(file: &F) -> Result<u64, ContentsError> {
+    let database = Database::open_preallocated(file)?.allow_large_pages();
+    let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
+    let meta = database.bucket(b"meta")?.ok_or(ContentsError::Missing("bucket `meta`"))?;
+    // A compaction can remove the last key, if that was a deletion (`restore`, server/storage/mvcc/kvstore.go).
+    let compactions = [database.get(&meta, b"finishedCompactRev")?, database.get(&meta, b"scheduledCompactRev")?];
+    let mut stored = compactions.into_iter().chain([database.find_last_key(&keys)?]).flatten();
+    stored.try_fold(1, |highest, bytes| {
+        let main = bytes.first_chunk().ok_or(ContentsError::Malformed("revision"))?;
+        Ok(u64::from_be_bytes(*main).max(highest))
+    })
+}
+
+/// Returns the alarms that are raised.
+pub fn read_alarms<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<Alarm>, ContentsError> {
+    let keys = entries(&Database::open_preallocated(file)?, b"alarm")?.into_iter().map(|(key, _)| key);
+    keys.map(|key| {
+        let alarm = AlarmMember::decode(key.as_slice()).map_err(|_| ContentsError::Malformed("alarms"))?;
+        let kind = match alarm.kind {
+            1 => AlarmKind::Nospace,
+            2 => AlarmKind::Corrupt,
+            _ => AlarmKind::Unknown,
+        };
+        Ok(Alarm { member: MemberId(alarm.member), kind })
+    })
+    .collect()
+}
+
+/// Returns the names of etcd's users, or `None` if etcd asks for no login.
+pub fn read_users<F: ReadAt + ?Sized>(file: &F) -> Result<Option<Vec<String>>, ContentsError> {
+    let database = Database::open_preallocated(file)?;
+    if !entries(&database, b"auth")?.iter().any(|(key, value)| key == b"authEnabled" && value[..] == [1]) {
+        return Ok(None);
+    }
+    Ok(Some(entries(&database, b"authUsers")?.iter().map(|(name, _)| String::from_utf8_lossy(name).into_owned()).collect()))
+}
