@@ -25,6 +25,9 @@ use crate::pipeline::Failure;
 use crate::pki::{GivenFiles, Pki, PkiError};
 use crate::tls::{ClientTls, TlsError};
 
+/// How the name of a folder begins whose certificates last only as long as the command.
+pub(super) const TEMPORARY_FOLDER_PREFIX: &str = "runner-temporary-certificates-";
+
 /// Arguments about the cluster.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Cluster")]
@@ -389,7 +392,7 @@ fn unless_empty(variable: &'static str) -> Option<&'static str> {
 /// Leaves a pki folder as it is: certificates that it lacks are created in a temporary folder, which is also returned.
 pub(super) fn aside(pki: Pki) -> Result<(Pki, TempDir), Failure> {
     let private = Permissions::from_mode(0o700);
-    let folder = tempfile::Builder::new().prefix("runner-temporary-certificates-").permissions(private).tempdir();
+    let folder = tempfile::Builder::new().prefix(TEMPORARY_FOLDER_PREFIX).permissions(private).tempdir();
     let folder = folder.map_err(|error| {
         Failure::bad_input(format!("cannot create a temporary folder for certificates: {error}"))
             .hint("set TMPDIR to a folder that this user can write to")

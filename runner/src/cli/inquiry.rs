@@ -60,7 +60,13 @@ impl Inquiry {
                 }
                 (Arc::new(own.trust.client()?.with_peer_tls(own.peer_tls)), own.known)
             }
-            None => (args.trust.reader(defaults)?, Known::default()),
+            None => {
+                let pki = args.trust.pki(defaults);
+                let of_member = [(pki.peer_ca_cert(), true), (Some(pki.server().0), false), (Some(pki.peer().0), false)];
+                // With another --cacert, this node's own files say nothing about the cluster that is asked.
+                files.extend(of_member.into_iter().filter(|_| trust.ca == Some(pki.ca_cert())));
+                (args.trust.reader(defaults)?, Known::default())
+            }
         };
         files.sort();
         files.dedup();

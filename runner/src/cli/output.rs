@@ -1,6 +1,7 @@
 //! The readers of a run's events: the terminal or a log, JSON for machines, and the run's record.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use super::context::{Context, Output};
 use super::printed_commands::PrintedCommands;
 use super::telemetry;
 use crate::event::{Event, EventKind, EventSink};
-use crate::pipeline::Outcome;
+use crate::pipeline::{Outcome, Severity};
 use crate::report::{Background, Fanout, Json, RunRecord};
 
 /// How long a stuck reader may delay the end of the command.
@@ -21,6 +22,7 @@ struct StartFirst {
     readers: Arc<dyn EventSink>,
     /// The events that came too early, or `None` once the run has started.
     early: Mutex<Option<Vec<Event>>>,
+    warnings: AtomicUsize,
 }
 
 /// The readers of one run.
@@ -42,7 +44,8 @@ impl Readers {
         let mut sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
         sink.0.extend(telemetry::create_sinks(context));
         let sink = commands.before(Arc::new(sink));
-        let sink = Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())) });
+        let sink =
+            Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) });
         Self { sink, record, background }
     }
 
@@ -89,7 +92,14 @@ impl EventSink for StartFirst {
         self.readers.summarize(summary);
     }
 
+    fn count_warnings(&self) -> usize {
+        self.warnings.load(Ordering::Relaxed)
+    }
+
     fn emit(&self, event: Event) {
+        if matches!(event.kind, EventKind::Finding { severity: Severity::Warning, waived: None, monitored: false, .. }) {
+            self.warnings.fetch_add(1, Ordering::Relaxed);
+        }
         // The lock is held while events are passed on, so that no event overtakes the early ones. Readers do not block.
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         let starts = matches!(event.kind, EventKind::RunStarted { .. });
@@ -112,7 +122,8 @@ mod tests {
     #[test]
     fn the_run_starts_before_its_plugins_are_loaded() {
         let buffer = Arc::new(Buffer::default());
-        let sink = StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())) };
+        let sink =
+            StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) };
         let log = |message: &str| EventKind::PluginLog {
             plugin: "p".to_owned(),
             level: LogLevel::Info,

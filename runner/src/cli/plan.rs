@@ -1,10 +1,12 @@
 //! `runner plan`
 
+use runner_core::diagnosis::{Links, find_out_of_reach};
+
 use super::cluster_args::ClusterArgs;
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
 use super::state_dir::StateArgs;
-use crate::cluster::oracle::{Change, Forecast, NEWCOMER, Situation};
+use crate::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
 use crate::cluster::{MemberView, View};
 use crate::pipeline::{Failure, Outcome};
 use crate::report::plan;
@@ -57,7 +59,16 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
         ));
     }
     let down = args.down.iter().map(|who| member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
-    let mut forecasts = forecasts(Situation::of(&view).without(&down), &args.changes(&view)?);
+    let (links, out_of_reach) = tokio::join!(Links::observe(&*cluster, &view), find_out_of_reach(&*cluster, &view));
+    let mut situation = Situation::of(&view);
+    for peer in situation.members.iter_mut().filter(|peer| out_of_reach.contains(&peer.member.id)) {
+        peer.link = Link::Settled;
+        context.printer.print_warning(&format!(
+            "{} takes part in the cluster, but does not answer this machine: runner's own proof of a change cannot count on it",
+            peer.member.label()
+        ));
+    }
+    let mut forecasts = forecasts(situation.without(&down), &links, &args.changes(&view)?);
     let commands = context.commands.for_run(&endpoints, &args.cluster.trust.trust(&context.defaults));
     for fix in forecasts.iter_mut().filter_map(|forecast| forecast.fix.as_mut()) {
         *fix = commands.complete(fix);
@@ -85,10 +96,10 @@ impl Args {
 }
 
 /// Forecasts each change in the situation that the previous one leaves. Stops after a refusal.
-fn forecasts(mut situation: Situation, changes: &[Change]) -> Vec<Forecast> {
+fn forecasts(mut situation: Situation, links: &Links, changes: &[Change]) -> Vec<Forecast> {
     let mut told = Vec::new();
     for change in changes {
-        let forecast = Forecast::of(&situation, change);
+        let forecast = links.forecast(&situation, change);
         let accepted = forecast.accepted();
         told.push(forecast);
         if !accepted {
@@ -100,10 +111,10 @@ fn forecasts(mut situation: Situation, changes: &[Change]) -> Vec<Forecast> {
 }
 
 /// Whether any member has this name or id. An id also counts in the forms that runner does not take,
-/// such as the decimal one of etcdctl's JSON, so that its member is not reported as gone.
+/// such as the decimal one of etcdctl's JSON, so that its member is not reported as gone. So does a member's node.
 pub(super) fn is_listed(view: &View, who: &str) -> bool {
     let ids = [u64::from_str_radix(who.trim_start_matches("0x"), 16), who.parse()];
-    view.members.iter().any(|seen| seen.member.name == who || ids.contains(&Ok(seen.member.id.0)))
+    view.members.iter().any(|seen| seen.member.is_on_node(who) || ids.contains(&Ok(seen.member.id.0)))
 }
 
 /// Finds the member with this name or id.

@@ -14,7 +14,7 @@ use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
 use runner_core::summary::RunSummary;
 use serde_json::Value;
 
-use super::cluster_args::Trust;
+use super::cluster_args::{TEMPORARY_FOLDER_PREFIX, Trust};
 use super::kubeadm_line::is_kubeadm_flag;
 use super::paths::absolute;
 use super::plugin_args::is_policy;
@@ -114,7 +114,12 @@ impl PrintedCommands {
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
     pub(super) fn for_run(&self, endpoints: &[String], trust: &Trust) -> Self {
         let mut etcdctl_flags = vec![flag("endpoints", &endpoints.join(","))];
-        etcdctl_flags.extend(path_flags([("cacert", &trust.ca), ("cert", &trust.cert), ("key", &trust.key)]));
+        etcdctl_flags.extend(path_flags([("cacert", &trust.ca)]));
+        // The certificates of a check are gone when it ends.
+        match trust.cert.as_ref().is_some_and(|cert| cert.to_string_lossy().contains(TEMPORARY_FOLDER_PREFIX)) {
+            true => etcdctl_flags.extend([flag("cert", "CLIENT_CERTIFICATE"), flag("key", "CLIENT_KEY")]),
+            false => etcdctl_flags.extend(path_flags([("cert", &trust.cert), ("key", &trust.key)])),
+        }
         etcdctl_flags.extend(trust.user.iter().map(|user| flag("user", user.name())));
         // etcdctl refuses a flag whose variable is set.
         etcdctl_flags.retain(|(name, _)| std::env::var_os(format!("ETCDCTL_{}", name.to_uppercase())).is_none());

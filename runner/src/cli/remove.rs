@@ -1,5 +1,6 @@
 //! `runner remove`
 
+use runner_core::diagnosis::{Links, explain_refused_removal};
 use runner_core::workflow::{RemovalCondition, choose_removal_condition, plan_removal};
 
 use super::cluster_args::ClusterArgs;
@@ -11,6 +12,7 @@ use super::plugin_args::PluginArgs;
 use super::promotions::{PromotionArgs, Promotions};
 use super::signals;
 use super::state_dir::StateArgs;
+use crate::cluster::oracle::{Change, Situation};
 use crate::pipeline::{Failure, Outcome, observe_led, removable};
 use crate::report::plan;
 
@@ -70,7 +72,15 @@ pub(super) async fn remove_member(
     let view = observe_led(&*client, &cluster.endpoints).await?;
     let seen = member(&view, who)?;
     let id = seen.member.id;
-    let forecast = removable(&view, id)?;
+    if let Err(refusal) = removable(&view, id) {
+        let failure = explain_refused_removal(&*client, &view, id, refusal).await;
+        return Err(context
+            .commands
+            .for_run(&cluster.endpoints, &cluster.trust)
+            .complete_problem(&failure)
+            .ends(failure.outcome));
+    }
+    let forecast = Links::observe(&*client, &view).await.forecast(&Situation::of(&view), &Change::Remove(id));
     let label = seen.member.label();
     let condition = choose_removal_condition(&*client, &view, seen).await;
 

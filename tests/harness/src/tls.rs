@@ -59,12 +59,21 @@ impl Tls {
 impl TlsFiles {
     /// Replaces `file`.crt in the folder by one for the same key and 127.0.0.1 that expires within this many days.
     pub fn reissue_for_days(&self, folder: &Path, file: &str, days: u64) {
+        let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
+        self.reissue(folder, file, now + Duration::from_secs(days * 24 * 3600 - 1));
+    }
+
+    /// Does the same with a certificate that expired an hour ago.
+    pub fn expire(&self, folder: &Path, file: &str) {
+        self.reissue(folder, file, UNIX_EPOCH.elapsed().expect("a clock after 1970") - Duration::from_secs(3600));
+    }
+
+    fn reissue(&self, folder: &Path, file: &str, end_since_1970: Duration) {
         let key = fs::read_to_string(folder.join(format!("{file}.key"))).expect("the key exists");
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a valid name");
         params.distinguished_name.push(DnType::CommonName, file);
         params.extended_key_usages = vec![Eku::ServerAuth, Eku::ClientAuth];
-        let now = UNIX_EPOCH.elapsed().expect("a clock after 1970");
-        params.not_after = rcgen::date_time_ymd(1970, 1, 1) + now + Duration::from_secs(days * 24 * 3600 - 1);
+        params.not_after = rcgen::date_time_ymd(1970, 1, 1) + end_since_1970;
         let cert = params.signed_by(&KeyPair::from_pem(&key).expect("a key"), &self.issuer).expect("parameters that work");
         fs::write(folder.join(format!("{file}.crt")), cert.pem()).expect("the folder can be written");
     }

@@ -264,6 +264,12 @@ pub trait EventSink: Send + Sync {
         false
     }
 
+    /// Returns how many findings were warnings so far, also before the run began. Zero if this receiver does not count.
+    #[doc(hidden)]
+    fn count_warnings(&self) -> usize {
+        0
+    }
+
     /// Receives the summary of a run, before [`EventKind::RunFinished`].
     #[doc(hidden)]
     fn summarize(&self, _summary: &RunSummary) {}

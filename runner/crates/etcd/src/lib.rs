@@ -29,10 +29,10 @@ pub use snapshot::{Piece, Snapshot};
 #[doc(hidden)]
 pub mod claim;
 
+mod command_line;
 mod connect;
 mod error;
 mod hash;
-mod kept_entries;
 mod links;
 mod lock;
 mod members;
@@ -311,6 +311,14 @@ impl Cluster for EtcdCluster {
 
     async fn has_dialled(&self, endpoint: &str, voter: &Member, learner: &Member) -> bool {
         links::has_dialled(&self.http, endpoint, voter, learner).await
+    }
+
+    async fn lacks_connection_from(&self, voter: &Member, learner: &Member, list: &MemberList) -> bool {
+        links::lacks_connection_from(voter, learner, list).await
+    }
+
+    async fn is_forced(&self, endpoint: &str) -> Option<bool> {
+        self.read_command_line(endpoint).await.map(|arguments| command_line::is_forcing(&arguments))
     }
 
     async fn move_leader(&self, endpoint: &str, to: MemberId) -> Result<()> {

@@ -11,8 +11,8 @@ use tokio::net::lookup_host;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::CONNECT_TIMEOUT;
-use super::metrics::{connection, page, sample};
-use runner_core::cluster::{Member, MemberId, Result};
+use super::metrics::{connection, explain_missing_page, page, sample};
+use runner_core::cluster::{Member, MemberId, MemberList, Result};
 
 /// The pause between two readings: two heartbeats with etcd's defaults.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -23,13 +23,15 @@ const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
 const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
 /// The state of an established connection in the kernel's tables.
 const TCP_ESTABLISHED: &str = "01";
+/// The state of a listening socket.
+const TCP_LISTEN: &str = "0A";
 
 /// Whether the bytes that the member at this URL has received from another one grow.
 pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberId) -> Result<Option<bool>> {
     // The keep-alive messages of connections have the sender 0.
     let from_all = |page: &str| (sum(page, RECEIVED_BYTES) as u64).saturating_sub(read_received(page, MemberId(0)));
 
-    let mut last = page(http, url).await?;
+    let mut last = page(http, url).await.map_err(explain_missing_page)?;
     if connection(&last, other).is_none() {
         return Ok(None);
     }
@@ -67,6 +69,27 @@ pub(super) async fn has_dialled(http: &reqwest::Client, url: &str, voter: &Membe
     page(http, url).await.is_ok_and(|page| sum(&page, &round_trips) > 0.0)
 }
 
+/// Whether the learner listens on this machine, and every connection to its peer port comes from another address than the
+/// voter's. A connection from an address that is no member's may be the voter's, behind an address translation.
+pub(super) async fn lacks_connection_from(voter: &Member, learner: &Member, list: &MemberList) -> bool {
+    let (sources, targets) = (resolve(&voter.peer_urls).await, resolve(&learner.peer_urls).await);
+    let all_urls: Vec<_> = list.members.iter().flat_map(|member| member.peer_urls.clone()).collect();
+    let members = resolve(&all_urls).await;
+    let Ok(mut table) = tokio::fs::read_to_string("/proc/net/tcp").await else { return false };
+    table.push_str(&tokio::fs::read_to_string("/proc/net/tcp6").await.unwrap_or_default());
+
+    let is_here = |target: &SocketAddr| std::net::UdpSocket::bind((target.ip(), 0)).is_ok();
+    let listeners = || table.lines().filter_map(|line| parse_socket(line, TCP_LISTEN)).map(|(local, _)| local);
+    let listens = |target: &SocketAddr| {
+        listeners().any(|local| local == *target || (local.ip().is_unspecified() && local.port() == target.port()))
+    };
+    let has = |addresses: &[SocketAddr], ip: IpAddr| addresses.iter().any(|address| address.ip() == ip);
+    let mut incoming = table.lines().filter_map(parse_connection).filter(|(local, _)| targets.contains(local));
+    !sources.is_empty()
+        && targets.iter().any(|target| is_here(target) && listens(target))
+        && incoming.all(|(_, remote)| has(&members, remote.ip()) && !has(&sources, remote.ip()))
+}
+
 /// Reads the bytes that were received from this member.
 pub(super) fn read_received(page: &str, from: MemberId) -> u64 {
     sum(page, &format!("{RECEIVED_BYTES}{{From=\"{from}\"")) as u64
@@ -98,10 +121,14 @@ async fn resolve(urls: &[String]) -> Vec<SocketAddr> {
 
 /// Reads the local and the remote address of an established connection (proc_net(5)).
 fn parse_connection(line: &str) -> Option<(SocketAddr, SocketAddr)> {
+    parse_socket(line, TCP_ESTABLISHED)
+}
+
+fn parse_socket(line: &str, state: &str) -> Option<(SocketAddr, SocketAddr)> {
     let mut fields = line.split_whitespace().skip(1);
     let local = parse_address(fields.next()?)?;
     let remote = parse_address(fields.next()?)?;
-    (fields.next()? == TCP_ESTABLISHED).then_some((local, remote))
+    (fields.next()? == state).then_some((local, remote))
 }
 
 /// The kernel prints each four bytes of an address as a number in the machine's byte order.

@@ -12,7 +12,13 @@ pub(super) async fn fetch(http: &reqwest::Client, url: &str) -> Result<MemberMet
 
 /// Whether the member at this URL is connected to another one, or `None` if it does not say.
 pub(super) async fn connected(http: &reqwest::Client, url: &str, other: MemberId) -> Result<Option<bool>> {
-    page(http, url).await.map(|page| connection(&page, other))
+    page(http, url).await.map(|page| connection(&page, other)).map_err(explain_missing_page)
+}
+
+/// Names the usual cause if a client port accepts the connection, and serves only gRPC.
+pub(super) fn explain_missing_page(error: ClusterError) -> ClusterError {
+    let text = "its client URL serves no metrics, as with etcd's --listen-client-http-urls";
+    if error.reason == Reason::ConnectionLost { ClusterError::new(error.reason, text, error.endpoint) } else { error }
 }
 
 /// Returns the quota of the member at this URL, or `None` if it does not say.

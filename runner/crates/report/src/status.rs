@@ -201,13 +201,19 @@ fn fit(widths: &mut [usize; 9], room: usize) -> Vec<usize> {
 }
 
 /// Says how many voters work, and what the cluster survives. `out_of_reach` voters work, but do not answer this machine.
-fn summarize(view: &View, has_quorum: Option<bool>, out_of_reach: usize, style: Style, width: usize) -> Vec<String> {
+fn summarize(
+    view: &View,
+    has_quorum: Option<bool>,
+    out_of_reach: usize,
+    spare: Option<usize>,
+    style: Style,
+    width: usize,
+) -> Vec<String> {
     let voters = view.voters().count();
     let mut text = format!("{voters} voter{}, {} healthy", if voters == 1 { "" } else { "s" }, view.healthy_voters());
     if out_of_reach > 0 {
         text.push_str(&format!(", {out_of_reach} working out of this machine's reach"));
     }
-    let spare = (view.healthy_voters() + out_of_reach).checked_sub(view.quorum());
     let (verdict, dress): (String, fn(Style, &str) -> String) = match (has_quorum, spare) {
         (Some(false), _) => ("the members that answer have no quorum and accept no writes".to_owned(), Style::alarm),
         (None, _) => ("it is not known whether the cluster has a quorum".to_owned(), Style::alarm),
@@ -221,7 +227,8 @@ fn summarize(view: &View, has_quorum: Option<bool>, out_of_reach: usize, style: 
 /// What the table does not say: quorum, alarms, and why a member is not healthy.
 fn sentences(view: &View, style: Style, width: usize) -> Vec<String> {
     // An observation has a leader only if a quorum has confirmed its member list.
-    let mut lines = summarize(view, Some(view.leader.is_some()), 0, style, width);
+    let mut lines =
+        summarize(view, Some(view.leader.is_some()), 0, view.healthy_voters().checked_sub(view.quorum()), style, width);
     for alarm in &view.alarms {
         let member = view.get(alarm.member).map_or_else(|| alarm.member.to_string(), |m| style.clean(&m.member.label()));
         let text = match alarm.kind {

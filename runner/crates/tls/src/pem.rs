@@ -104,6 +104,22 @@ pub fn may_sign(cert: &X509Certificate<'_>) -> bool {
     (cert.is_ca() || cert.version() != X509Version::V3) && cert.key_usage().is_ok_and(signs)
 }
 
+/// Returns when the last of these CAs expires that has issued none of the others. Each expires with its issuer at the latest.
+pub(crate) fn find_end_of_cas(certs: &[X509Certificate<'_>]) -> Option<i64> {
+    let cas = || certs.iter().filter(|cert| may_sign(cert));
+    let is_issuer = |ca: &X509Certificate<'_>, cert: &X509Certificate<'_>| {
+        cert.issuer() == ca.subject() && cert.subject() != ca.subject()
+    };
+    let end = |cert: &X509Certificate<'_>| cert.validity().not_after.timestamp();
+    let end_with_issuer = |cert: &X509Certificate<'_>| {
+        let of_issuer = cas().filter(|ca| is_issuer(ca, cert)).map(end).max();
+        end(cert).min(of_issuer.unwrap_or(i64::MAX))
+    };
+    let lowest = cas().filter(|ca| !cas().any(|cert| is_issuer(ca, cert)));
+    // CAs that have signed each other leave none.
+    lowest.map(end_with_issuer).max().or_else(|| cas().map(end).max())
+}
+
 /// Whether etcd accepts the certificate's extended key usage from a client.
 pub(crate) fn is_for_clients(cert: &CertificateDer<'_>) -> bool {
     has_usage(cert, |usage| usage.client_auth || usage.any)

@@ -83,6 +83,9 @@ async fn if_present_makes_replace_and_remove_repeatable() {
     run_on(&node, "remove", &["m2", "--yes"]).await.expect_code(2);
     let decimal = stage.cluster.client_of(0).await.status().await.unwrap().leader().to_string();
     run_on(&node, "remove", &[&decimal, "--yes", "--if-present"]).await.expect_code(2);
+    for of_its_node in ["127.0.0.1", "M1", "m1.example.com"] {
+        run_on(&node, "remove", &[of_its_node, "--yes", "--if-present"]).await.expect_code(2);
+    }
     run_on(&node, "remove", &["", "--yes", "--if-present"]).await.expect_code(2);
     assert_eq!(stage.list().await.len(), 2);
 }

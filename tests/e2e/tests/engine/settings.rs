@@ -126,3 +126,25 @@ async fn the_refusal_of_an_etcd_file_points_to_single_flags() {
         assert!(!refused.status.success() && refused.stderr.contains("--etcd-arg=--NAME=VALUE"), "{text}: {refused:?}");
     }
 }
+
+#[tokio::test]
+async fn the_summary_of_a_check_counts_the_warnings_before_it() {
+    let stage = Stage::set(1, &newest(), Tls::On).await;
+    let mut command = check_command(&stage, &[]);
+    command.env("ETCD_ELECTION_TIMEOUT", "5000");
+    let said = run(command).await.expect_code(0).stderr;
+    assert!(said.contains("ETCD_ELECTION_TIMEOUT is ignored") && !said.contains("no warnings"), "{said}");
+}
+
+#[tokio::test]
+async fn nobody_joins_a_member_that_is_forced_at_each_start() {
+    let mut stage = Stage::set(1, &newest(), Tls::On).await;
+    stage.cluster.stop(0).await;
+    stage.cluster.members[0].add_flag("--force-new-cluster".to_owned());
+    stage.cluster.restart(0).await;
+
+    let said = run(check_command(&stage, &[])).await.expect_code(10).stderr;
+    assert!(said.contains("m1 runs with --force-new-cluster"), "{said}");
+    let shown = super::unwell::run(&stage, "status", &["--check", "--output=json"]).await.expect_code(5).stdout;
+    assert!(shown.contains("member-forced"), "{shown}");
+}

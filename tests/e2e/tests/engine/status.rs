@@ -121,6 +121,14 @@ async fn wrong_urls_are_not_taken_for_a_lost_quorum() {
     let text = run(status(), &[]).await.expect_code(0).stdout;
     assert!(text.contains("survives the loss of 1 more") && !text.contains("recover"), "{text}");
 
+    let planned = run(build_command(&cluster, "plan", &[&first]), &[]).await.expect_code(0);
+    assert!(!planned.stdout.contains("no quorum now"), "{planned:?}");
+    let refused = run(build_command(&cluster, "remove", &[&first]), &["m2", "--yes"]).await.expect_code(10).stderr;
+    assert!(
+        refused.contains("m3 takes part in it, but does not answer") && !refused.contains("etcd would refuse"),
+        "{refused}"
+    );
+
     let id = u64::from_str_radix(get_member(&shown, "m1")["id"].as_str().unwrap(), 16).unwrap();
     let mut client = cluster.client_of(0).await;
     client.member_update(id, [format!("http://127.0.0.1:{}", free_port())]).await.expect("a quorum");
@@ -227,4 +235,30 @@ async fn one_snapshot_restored_on_each_node_is_not_one_cluster() {
     assert!(list_codes(&serde_json::from_str(&shown.stdout).unwrap()).contains(&"second-cluster"), "{}", shown.stdout);
     run(build_command(&cluster, "snapshot", &endpoints), &[&format!("{file}.new")]).await.expect_code(13);
     run(build_command(&cluster, "plan", &endpoints), &[]).await.expect_code(13);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn certificates_that_have_stopped_the_cluster_are_named() {
+    let mut cluster = RealCluster::start(2, &newest(), Tls::On).await;
+    let endpoints = cluster.endpoints();
+    let status = |cluster: &RealCluster, member: usize| {
+        let mut command = Node::plan(&cluster.scratch, "elsewhere", &newest(), Tls::On).command("status");
+        command.args(["--endpoints", &endpoints[member]]).arg("--pki-dir").arg(cluster.scratch.join("pki"));
+        command
+    };
+    let expire =
+        |cluster: &RealCluster, file| cluster.tls.as_ref().unwrap().expire(cluster.members[1].pki.as_ref().unwrap(), file);
+    expire(&cluster, "server");
+    let said = run(status(&cluster, 1), &[]).await.expect_code(13).stderr;
+    assert!(said.contains("`runner certs renew` on that member's node") && !said.contains("--cacert"), "{said}");
+
+    cluster.kill(1);
+    expire(&cluster, "peer");
+    cluster.members[1].start();
+    let shown = expect_problems(|| status(&cluster, 0), &["no-leader", "certificate-expired"], 5).await;
+    assert!(
+        shown["problems"][1]["message"].as_str().unwrap().starts_with("the peer certificate of m2 expired"),
+        "{shown:#}"
+    );
 }

@@ -87,7 +87,7 @@ async fn freeze_voter(etcd: &EtcdBinary) -> Stage {
     stage
 }
 
-/// Older patches keep their connections to a frozen peer, which tells it from one that is starting.
+/// Older patches keep their connections to a frozen peer.
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
 async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
@@ -99,9 +99,8 @@ async fn a_frozen_voter_is_reported_and_an_operator_can_replace_it() {
 
 /// Newer ones close them (`withTimeouts`, client/pkg/transport/timeout_dialer.go).
 #[tokio::test]
-async fn a_frozen_voter_without_connections_is_reported_and_replaced_once_stopped() {
-    let mut stage = freeze_voter(&newest()).await;
-    stage.cluster.kill(2);
+async fn a_frozen_voter_without_connections_is_reported_and_an_operator_can_replace_it() {
+    let stage = freeze_voter(&newest()).await;
     run(&stage, "promote", &["new", "--replace", "m3", "--yes"]).await.expect_code(0);
     assert_eq!(voters(&stage.cluster).await, ["m1", "m2", "new"]);
 }
@@ -115,6 +114,8 @@ fn under_an_alarm_a_member_is_removed_and_the_hints_lead_to_its_successor() {
         stage.cluster.raise_alarm(2, kind).await;
         stage.cluster.kill(2);
 
+        let said = replace(&stage, &stage.node, &["m3"]).finish(SOON).await.expect_code(10).stderr;
+        assert!(said.contains("an alarm is raised: m3 ") && said.contains("run `runner remove "), "{said}");
         run(&stage, "remove", &["m3", "--yes"]).await.expect_code(0);
         let check = Spawned::start(stage.node.join_for_people(&stage.cluster.endpoints()[..1]));
         let refused = check.finish(SOON).await.expect_code(10);

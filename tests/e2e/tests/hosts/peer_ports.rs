@@ -93,7 +93,7 @@ async fn a_voter_listed_as_localhost_is_not_taken_for_a_firewall() {
     let scene = Scene::set().await;
     let mut client = scene.voter.client().await;
     let id = client.member_list().await.expect("the voter answers").members()[0].id();
-    client.member_update(id, ["https://localhost:2380".to_owned()]).await.expect("it has a quorum");
+    client.member_update(id, ["http://localhost:2380".to_owned()]).await.expect("it has a quorum");
     let said = scene.joined().await.expect_code(10).stderr;
     let update = format!("`etcdctl member update {id:x} --peer-urls={}", scene.voter.peer_url());
     assert!(said.contains(&update) && !said.contains("open the members' peer ports"), "{said}");

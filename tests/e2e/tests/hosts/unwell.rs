@@ -19,6 +19,18 @@ struct Site {
 
 impl Site {
     async fn start(voters: usize, binary: &EtcdBinary) -> Self {
+        Self::start_with(voters, binary, |_, _| ()).await
+    }
+
+    /// As k3s does, the voters serve HTTP at a port of its own.
+    async fn start_without_metrics(voters: usize) -> Self {
+        let add_flag = |member: &mut RealMember, host: &Host| {
+            member.add_flag(format!("--listen-client-http-urls=http://{}:2382", host.address()))
+        };
+        Self::start_with(voters, &newest(), add_flag).await
+    }
+
+    async fn start_with(voters: usize, binary: &EtcdBinary, prepare: impl Fn(&mut RealMember, &Host)) -> Self {
         let scratch = Scratch::new();
         let mut network = Network::enter(&scratch, Family::V4);
         let hosts: Vec<_> = (1..=voters).map(|number| network.host(&scratch, &format!("m{number}"))).collect();
@@ -30,6 +42,7 @@ impl Site {
         let list = cluster.initial_cluster();
         for (member, host) in cluster.members.iter_mut().zip(&hosts) {
             member.bootstrap(&list, "new");
+            prepare(member, host);
             member.start_on(host);
         }
         for member in 0..voters {
@@ -131,6 +144,14 @@ fn a_leader_stays_if_the_others_cannot_reach_each_other() {
         assert!(refused.stderr.contains("the cluster would stop"), "{}", refused.stderr);
         site.assert_works_with(&["m1", "m2", "m3"]).await;
         assert_eq!(site.cluster.leader().await, 0);
+
+        let status = eventually("the missing link", SOON, async || {
+            let shown = site.run("status", &["--check", "-o", "json"]).await;
+            if shown.stdout.contains("link-missing") { Ok(shown.expect_code(4).stdout) } else { Err(shown.stdout) }
+        });
+        assert_eq!(serde_json::from_str::<Value>(&status.await).unwrap()["faultTolerance"], 0);
+        let planned = site.run("plan", &["--remove", "m1"]).await.stdout;
+        assert!(planned.contains("has no connection to") && planned.contains("0 now, no quorum afterwards"), "{planned}");
     });
 }
 
@@ -201,4 +222,30 @@ fn a_learner_whose_peer_port_was_closed_gets_no_vote() {
         assert!(said.contains("for the voters; nothing was changed"), "{said}");
         site.assert_works_with(&["m1", "new"]).await;
     });
+}
+
+#[tokio::test]
+async fn without_metrics_a_learner_that_cannot_be_reached_gets_no_vote() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let site = Site::start_without_metrics(1).await;
+    site.hosts[0].reject_connections_to(&site.node_host, 2380);
+    assert_gets_no_vote(&site).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn without_metrics_a_join_and_the_status_say_what_they_have_not_checked() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let mut site = Site::start_without_metrics(2).await;
+    let joined = site.spawn(site.node.join(&site.cluster.endpoints()), &[]).finish(SOON).await.expect_code(0).stdout;
+    assert!(joined.contains("links-not-checked") && joined.contains("--listen-client-http-urls"), "{joined}");
+    assert!(site.run("status", &["--check", "-o", "json"]).await.expect_code(0).stdout.contains("links-not-checked"));
+
+    site.cluster.kill(1);
+    let shown = site.run("status", &[]).await.stdout;
+    assert!(shown.contains("`runner start` on its node") && shown.contains("runner remove"), "{shown}");
 }

@@ -57,6 +57,26 @@ impl Member {
         plain(&self.peer_urls) == plain(urls)
     }
 
+    /// Whether the word is the member's name, one of its URLs, or the name or address of its node.
+    #[doc(hidden)]
+    pub fn is_on_node(&self, word: &str) -> bool {
+        // k3s and RKE2 append eight hex digits to the node's name.
+        let is_suffix = |suffix: &str| suffix.len() == 8 && suffix.chars().all(|c| c.is_ascii_hexdigit());
+        let node =
+            self.name.rsplit_once('-').filter(|(_, suffix)| is_suffix(suffix)).map_or(self.name.as_str(), |(node, _)| node);
+        let mut names = vec![self.name.clone(), node.to_owned()];
+        for url in self.peer_urls.iter().chain(&self.client_urls) {
+            let Ok(parsed) = Url::parse(url) else { continue };
+            names.extend([url.clone(), parsed.authority().to_owned()]);
+            names.extend(parsed.host_str().map(|host| host.trim_matches(['[', ']']).to_owned()));
+        }
+        let (word, is_within) = (word.to_lowercase(), |long: &str, short: &str| {
+            long.strip_prefix(short).is_some_and(|rest| rest.starts_with('.'))
+        });
+        let mut names = names.iter().filter(|name| !name.is_empty()).map(|name| name.to_lowercase());
+        names.any(|name| name == word || is_within(&name, &word) || is_within(&word, &name))
+    }
+
     /// Returns the member's name for messages, or its id if it has no name yet.
     pub fn label(&self) -> String {
         if self.name.is_empty() { format!("{} (not started)", self.id) } else { one_line(&self.name, MAX_LABEL_CHARS) }

@@ -103,6 +103,17 @@ pub trait Cluster: Send + Sync {
         true
     }
 
+    /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer
+    /// port. `list` has the other members, whose connections may be there.
+    async fn lacks_connection_from(&self, _voter: &Member, _learner: &Member, _list: &MemberList) -> bool {
+        false
+    }
+
+    /// Whether the member at this endpoint was started with `--force-new-cluster`, or `None` if it does not tell.
+    async fn is_forced(&self, _endpoint: &str) -> Option<bool> {
+        None
+    }
+
     /// Makes the leader at this endpoint hand over to another voter, and returns once that one
     /// leads. By default this fails, so that no leader is removed.
     async fn move_leader(&self, endpoint: &str, _to: MemberId) -> Result<()> {

@@ -6,9 +6,9 @@ use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 
 use super::survey::Survey;
-use super::{Cause, Known};
+use super::{Cause, Diagnosis, Known};
 use crate::clock;
-use crate::cluster::{Cluster, View};
+use crate::cluster::Cluster;
 use crate::terms::Severity;
 
 /// How long before its end a certificate is reported: time for a planned renewal on every node.
@@ -25,12 +25,19 @@ pub struct CertificateFile {
     pub is_ca: bool,
 }
 
-pub(super) async fn find_expiring(cluster: &dyn Cluster, known: &Known, survey: &Survey, view: Option<&View>) -> Vec<Cause> {
+pub(super) async fn find_expiring(
+    cluster: &dyn Cluster,
+    known: &Known,
+    survey: &Survey,
+    diagnosis: &Diagnosis,
+) -> Vec<Cause> {
+    // A port that refuses to answer still shows its certificate, whose end may be why there is no quorum.
+    let asks_all = diagnosis.has_quorum != Some(true);
     let mut ports = Vec::new();
-    for seen in view.iter().flat_map(|view| &view.members) {
-        let client_url = seen.endpoint.as_ref().filter(|_| seen.status.is_ok());
-        let peer_url =
-            seen.member.peer_urls.iter().find(|url| survey.get(url).is_some_and(|w| w.id == Some(seen.member.id)));
+    for seen in diagnosis.view.iter().flat_map(|view| &view.members) {
+        let client_url = seen.endpoint.as_ref().filter(|_| asks_all || seen.status.is_ok());
+        let is_its = |url: &&String| survey.get(url).map_or(asks_all, |witness| witness.id == Some(seen.member.id));
+        let peer_url = seen.member.peer_urls.iter().find(is_its);
         ports.extend(client_url.map(|url| (&seen.member, "server", url)));
         ports.extend(peer_url.map(|url| (&seen.member, "peer", url)));
     }

@@ -2,11 +2,11 @@
 
 use futures::future::join_all;
 
-use super::Cause;
+use super::{Cause, list_names};
 use crate::cluster::remedy::{Only, Remedy};
-use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View};
-use crate::pipeline::surely_takes_part;
-use crate::terms::Severity;
+use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
+use crate::pipeline::{Failure, surely_takes_part};
+use crate::terms::{Outcome, Severity};
 
 /// A member that is not healthy.
 pub(super) struct Fault {
@@ -30,6 +30,31 @@ pub(super) async fn find_faults(cluster: &dyn Cluster, view: &View) -> Vec<Fault
         Fault { member: seen.member.id, works, cause: cause.about(seen.member.id) }
     });
     join_all(faults).await
+}
+
+/// Returns the voters that take part in the cluster, although they do not answer this machine.
+pub async fn find_out_of_reach(cluster: &dyn Cluster, view: &View) -> Vec<MemberId> {
+    let silent = view.voters().filter(|seen| seen.status.is_err());
+    let working = silent.map(async |seen| (is_working(cluster, view, seen).await == Some(true)).then_some(seen.member.id));
+    join_all(working).await.into_iter().flatten().collect()
+}
+
+/// Returns the refusal of a removal with its true cause, if it takes voters for down that only this machine cannot reach.
+pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving: MemberId, refusal: Failure) -> Failure {
+    let mut unreached = find_out_of_reach(cluster, view).await;
+    unreached.retain(|id| *id != leaving);
+    let staying = || view.voters().filter(|seen| seen.member.id != leaving);
+    let (healthy, needed) = (staying().filter(|seen| seen.healthy()).count(), quorum(staying().count()));
+    if healthy >= needed || healthy + unreached.len() < needed {
+        return refusal;
+    }
+    let names = list_names(unreached.iter().filter_map(|id| view.get(*id)).map(|seen| &seen.member));
+    let text = format!(
+        "runner cannot prove that the cluster works afterwards: {names} takes part in it, but does not answer this machine"
+    );
+    Failure::new(Outcome::CheckRefused, text)
+        .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
+        .hint(format!("only if you accept a removal without the proof and the policy: etcdctl member remove {leaving}"))
 }
 
 /// Whether a member that does not answer takes part in the cluster, or `None` if nobody tells.
@@ -56,10 +81,16 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
                 .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
         }
     };
-    Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
+    let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
         Reason::Tls => "look at its server certificate; if that has expired, run `runner certs renew` on its node",
         _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints",
-    })
+    });
+    if works.is_some() {
+        return cause;
+    }
+    cause
+        .then("if its etcd is stopped and has its data, start it: `runner start` on its node")
+        .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string())
 }
 
 fn explain_stall(seen: &MemberView, detail: Option<&String>) -> Cause {

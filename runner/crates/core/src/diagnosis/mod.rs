@@ -3,10 +3,11 @@
 //! A survey asks every known address what its etcd knows by itself. The other modules each draw one kind of
 //! conclusion from that, and from the [`View`] if the cluster works. A recovery decides from the same survey.
 
-use futures::future::{join, join3};
+use futures::future::{join, join5};
 use serde::Serialize;
 
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
+use crate::pipeline::forced::find_forced;
 use crate::pipeline::{Finding, checks};
 use crate::terms::Severity;
 
@@ -14,6 +15,8 @@ pub use certificates::CertificateFile;
 pub use client::RecoveryClient;
 pub use fact::Fact;
 pub use history::{Comparison, Holdings, Origin, Position};
+pub use links::Links;
+pub use members::{explain_refused_removal, find_out_of_reach};
 pub use presence::Presence;
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
 pub use survey::{MAX_ROUNDS, Survey, Witness};
@@ -23,6 +26,7 @@ mod certificates;
 mod client;
 mod fact;
 mod history;
+mod links;
 mod members;
 mod outsiders;
 mod presence;
@@ -62,6 +66,8 @@ pub struct Diagnosis {
     pub error: Option<ClusterError>,
     /// The members that work, although they do not answer this machine.
     pub out_of_reach: Vec<MemberId>,
+    /// How many more voters may be lost in the worst case, or `None` if too few are known to work.
+    pub fault_tolerance: Option<usize>,
     /// The members that run, but serve no clients until they have found a quorum.
     pub waiting: Vec<MemberId>,
     /// Without a quorum, the surviving voter with the newest data, if that is known.
@@ -105,17 +111,19 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
         checks::alarms(view, None, &mut alarms);
         diagnosis.causes.extend(alarms.into_iter().map(Cause::from));
     }
-    let expiring = certificates::find_expiring(cluster, known, &survey, diagnosis.view.as_ref()).await;
+    let expiring = certificates::find_expiring(cluster, known, &survey, &diagnosis).await;
     diagnosis.causes.extend(expiring);
     diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
     Diagnosis { error, ..diagnosis }
 }
 
 async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &Survey, view: View) -> Diagnosis {
-    let (outsiders, mut faults, wrong_urls) = join3(
+    let (outsiders, mut faults, wrong_urls, links, forcing) = join5(
         outsiders::find(cluster, known, survey, &view),
         members::find_faults(cluster, &view),
         urls::find_wrong(cluster, survey, &view),
+        Links::observe(cluster, &view),
+        find_forced(cluster, &view),
     )
     .await;
 
@@ -129,8 +137,13 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     let mut causes = outsiders.causes;
     causes.extend(faults.into_iter().map(|fault| fault.cause));
     causes.extend(wrong_urls.into_iter().filter(|cause| !cause.member.is_some_and(is_explained)));
-    causes.extend(checks::of_members(&view).into_iter().map(Cause::from));
-    Diagnosis { view: Some(view), has_quorum: Some(true), out_of_reach, causes, ..Diagnosis::default() }
+    causes.extend(links.list_causes(&view));
+    causes.extend(forcing.into_iter().chain(checks::of_members(&view)).map(Cause::from));
+
+    let working = view.voters().filter(|seen| seen.healthy() || out_of_reach.contains(&seen.member.id));
+    let fault_tolerance =
+        links.count_tolerance(&working.map(|seen| seen.member.id).collect::<Vec<_>>(), view.voters().count());
+    Diagnosis { view: Some(view), has_quorum: Some(true), out_of_reach, fault_tolerance, causes, ..Diagnosis::default() }
 }
 
 impl Diagnosis {

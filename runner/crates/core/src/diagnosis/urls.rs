@@ -12,6 +12,8 @@ use crate::text::quote_for_shell;
 pub(super) const WRONG_CLIENT_URL: &str = "client-url-wrong";
 const WRONG_PEER_URL: &str = "peer-url-wrong";
 
+const DEFAULT_PEER_URL: &str = "http://localhost:2380";
+
 pub(super) async fn find_wrong(cluster: &dyn Cluster, survey: &Survey, view: &View) -> Vec<Cause> {
     let clients = view.members.iter().filter_map(|seen| find_wrong_client_url(survey, view, seen));
     let peers = view.members.iter().map(async |seen| match find_local_peer_url(seen) {
@@ -66,9 +68,10 @@ pub(crate) fn find_local_peer_url(seen: &MemberView) -> Option<Cause> {
     let member = &seen.member;
     let peer_url = member.peer_urls.first().filter(|_| member.peer_urls.iter().all(|url| is_local(url)))?;
     let client_url = member.client_urls.iter().chain(&seen.endpoint).find(|url| !is_local(url))?;
-    let host = Url::parse(client_url).ok()?.host()?.to_string();
-    let parsed = Url::parse(peer_url).ok()?;
-    let likely = format!("{}://{host}:{}", parsed.scheme(), parsed.port_or_known_default()?);
+    let (of_clients, parsed) = (Url::parse(client_url).ok()?, Url::parse(peer_url).ok()?);
+    // etcd's default says nothing about how the member listens.
+    let scheme = if peer_url == DEFAULT_PEER_URL { of_clients.scheme() } else { parsed.scheme() };
+    let likely = format!("{scheme}://{}:{}", of_clients.host()?, parsed.port_or_known_default()?);
     let message = format!("{} has the peer URL {peer_url}, which leads to whichever machine uses it", member.label());
     let cause = Cause::new(Severity::Warning, WRONG_PEER_URL, message).about(member.id);
     Some(cause.then(describe_update(seen, &quote_for_shell(&likely))))

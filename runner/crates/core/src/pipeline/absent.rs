@@ -145,7 +145,7 @@ impl Absent {
 pub(super) struct Returns {
     task: AbortOnDropHandle<()>,
     looked: Arc<Mutex<Moment>>,
-    was_hanging: Arc<AtomicBool>,
+    was_listening: Arc<AtomicBool>,
 }
 
 impl Returns {
@@ -153,25 +153,21 @@ impl Returns {
     pub(super) fn watch(cluster: Arc<dyn Cluster>, endpoints: Vec<String>, member: Member) -> Self {
         let looked = Arc::new(Mutex::new(Moment::present()));
         let now = Arc::clone(&looked);
-        let was_hanging = Arc::new(AtomicBool::new(false));
-        let first_look = Arc::clone(&was_hanging);
+        let was_listening = Arc::new(AtomicBool::new(false));
+        let first_look = Arc::clone(&was_listening);
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            if listens(&*cluster, &member).await {
-                let connected = join_all(endpoints.iter().map(|other| cluster.connected(other, member.id))).await;
-                first_look.store(connected.contains(&Ok(Some(true))), Ordering::Relaxed);
-            }
+            first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
             while !runs(&*cluster, &endpoints, &member).await {
                 *now.lock().unwrap_or_else(PoisonError::into_inner) = Moment::present();
                 sleep(EVERY).await;
             }
         }));
-        Self { task, looked, was_hanging }
+        Self { task, looked, was_listening }
     }
 
-    /// Whether its etcd listened and had connections when it was chosen as down. One that loads its
-    /// data has no connection yet.
-    pub(super) fn was_hanging(&self) -> bool {
-        self.was_hanging.load(Ordering::Relaxed)
+    /// Whether its etcd listened when it was chosen as down. It then hangs or loads its data, which look the same.
+    pub(super) fn was_listening(&self) -> bool {
+        self.was_listening.load(Ordering::Relaxed)
     }
 
     /// Whether it may have run since, if only for a moment: it was seen to, or nobody has looked for a while.

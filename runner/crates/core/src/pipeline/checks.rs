@@ -9,7 +9,9 @@ use super::plan::workflow::Workflow;
 use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
 use crate::cluster::remedy::{Only, Remedy};
-use crate::cluster::{AlarmKind, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum};
+use crate::cluster::{
+    AlarmKind, Member, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum,
+};
 use crate::diagnosis::is_local;
 use crate::human;
 use crate::terms::{Severity, StaleLearner};
@@ -69,7 +71,7 @@ pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joine
     if only_checked {
         half_empty_database(view, &mut findings);
     }
-    alarms(view, plan.replaces.as_ref().map(|old| old.member.id), &mut findings);
+    alarms(view, plan.replaces.as_ref().map(|old| &old.member), &mut findings);
     learners(view, plan, ours, &mut findings);
     views_agree(view, ours, &mut findings);
     names(view, plan, ours, &mut findings);
@@ -300,10 +302,11 @@ fn can_defragment(view: &View) -> bool {
 }
 
 /// `replaced` is a member that is still in the cluster, although the view may lack it.
-pub(crate) fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec<Finding>) {
+pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<Finding>) {
     for alarm in &view.alarms {
-        let label = match view.get(alarm.member) {
-            Some(member) => member.member.label(),
+        let replaced = replaced.filter(|member| member.id == alarm.member);
+        let label = match view.get(alarm.member).map(|seen| &seen.member).or(replaced) {
+            Some(member) => member.label(),
             None if alarm.member == MemberId(0) => "a member that etcd cannot identify".to_owned(),
             None => alarm.member.to_string(),
         };
@@ -315,7 +318,7 @@ pub(crate) fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec
         let mut found = finding(Severity::Error, code, format!("an alarm is raised: {label} {what}"));
         found.member = Some(alarm.member.to_string());
         found.remedy = match view.get(alarm.member) {
-            None if alarm.member != MemberId(0) && Some(alarm.member) != replaced => {
+            None if alarm.member != MemberId(0) && replaced.is_none() => {
                 Some("that member has left, and an alarm outlives its member: run `etcdctl alarm disarm` once no other alarm is raised".to_owned())
             }
             seen if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => {
@@ -327,6 +330,10 @@ pub(crate) fn alarms(view: &View, replaced: Option<MemberId>, findings: &mut Vec
                     alarm.member
                 ))
             }
+            None if replaced.is_some() => Some(format!(
+                "{label} is the member that is replaced: stop its etcd, run `runner remove {}`, then `etcdctl alarm disarm`, and join this node",
+                alarm.member
+            )),
             _ => advice(reason).map(str::to_owned),
         };
         findings.push(found);
@@ -439,7 +446,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::cluster::{ClusterError, Member, MemberStatus};
+    use crate::cluster::{ClusterError, MemberStatus};
 
     #[test]
     fn a_silent_voter_is_told_with_its_url_and_the_reason() {

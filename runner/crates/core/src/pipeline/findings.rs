@@ -29,9 +29,9 @@ impl Counts {
         }
     }
 
-    /// Returns the summary of a step that found these.
-    pub(super) fn summary(&self) -> String {
-        let found = match (self.others, self.warnings) {
+    /// Returns the summary of a step that found these. The operator has seen `all_warnings` since the command began.
+    pub(super) fn summary(&self, all_warnings: usize) -> String {
+        let found = match (self.others, self.warnings.max(all_warnings)) {
             (0, 0) if self.waived == 0 => "nothing found".to_owned(),
             (_, 0) => "no warnings".to_owned(),
             (_, 1) => "1 warning".to_owned(),

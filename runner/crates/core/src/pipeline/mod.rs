@@ -49,6 +49,7 @@ mod claim;
 mod describe;
 mod execute;
 mod findings;
+pub(crate) mod forced;
 mod forecast;
 mod gate;
 mod journal;

@@ -8,6 +8,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
+use crate::diagnosis::Fact;
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.
@@ -49,8 +50,9 @@ impl Candidate {
 
 /// Whether the change may be made.
 pub(super) enum Proof {
-    /// It may be sent to this endpoint now. Nothing that can wait must come between.
-    Given { leader: String },
+    /// It may be sent to this endpoint now. Nothing that can wait must come between. The `unproved` voters serve no
+    /// metrics, so that their links to the learner were checked only as far as this machine sees them.
+    Given { leader: String, unproved: Vec<String> },
     /// Not now, for this reason.
     Missing { reason: String },
     /// The learner has the entry, but its links to the voters work only one way.
@@ -95,7 +97,7 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     let voters = staying.into_iter().filter(|seen| seen.healthy()).filter_map(Voter::of).collect();
     let future = FutureCluster { cluster, view, voters, needed, candidate: change.joins };
 
-    let unreachable = future.check_links_to_candidate().await;
+    let (unreachable, unproved) = future.check_links_to_candidate().await.unwrap_or_default();
     // A learner that is cut off has both faults, and this one says more.
     let followers = match future.apply_entry(leader).await? {
         Ok(followers) => followers,
@@ -107,7 +109,7 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
             // A voter that only the old leader reaches would stop serving its clients.
             FutureCluster { needed: followers.len(), voters: followers, ..future }.hand_over(leader).await
         }
-        None => Ok(Proof::Given { leader: leader.endpoint.to_owned() }),
+        None => Ok(Proof::Given { leader: leader.endpoint.to_owned(), unproved }),
     }
 }
 
@@ -189,26 +191,41 @@ impl<'a> FutureCluster<'a> {
 
     /// Says which voters cannot connect to the learner, if any. Entries still reach such a learner
     /// over the connections that it opens itself, but it can get no snapshot, and as a voter it
-    /// makes etcd refuse every further member. A voter without metrics cannot tell, and passes.
-    async fn check_links_to_candidate(&self) -> Option<String> {
+    /// makes etcd refuse every further member. Also returns the voters that serve no metrics.
+    async fn check_links_to_candidate(&self) -> Option<(Option<String>, Vec<String>)> {
         let candidate = self.candidate?;
-        let learner = &self.view.get(candidate.id)?.member;
+        let (learner, list) = (&self.view.get(candidate.id)?.member, &self.view.list());
         let checks = self.voters.iter().map(|voter| async move {
             let has_dialled = self.cluster.has_dialled(voter.endpoint, voter.member, learner).await;
             if !has_dialled {
                 sleep_until(candidate.dial_deadline).await;
             }
-            let connected = self.cluster.connected(voter.endpoint, learner.id).await;
-            connected.is_ok_and(|connected| !connected.unwrap_or(has_dialled)).then(|| voter.member.label())
+            match self.cluster.connected(voter.endpoint, learner.id).await {
+                Ok(connected) => Fact::from(connected.unwrap_or(has_dialled)),
+                Err(_) if self.cluster.lacks_connection_from(voter.member, learner, list).await => Fact::No,
+                Err(_) => Fact::Unknown,
+            }
         });
-        let blocked: Vec<String> = join_all(checks.collect::<Vec<_>>()).await.into_iter().flatten().collect();
-        (!blocked.is_empty()).then(|| {
+        let links = join_all(checks.collect::<Vec<_>>()).await;
+        let select = |wanted: Fact| -> Vec<String> {
+            self.voters
+                .iter()
+                .zip(&links)
+                .filter(|(_, link)| **link == wanted)
+                .map(|(voter, _)| voter.member.label())
+                .collect()
+        };
+        let blocked = select(Fact::No);
+        // etcd's gauge changes only on events, and can stay down after the connection is back.
+        let reason = (!blocked.is_empty()).then(|| {
             format!(
-                "{} cannot connect to the learner's peer URL {}: check that address, and open its port for the voters",
+                "{} cannot connect to the learner's peer URL {}, or has missed that it can again: if that port is open, restart the \
+                 learner's etcd; otherwise check that address, and open its port for the voters",
                 blocked.join(", "),
                 learner.peer_urls.join(", ")
             )
-        })
+        });
+        Some((reason, select(Fact::Unknown)))
     }
 
     /// Makes one of the voters the leader, and repeats the proof under it. They have just
@@ -237,7 +254,7 @@ impl<'a> FutureCluster<'a> {
                 applied = self.apply_entry(successor).await;
             }
             let reason = match applied {
-                Ok(Ok(_)) => return Ok(Proof::Given { leader: successor.endpoint.to_owned() }),
+                Ok(Ok(_)) => return Ok(Proof::Given { leader: successor.endpoint.to_owned(), unproved: Vec::new() }),
                 Ok(Err(Proof::Missing { reason })) => reason,
                 Ok(Err(about_learner)) => return Ok(about_learner),
                 Err(error) => error.to_string(),

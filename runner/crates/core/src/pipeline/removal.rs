@@ -55,7 +55,8 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
     loop {
         let failure = match View::observe(cluster, endpoints).await {
             Ok(view) if view.leader_view().is_some_and(|leader| leader.status.is_ok()) => return Ok(view),
-            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached"),
+            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached")
+                .hint("`runner status` names it: add a URL that leads to it to --endpoints, or run the command on its node"),
             Err(error) => {
                 let failure = Failure::cluster("cannot read the cluster", &error);
                 let failure = Failure { outcome: Outcome::Unreachable, ..failure };
@@ -287,7 +288,7 @@ pub(super) async fn under_lock(
             _ if is_interrupted() => return Err(Failure::interrupted()),
             Ok(false) => return Err(refused("the join lock was lost".to_owned()).hint("run the command again")),
             Ok(true) if chosen.voter() => prove(cluster, &view, change).await,
-            Ok(true) => Ok(Proof::Given { leader }),
+            Ok(true) => Ok(Proof::Given { leader, unproved: Vec::new() }),
             Err(error) => Err(error),
         };
         let problem = match proof {
@@ -295,7 +296,7 @@ pub(super) async fn under_lock(
             Ok(Proof::Given { .. }) if condition != While::Chosen && looked.elapsed() > FRESH => {
                 "the last look at it was too long ago".to_owned()
             }
-            Ok(Proof::Given { leader }) => {
+            Ok(Proof::Given { leader, .. }) => {
                 let answer = cluster.remove(&leader, chosen.id).await;
                 *requested |= answer.as_ref().map_or_else(ClusterError::ambiguous, |()| true);
                 match answer {

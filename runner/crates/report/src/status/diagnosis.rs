@@ -16,7 +16,7 @@ pub fn render_text(diagnosis: &Diagnosis, style: Style, width: Option<usize>) ->
         lines = render_table(view, &diagnosis.waiting, style, width);
         lines.push(String::new());
         let out_of_reach = view.voters().filter(|seen| diagnosis.out_of_reach.contains(&seen.member.id)).count();
-        lines.extend(summarize(view, diagnosis.has_quorum, out_of_reach, style, room));
+        lines.extend(summarize(view, diagnosis.has_quorum, out_of_reach, diagnosis.fault_tolerance, style, room));
     }
     lines.extend(diagnosis.causes.iter().flat_map(|cause| render_cause(cause, style, room)));
     lines.join("\n")
@@ -25,6 +25,9 @@ pub fn render_text(diagnosis: &Diagnosis, style: Style, width: Option<usize>) ->
 /// Returns the same as JSON. Fields may be added, but none is removed.
 pub fn render_json(diagnosis: &Diagnosis) -> Value {
     let mut value = diagnosis.view.as_ref().map_or_else(|| json!({}), super::json);
+    if let Some(view) = &diagnosis.view {
+        value["faultTolerance"] = json!(view.fault_tolerance().min(diagnosis.fault_tolerance.unwrap_or(0)));
+    }
     value["hasQuorum"] = json!(diagnosis.has_quorum);
     value["newestMember"] = json!(diagnosis.newest);
     value["problems"] = json!(diagnosis.causes);

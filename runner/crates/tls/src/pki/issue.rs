@@ -68,7 +68,12 @@ impl Authority {
     /// Reads a CA. While a CA is replaced, its file holds the old and the new certificate: the one that the key belongs
     /// to signs, and if they have the same key, the one that is valid for longer.
     pub(super) fn load(cert_path: &Path, key_path: &Path) -> Result<Self, PkiError> {
-        let mut certs = pem::in_date(pem::certificates(cert_path)?, cert_path)?;
+        let all = pem::certificates(cert_path)?;
+        let mut certs = pem::in_date(all.clone(), cert_path)?;
+        // The key's own certificate may have expired beside its root.
+        if key::load_with(key_path, &certs, cert_path).is_err() {
+            pem::check_validity(key::load_with(key_path, &all, cert_path)?.0, cert_path)?;
+        }
         certs.sort_by_cached_key(|cert| {
             let parsed = pem::parse(cert, cert_path).ok();
             Reverse(parsed.map(|cert| (pem::may_sign(&cert), cert.validity().not_after.timestamp())))

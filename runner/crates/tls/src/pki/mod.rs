@@ -422,7 +422,7 @@ impl NodeNames {
 }
 
 /// Returns when the file is no longer of use: a chain when its first certificate expires, a file of CAs when its last one
-/// does.
+/// does. A root does not count for itself if the file also has its intermediate CA.
 pub fn end_of(path: &Path) -> Result<Timestamp, TlsError> {
     expiry(path).map(|expiry| expiry.not_after)
 }
@@ -447,15 +447,12 @@ pub fn names_host(path: &Path, host: &str) -> Option<bool> {
 }
 
 fn expiry(path: &Path) -> Result<Expiry, TlsError> {
-    let mut ends = Vec::new();
-    for cert in &pem::certificates(path)? {
-        let cert = pem::parse(cert, path)?;
-        ends.push((pem::may_sign(&cert), cert.validity().not_after.timestamp()));
-    }
-    let end = match ends.first() {
+    let certs = pem::certificates(path)?;
+    let certs = certs.iter().map(|cert| pem::parse(cert, path)).collect::<Result<Vec<_>, _>>()?;
+    let end = match certs.first() {
         // A file of CAs is of use until its last CA expires, a chain until its first certificate does.
-        Some((true, _)) => ends.iter().filter(|(signs, _)| *signs).map(|(_, end)| *end).max(),
-        _ => ends.iter().map(|(_, end)| *end).min(),
+        Some(first) if pem::may_sign(first) => pem::find_end_of_cas(&certs),
+        _ => certs.iter().map(|cert| cert.validity().not_after.timestamp()).min(),
     };
     let end = end.and_then(|end| Timestamp::from_second(end).ok()).unwrap_or(Timestamp::MAX);
     Ok(Expiry { path: path.into(), not_after: end })

@@ -295,7 +295,7 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
     } else {
         let view = run.observe().await?;
         match prove(&*run.services.cluster, &view, VoterChange { leaves: Some(id), joins: None }).await? {
-            Proof::Given { leader } => leader,
+            Proof::Given { leader, .. } => leader,
             Proof::Missing { reason } | Proof::OneWay { reason } => {
                 return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new()));
             }

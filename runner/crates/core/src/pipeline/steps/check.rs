@@ -14,6 +14,7 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::checks::replacement;
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::Counts;
+use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::choice::Choice;
 use crate::pipeline::step::Action;
@@ -104,7 +105,7 @@ impl Action for Check {
         let chosen = copy.end(run).await?;
         findings::tell_all(run, chosen.as_slice(), &mut counts);
         notices::send(run, Notice::ChangeStarted);
-        Ok(counts.summary())
+        Ok(counts.summary(run.services.sink.count_warnings()))
     }
 }
 
@@ -146,6 +147,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         let others: Vec<_> = list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
         findings.extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
     }
+    findings.extend(find_forced(&*run.services.cluster, view).await);
     findings.extend(replacement::check(run, whole, &adoption));
     findings.extend(peer_ports::check(&*run.services.cluster, view, ours).await);
     Ok(findings)

@@ -12,6 +12,7 @@ use super::{Sync, check, lock};
 use crate::cluster::{Member, MemberId, Reason, Result as ClusterResult};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
+use crate::pipeline::findings;
 use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
@@ -102,7 +103,12 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
         }
         let proven = prove(run, &candidate).await;
         let endpoint = match run.noted(proven) {
-            Ok(Proof::Given { leader }) => leader,
+            Ok(Proof::Given { leader, unproved }) => {
+                if !unproved.is_empty() && !run.member.promotion_sent {
+                    warn_unproved(run, &unproved);
+                }
+                leader
+            }
             Ok(Proof::OneWay { reason }) if one_way_since.get_or_insert_with(Instant::now).elapsed() >= ONE_WAY_TIMEOUT => {
                 return Err(Failure::new(Outcome::CheckRefused, reason));
             }
@@ -149,6 +155,15 @@ async fn prove(run: &mut Run, candidate: &Candidate) -> ClusterResult<Proof> {
         None => run.observe().await?,
     };
     proof::prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(candidate) }).await
+}
+
+fn warn_unproved(run: &mut Run, voters: &[String]) {
+    let text = format!(
+        "{} serves no metrics at its client URL, as with --listen-client-http-urls: it is not proved that it can connect to the \
+         learner and hears it",
+        voters.join(", ")
+    );
+    findings::warn(run, "links-not-checked", &text);
 }
 
 enum Refused {

@@ -97,7 +97,7 @@ impl ReplaceBeforePromotion {
     /// Fails if the voter may have been started since it was chosen, which may be minutes ago.
     async fn check_not_started(&self, run: &Run) -> Result<(), Failure> {
         // Only an operator may choose a voter whose etcd hangs.
-        if self.initiator == Initiator::Operator && self.returns.was_hanging() {
+        if self.initiator == Initiator::Operator && self.returns.was_listening() {
             return Ok(());
         }
         let label = self.voter.label();

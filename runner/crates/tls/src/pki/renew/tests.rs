@@ -162,3 +162,25 @@ fn files_that_do_not_fit_are_refused() {
     fs::remove_file(pki.ca_key()).unwrap();
     assert!(explain_refusal(server).contains("ca.key is not on this node; copy it"));
 }
+
+#[test]
+fn an_intermediate_ca_beside_its_root_counts_with_its_own_end() {
+    let (_folder, pki) = create_folder();
+    let server = write_released(&pki, 5, |_| ());
+    let describe_ca = |name: &str, year: i32| {
+        let mut params = rcgen::CertificateParams::default();
+        params.distinguished_name.push(rcgen::DnType::CommonName, name);
+        (params.is_ca, params.not_after) =
+            (rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained), rcgen::date_time_ymd(year, 1, 1));
+        params
+    };
+    let (root_key, key) = (rcgen::KeyPair::generate().unwrap(), rcgen::KeyPair::generate().unwrap());
+    let root = describe_ca("root", 2200).self_signed(&root_key).unwrap();
+    let intermediate =
+        describe_ca("intermediate", 2020).signed_by(&key, &rcgen::Issuer::new(describe_ca("root", 2200), root_key)).unwrap();
+    fs::write(pki.ca_cert(), intermediate.pem() + &root.pem()).unwrap();
+    fs::write(pki.ca_key(), key.serialize_pem()).unwrap();
+
+    assert_eq!(crate::pki::end_of(&pki.ca_cert()).unwrap().to_string(), "2020-01-01T00:00:00Z");
+    assert!(explain_refusal(&server).contains("ca.crt expired at 2020"));
+}
