@@ -19,7 +19,6 @@ jobs:
         command:
           - chaos --minutes 30
           - soak --seeded 100 --megabytes 16
-          # One filter in each command, because a filter that matches nothing fails only if it is alone.
           - test -p runner-e2e --test engine slow_script -- --ignored
           - test -p runner-e2e --test hosts large_copy -- --ignored
           - cosign

@@ -50,6 +50,7 @@ fn obtain(context: &Context) -> Result<PathBuf> {
 
 fn unpack(context: &Context, place: &Path) -> Result<()> {
     let system = fs::read_to_string("/etc/os-release")?;
+    anyhow::ensure!(system.lines().any(|line| line == "ID=debian"), "only Debian's Chromium can be unpacked");
     let suite = system.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME=")).context("this is not Debian")?;
     let apt = PrivateApt::open(context, suite)?;
     let packages = apt.list_missing_for(PACKAGE)?;

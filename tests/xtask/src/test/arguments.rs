@@ -44,6 +44,10 @@ impl Arguments {
     }
 
     /// Lists the flags with which cargo builds the chosen test programs.
+    pub(super) fn takes_ignored(&self) -> bool {
+        self.has_option(&["--ignored", "--include-ignored"])
+    }
+
     pub(super) fn list_build_flags(&self) -> Vec<String> {
         let packages = if self.packages.is_empty() { vec!["--workspace".to_owned()] } else { self.list_package_flags() };
         [packages, self.list_target_flags()].concat()

@@ -66,6 +66,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
     guests::by_runner(context, &parts)?;
 
     let selection = selection::select(context, &programs, arguments)?;
+    if let Some(path) = std::env::var_os("RUNNER_BIN") {
+        say::line(&format!("testing {}, which RUNNER_BIN names", path.display()));
+    }
     let logs = context.logs().join("tests");
     scratch::remove(&logs)?;
     let start = Instant::now();
@@ -74,7 +77,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
         setup::obtain(context, parts)?.require_all()?;
         guests::build(context, parts)
     });
-    report::conclude(&ended, &selection.left_out, start.elapsed(), arguments.full)
+    report::conclude(&ended, &selection.left_out, start.elapsed(), arguments)
 }
 
 /// Runs the tests. Those that ask for a part of the set-up run again after `provide` has made it ready.

@@ -90,7 +90,7 @@ fn run_one(
     has_low_priority: bool,
 ) -> Ended {
     let mut command = test.prepare(context, arguments, has_low_priority);
-    command.env("RUNNER_TEST_TIER", if arguments.full { "full" } else { "default" });
+    command.env("RUNNER_TEST_TIER", if arguments.full || arguments.takes_ignored() { "full" } else { "default" });
     match ready {
         Parts::All => command.env_remove("RUNNER_TEST_PARTS"),
         Parts::Only(names) => command.env("RUNNER_TEST_PARTS", Vec::from_iter(names.iter().cloned()).join(",")),
@@ -105,10 +105,10 @@ fn run_one(
     let start = Instant::now();
     let status = process::quiet(&mut command, Stdio::null(), &log, TEST_TIMEOUT);
     let output = String::from_utf8_lossy(&fs::read(&log).unwrap_or_default()).into_owned();
-    Ended { outcome: judge(&test, status, &output), took: start.elapsed(), test, log }
+    Ended { outcome: judge(&test, status, &output, !arguments.filters.is_empty()), took: start.elapsed(), test, log }
 }
 
-fn judge(test: &Test, status: anyhow::Result<()>, output: &str) -> Outcome {
+fn judge(test: &Test, status: anyhow::Result<()>, output: &str, is_filtered: bool) -> Outcome {
     // This comes before the status, because a test may expect a panic and take this one for it.
     let needs = output.split(NEED_PREFIX).skip(1).filter_map(|rest| rest.split_once('>')).map(|(part, _)| part.to_owned());
     let needs: Vec<_> = needs.collect();
@@ -116,6 +116,9 @@ fn judge(test: &Test, status: anyhow::Result<()>, output: &str) -> Outcome {
         return Outcome::Needs(needs);
     }
     match status {
+        Ok(()) if matches!(test, Test::Documentation) && is_filtered && !output.contains("... ok") => {
+            Outcome::Failed("no example in a doc comment matches".to_owned())
+        }
         Ok(()) if matches!(test, Test::Documentation) || output.contains("test result: ok. 1 passed") => Outcome::Passed,
         Ok(()) => Outcome::Failed("the program exited with 0, but has not run the test to its end".to_owned()),
         Err(error) => Outcome::Failed(report::find_panics(output).unwrap_or_else(|| format!("{error:#}"))),

@@ -4,6 +4,7 @@ use std::{cmp::Reverse, collections::BTreeMap, fmt::Write as _, fs, time::Durati
 
 use anyhow::{Result, bail};
 
+use super::Arguments;
 use super::pool::{Ended, Outcome};
 use crate::say;
 
@@ -31,14 +32,25 @@ pub(super) fn print_result(ended: &Ended, shows_output: bool) {
 }
 
 /// Prints the summary. The error names each failed test, with the command that runs it again.
-pub(super) fn conclude(ended: &[Ended], left_out: &BTreeMap<String, usize>, took: Duration, is_full: bool) -> Result<()> {
+pub(super) fn conclude(
+    ended: &[Ended],
+    left_out: &BTreeMap<String, usize>,
+    took: Duration,
+    arguments: &Arguments,
+) -> Result<()> {
     say::plain(&summarize(ended, left_out, took));
     let mut failures = String::new();
     for Ended { test, outcome, log, .. } in ended {
         if let Outcome::Failed(cause) = outcome {
-            let tier = if is_full { " --full" } else { "" };
+            let tier = if arguments.full { " --full" } else { "" };
+            let options = if arguments.takes_ignored() { " -- --include-ignored" } else { "" };
             let cause = cause.replace('\n', "\n    ");
-            write!(failures, "\n  cargo xtask test{tier} {}\n    {cause}\n    output: {}", test.describe(), log.display())?;
+            write!(
+                failures,
+                "\n  cargo xtask test{tier} {}{options}\n    {cause}\n    output: {}",
+                test.describe(),
+                log.display()
+            )?;
         }
     }
     if !failures.is_empty() {

@@ -62,16 +62,17 @@ impl Test {
     }
 }
 
-/// Asks the programs for their tests. Returns an error if the arguments choose none.
+/// Asks the programs for their tests. Returns an error if the arguments choose none, or a filter matches none.
 pub(super) fn select(context: &Context, programs: &[Program], arguments: &Arguments) -> Result<Selection> {
     let mut selection = Selection { tests: Vec::new(), left_out: BTreeMap::new() };
-    let takes_ignored = arguments.has_option(&["--ignored", "--include-ignored"]);
     let has_real_nodes = arguments.full && arguments.is_whole_tier() && are_real_nodes_ready(context);
+    let mut unmatched: Vec<&String> = arguments.filters.iter().filter(|_| !arguments.doc).collect();
     for program in programs.iter().filter(|_| !arguments.doc) {
         let reasons = program.read_ignore_reasons(context)?;
         for name in program.list_tests(context, &[&arguments.filters[..], &arguments.options].concat())? {
+            unmatched.retain(|filter| !name.contains(filter.as_str()));
             let is_also_chosen = |reason: &str| {
-                takes_ignored
+                arguments.takes_ignored()
                     || (arguments.full && reason == FULL_TIER_REASON)
                     || (has_real_nodes && program.choice == node::PROGRAM && node::QUICK.contains(&name.as_str()))
             };
@@ -87,6 +88,9 @@ pub(super) fn select(context: &Context, programs: &[Program], arguments: &Argume
     if selection.tests.is_empty() {
         let others = selection.left_out.iter().map(|(reason, count)| format!("\n  {count} elsewhere: {reason}"));
         bail!("no test of this tier matches{}", others.collect::<String>());
+    }
+    if let Some(filter) = unmatched.first() {
+        bail!("no test has {filter:?} in its name");
     }
     Ok(selection)
 }

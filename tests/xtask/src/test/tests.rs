@@ -47,7 +47,7 @@ fn run_scripts(name: &str, scripts: &[(&str, &str)], provide: impl Fn(&Parts) ->
 }
 
 fn conclude(ended: &[Ended]) -> Result<()> {
-    report::conclude(ended, &BTreeMap::new(), Duration::ZERO, false)
+    report::conclude(ended, &BTreeMap::new(), Duration::ZERO, &Arguments::default())
 }
 
 /// Returns a script that asks for these parts, one after the other, as the harness does.
