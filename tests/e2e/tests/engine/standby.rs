@@ -4,6 +4,8 @@ use std::process::Command;
 
 use runner_harness::{EtcdBinary, Finished, Node, RealCluster, SOON, Spawned, Stage, Tls, eventually, newest, of_minor};
 use serde_json::Value;
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpListener;
 
 fn promote(node: &Node, cluster: &RealCluster, member: &str) -> Command {
     let mut command = node.command("promote");
@@ -16,6 +18,10 @@ fn promote(node: &Node, cluster: &RealCluster, member: &str) -> Command {
 fn end(finished: &Finished) -> Value {
     let last = finished.stdout.lines().last().expect("events");
     serde_json::from_str(last).expect("an event")
+}
+
+async fn listen_at(url: &str) -> TcpListener {
+    TcpListener::bind(url.rsplit('/').next().unwrap()).await.unwrap()
 }
 
 /// A standby learner keeps up and has no vote. Then it is promoted, from its own node.
@@ -105,9 +111,12 @@ async fn takes_the_place_of_a_lost_voter(binary: &EtcdBinary) {
     assert_eq!(stage.list().await.len(), 4);
 
     // An etcd that loads its data listens, and is connected to nobody yet.
-    let port = stage.cluster.members[2].peer_url.rsplit(':').next().expect("a port");
-    let loads = std::net::TcpListener::bind(format!("127.0.0.1:{port}")).expect("nobody has it");
-    let starting = replace(&["m3", "--yes"]).await.expect_code(10);
+    let mut command = promote(&stage.node, &stage.cluster, "by-hand");
+    command.args(["--replace", "m3", "--yes", "--stability", "5s"]);
+    let mut waiting = Spawned::start(command);
+    waiting.event_that("progress", SOON, |event| event["kind"] == "sync-progress").await;
+    let loads = listen_at(&stage.cluster.members[2].peer_url).await;
+    let starting = waiting.finish(SOON).await.expect_code(10);
     let message = "m3 may be starting: something listens at its peer port; nothing was changed";
     assert_eq!(end(&starting)["message"], message, "{}", starting.stdout);
     assert_eq!(stage.list().await.len(), 4);
@@ -130,4 +139,50 @@ async fn a_learner_takes_the_place_of_a_lost_voter() {
 #[ignore = "cargo xtask test --full"]
 async fn a_learner_of_etcd_3_5_takes_the_place_of_a_lost_voter() {
     takes_the_place_of_a_lost_voter(&of_minor("3.5")).await;
+}
+
+/// The leader posts its messages to a learner that has opened no stream yet. If such a post fails after the streams are
+/// open, etcd counts the learner as not connected until they are opened again (`pipeline.handle` in rafthttp).
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_connection_that_etcd_has_missed_is_reported_and_the_advised_restart_helps() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    let listener = listen_at(&learner.peer_url).await;
+    let late_post = loop {
+        let (mut connection, _) = listener.accept().await.unwrap();
+        let mut method = [0; 4];
+        if connection.read_exact(&mut method).await.is_ok() && &method == b"POST" {
+            break connection;
+        }
+    };
+    drop(listener);
+    learner.start();
+    let run = async |command: &str, args: &[&str]| {
+        let mut command = stage.node.command(command);
+        command.args(args).args(["--insecure", "--endpoints", &stage.cluster.endpoints()[0]]);
+        Spawned::start(command).finish(SOON).await
+    };
+    let wait_for_status = async |words: &str| {
+        let look = async || {
+            let said = run("status", &["--output=json"]).await.stdout;
+            if said.contains(words) { Ok(said) } else { Err(said) }
+        };
+        eventually(words, SOON, look).await
+    };
+    wait_for_status(&learner.client_url).await;
+    drop(late_post);
+
+    let said = wait_for_status("link-missing").await;
+    assert!(said.contains("restart"), "{said}");
+    let refused = run("promote", &["by-hand"]).await.expect_code(10);
+    assert!(refused.stderr.contains("restart the learner's etcd"), "{}", refused.stderr);
+
+    learner.stop().await;
+    learner.start();
+    eventually("the promotion", SOON, async || {
+        let promoted = run("promote", &["by-hand"]).await;
+        if promoted.status.success() { Ok(()) } else { Err(promoted.stderr) }
+    })
+    .await;
 }
