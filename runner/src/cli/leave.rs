@@ -30,8 +30,8 @@ pub(super) struct Args {
     /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
     #[arg(long)]
     after_recovery: bool,
-    /// With --after-recovery: go on although this node has writes that the recovered cluster lacks, or may have
-    #[arg(long, requires = "after_recovery")]
+    /// Go on although this node has writes that the recovered cluster lacks, or may have
+    #[arg(long)]
     ignore_newer: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
@@ -62,6 +62,9 @@ struct OwnMember {
     is_founder: bool,
     /// `None` if something other than runner starts it.
     installation: Option<Installation>,
+    recoveries: Vec<Recovery>,
+    /// Whether the operator gives up writes that only this member has.
+    ignores_newer: bool,
 }
 
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
@@ -71,7 +74,7 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
         return Ok(ExitStatus::Success);
     };
     let mut held = state.member_journal()?;
-    let member = OwnMember::read(&state, &held.journal)?;
+    let member = OwnMember::read(&state, &held.journal, args.ignore_newer)?;
 
     args.cluster.trust.fall_back_to(&member.config.trust);
     let has_endpoints = args.cluster.endpoints.iter().any(|url| !url.trim().is_empty());
@@ -82,7 +85,7 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
             .print_warning("this member joined under a policy; its backup and its notifiers apply here only with --plugins");
     }
     let removed = match args.after_recovery {
-        true => member.check_superseded(cluster, has_endpoints, args.ignore_newer, &state, &held.journal, context).await,
+        true => member.check_superseded(cluster, has_endpoints, &held.journal, context).await,
         false => member.remove(cluster, has_endpoints, args.yes, &mut held.journal, context).await,
     };
     let left = match removed {
@@ -126,7 +129,7 @@ fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<Membe
 }
 
 impl OwnMember {
-    fn read(state: &MemberState, journal: &Journal) -> Result<Self, Failure> {
+    fn read(state: &MemberState, journal: &Journal, ignores_newer: bool) -> Result<Self, Failure> {
         let (mut plan, config) = RunConfig::of_journal(journal)?;
         plan.endpoints.extend(state.last_endpoints()?);
         let identity = journal.state().identity().ok_or_else(|| Failure::bad_input("the journal names no member"))?;
@@ -137,7 +140,23 @@ impl OwnMember {
         let is_founder = is_founder && Recovery::list_files(state.folder()).is_empty();
         let installation =
             choose_launcher(&runs).map(ChosenLauncher::follow_manifest).and_then(|launcher| launcher.installation());
-        Ok(Self { identity, plan, config, is_founder, installation })
+        Ok(Self {
+            identity,
+            plan,
+            config,
+            is_founder,
+            installation,
+            recoveries: Recovery::list_recovered(state.folder()),
+            ignores_newer,
+        })
+    }
+
+    fn describe_as_former(&self, journal: &Journal) -> FormerMember<'_> {
+        let installation = self.installation.as_ref();
+        let mut members = installation.map(read_stored_members).unwrap_or_default();
+        members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        let holdings = installation.and_then(|installation| read_holdings(installation, &self.recoveries, true));
+        FormerMember { identity: self.identity, plan: &self.plan, members, holdings }
     }
 
     /// Checks that the cluster at the given endpoints was recovered without this member.
@@ -145,22 +164,18 @@ impl OwnMember {
         &self,
         mut cluster: Promotions,
         has_endpoints: bool,
-        ignores_newer: bool,
-        state: &MemberState,
         journal: &Journal,
         context: &Context,
     ) -> Result<Outcome, Failure> {
         if has_endpoints {
             cluster.find().await?;
         }
-        let installation = self.installation.as_ref();
-        let mut members = installation.map(read_stored_members).unwrap_or_default();
-        members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
-        let last = Recovery::find_last(state.folder());
-        let holdings = installation.and_then(|installation| read_holdings(installation, last.as_ref(), true));
-        let member = FormerMember { identity: self.identity, plan: &RunConfig::of_journal(journal)?.0, members, holdings };
+        // A refused run may have been given another cluster's endpoints.
+        let member = FormerMember { plan: &RunConfig::of_journal(journal)?.0, ..self.describe_as_former(journal) };
         let client = cluster.trust.cluster()?;
-        if let Some(sides) = runner_recovery::check_superseded(&*client, &cluster.endpoints, &member, ignores_newer).await? {
+        if let Some(sides) =
+            runner_recovery::check_superseded(&*client, &cluster.endpoints, &member, self.ignores_newer).await?
+        {
             context.printer.say(&context.printer.stderr.style.clean(&sides));
         }
         print_result(Outcome::Removed, format!("{} is not in the recovered cluster", self.plan.name), true, context);
@@ -191,6 +206,10 @@ impl OwnMember {
         }
 
         let is_listed = list.get(id).is_some();
+        if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
+            let member = self.describe_as_former(journal);
+            runner_recovery::check_not_dropped(&*cluster.trust.cluster()?, endpoint, &member, self.ignores_newer).await?;
+        }
         // A repeated command can ask neither this member nor its database for the other members.
         // A full disk must not keep the member from leaving.
         if journal.state().members.as_ref() != Some(&list)

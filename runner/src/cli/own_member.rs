@@ -5,7 +5,7 @@ use std::fs::File;
 use futures::future::join_all;
 use runner_core::diagnosis::Known;
 use runner_launch::recovery::{Staging, describe_pod};
-use runner_recovery::{Phase, Recovery, read_holdings};
+use runner_recovery::{Recovery, read_holdings};
 
 use super::cluster_args::Trust;
 use super::defaults::Defaults;
@@ -42,9 +42,7 @@ impl OwnCluster {
         let read = |name: &String| {
             let member = folder.member(name);
             let states: Vec<_> = member.member_runs().ok()?.into_iter().map(|run| run.state).collect();
-            let recoveries = Recovery::list_files(member.folder()).into_iter().filter_map(|path| Recovery::read(&path).ok());
-            let recoveries = recoveries.filter(|recovery| recovery.phase == Phase::Recovered);
-            Self::read(&states, &recoveries.collect::<Vec<_>>())
+            Self::read(&states, &Recovery::list_recovered(member.folder()))
         };
         let mut clusters: Vec<Self> = folder.installed_members().iter().filter_map(read).collect();
         clusters.dedup_by_key(|cluster| cluster.id);
@@ -105,7 +103,7 @@ impl OwnCluster {
             holdings: config
                 .launcher
                 .installation()
-                .and_then(|installation| read_holdings(&installation, recoveries.last(), false)),
+                .and_then(|installation| read_holdings(&installation, recoveries, false)),
             former_client_urls,
             former_peer_urls,
             ..Known::default()

@@ -106,6 +106,12 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, snapshot.as_ref()).await? {
         let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, context)).await?;
         print_outcome(&done, false, context)?;
+        if snapshot.is_some() {
+            context.printer.print_warning(
+                "nothing was restored now, as this snapshot has been restored before; to give up the writes since then, copy the file \
+                 to another name, and recover from that with --ignore-newer",
+            );
+        }
         return settled.map(|()| ExitStatus::Success);
     }
 

@@ -1,6 +1,6 @@
 //! Lets recoveries on different nodes see each other, so that only one of them makes a cluster.
 //!
-//! A recovery listens at its stopped member's peer port. To [`QUESTION`] it answers with one byte at once, and with a
+//! A recovery listens at its stopped member's peer port. To `QUESTION` it answers with one byte at once, and with a
 //! second one when it has won; if it yields, it closes the connection. Anybody may ask and anybody could answer, but an
 //! answer only ever refuses a recovery.
 

@@ -14,9 +14,6 @@ use tonic::transport::Endpoint;
 
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
 
-/// Each recovery leaves one key here, named after its run.
-const ORIGIN_PREFIX: &str = "/runner.dev/recoveries/";
-
 const MAX_ORIGINS: usize = 1000;
 const MAX_ORIGINS_BYTES: usize = 1 << 20;
 
@@ -60,14 +57,15 @@ impl RecoveryClient for EtcdCluster {
     }
 
     async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
-        let mut pairs = self.read_prefix(endpoint, ORIGIN_PREFIX, MAX_ORIGINS, MAX_ORIGINS_BYTES).await?.unwrap_or_default();
+        let mut pairs =
+            self.read_prefix(endpoint, Origin::KEY_PREFIX, MAX_ORIGINS, MAX_ORIGINS_BYTES).await?.unwrap_or_default();
         // The clocks of two nodes may differ.
         pairs.sort_by_key(|pair| pair.mod_revision);
         Ok(pairs.iter().filter_map(|pair| serde_json::from_slice(&pair.value).ok()).collect())
     }
 
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
-        let key = format!("{ORIGIN_PREFIX}{}", origin.run);
+        let key = format!("{}{}", Origin::KEY_PREFIX, origin.run);
         let value = serde_json::json!(origin).to_string();
         let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
         let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);

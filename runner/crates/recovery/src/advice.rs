@@ -106,7 +106,8 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
     match method {
         JoinMethod::Runner(flags) => steps.extend([
             "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
-            format!("run `runner leave --after-recovery --endpoints {endpoints}` on each old node that still has its state"),
+            format!("run `runner leave --after-recovery --endpoints {endpoints}` on each old node that still has its state; it needs --ignore-newer \
+                 where writes are given up"),
             format!(
                 "run `runner join --endpoints {endpoints}{flags}` on each further node, one at a time, with its own --name \
                  and --advertise-address and the CA's files as for any join"

@@ -2,7 +2,7 @@
 //!
 //! A member that is silent at all of its addresses refuses nothing: such members are what a recovery is for.
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
@@ -86,7 +86,7 @@ impl<'a> Case<'a> {
         if is_source || (its.index.is_none() && !survivor.is_alive()) || self.is_corrupt(survivor) {
             return Fact::No;
         }
-        let by_index = its.index.map(|index| Some(index) > source.index).into();
+        let by_index = its.index.map(|index| Some(index.max(survivor.last_write)) > source.index).into();
         let shares_log = match survey.is_from_file {
             // A restore gives new ids.
             true => survey.source.members.iter().any(|member| member.id == survivor.member.id),
@@ -94,12 +94,19 @@ impl<'a> Case<'a> {
             false => false,
         };
         let revision = survivor.revision_before_bump.or(its.revision);
-        match (revision.zip(source.revision).map(|(its, source)| its.cmp(&source)), shares_log) {
-            (Some(Ordering::Greater), _) => Fact::Yes,
-            (Some(Ordering::Less), _) | (Some(Ordering::Equal), false) => Fact::No,
-            // Leases, users and members change without a new revision.
-            (Some(Ordering::Equal) | None, true) => by_index,
-            (None, false) => Fact::Unknown,
+        let kept = match survey.find_origin(survivor) {
+            // A killed member's last writes are only in its log.
+            Some(origin) if survivor.last_write > origin.index => return Fact::Yes,
+            Some(origin) => Some(origin.revision),
+            // Another cluster's revisions say nothing about this one's, which began at 1.
+            None if survey.is_foreign_snapshot() && !shares_log => Some(1),
+            None => source.revision,
+        };
+        match (revision.zip(kept).map(|(its, kept)| its > kept), shares_log) {
+            (Some(true), _) => Fact::Yes,
+            // Users change without a new revision, and a log has writes that its database does not show yet.
+            (_, true) => by_index,
+            (is_higher, false) => is_higher.into(),
         }
     }
 
@@ -138,9 +145,7 @@ impl<'a> Case<'a> {
                 "`runner status --endpoints {endpoints}` shows that cluster; to give it a voter for a lost one, use `runner replace` \
                  on a new node"
             ));
-        if self.request.snapshot.is_some() {
-            failure = failure.hint(STOP_OTHERS_HINT);
-        } else if !self.survey.is_own(working) && working.shares_log == Fact::No {
+        if !self.survey.is_own(working) && working.shares_log == Fact::No {
             failure.message.push_str(&format!(
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
                 working.position, own.position
@@ -153,6 +158,8 @@ impl<'a> Case<'a> {
                 .hint(format!(
                     "if the cluster was recovered there, run `runner leave --after-recovery --endpoints {endpoints}`, and join again"
                 ));
+        } else if self.request.snapshot.is_some() {
+            failure = failure.hint(STOP_OTHERS_HINT);
         }
         if working.is_listed {
             return Err(failure);
@@ -247,6 +254,17 @@ impl<'a> Case<'a> {
             false => format!("run `runner recover` on {}", describe_node(newest)),
         };
         let (its, ours) = (newest.position, survey.source.position);
+        if let Some(origin) = survey.find_origin(newest) {
+            let text = format!(
+                "{} has writes that the snapshot lacks: it has data up to {its}, and the snapshot's cluster was recovered from revision {}",
+                newest.label(),
+                origin.revision
+            );
+            let problem = Problem::new(text)
+                .hint("to give them up, and keep all that was written since that recovery, add --ignore-newer")
+                .hint(format!("to keep them, and give up all that was written since, {way}"));
+            return Some(problem);
+        }
         let problem = Problem::new(format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()))
             .hint(format!("to keep those writes, {way}"))
             .hint("to give them up, add --ignore-newer");

@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Member;
-use runner_core::diagnosis::Position;
+use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::serving::wait_until_serving_this_client;
 use runner_etcd::EtcdCluster;
@@ -18,7 +18,6 @@ use runner_launch::recovery::{Programs, Restore, Staging, check_service, list_in
 use runner_seed::{Contents, stored};
 use tokio::sync::Mutex;
 
-use crate::advice::LOGIN_HINT;
 use crate::members::make_entry;
 use crate::node::{GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
@@ -102,6 +101,17 @@ impl Node for InstalledNode {
         Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
     }
 
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Vec<Origin>, Problem> {
+        let unusable =
+            |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", snapshot.path.display()));
+        stored::read_origins(&File::open(&snapshot.path).map_err(|error| unusable(&error))?)
+            .map_err(|error| unusable(&error))
+    }
+
+    fn find_last_write(&self) -> u64 {
+        self.staging.find_last_write()
+    }
+
     async fn is_running(&self) -> bool {
         self.installation.launcher().running().await == Running::Yes
     }
@@ -178,9 +188,8 @@ impl Node for InstalledNode {
         let refusal = self.cluster.find_login_refusal(&etcd.client_socket()).await;
         let discarded = etcd.stop().await.map_err(Failure::launch)?;
         match refusal {
-            Some(error) => {
-                Err(Failure::bad_input(format!("the new cluster would refuse this login: {error}")).hint(LOGIN_HINT))
-            }
+            Some(error) => Err(Failure::bad_input(format!("the new cluster would refuse this login: {error}"))
+                .hint("check the password, and that the user has the role root")),
             None => Ok(discarded),
         }
     }

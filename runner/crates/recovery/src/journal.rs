@@ -138,13 +138,10 @@ impl Recovery {
         Ok(is_alone.then_some(last))
     }
 
-    /// Returns the last recovery in a member's folder that has made its data, if it can be read.
-    pub fn find_last(folder: &Path) -> Option<Self> {
-        Self::list_files(folder)
-            .iter()
-            .rev()
-            .filter_map(|path| Self::read(path).ok())
-            .find(|last| last.phase == Phase::Recovered)
+    /// Returns the recoveries in a member's folder that have made their data and can be read, the oldest first.
+    pub fn list_recovered(folder: &Path) -> Vec<Self> {
+        let readable = Self::list_files(folder).into_iter().filter_map(|path| Self::read(&path).ok());
+        readable.filter(|recovery| recovery.phase == Phase::Recovered).collect()
     }
 
     fn read_all(folder: &Path) -> Result<Vec<Self>, Failure> {
@@ -198,7 +195,7 @@ impl RecoveryJournal {
     /// Returns the origin of the recovery that has made the member's present data, if one has.
     pub(crate) fn find_last_origin(&self, local: &LocalMember) -> Option<Origin> {
         let identity = local.node.read_identity().ok()??;
-        Recovery::find_last(&self.folder).filter(|last| last.new_identity == Some(identity))?.origin
+        Recovery::list_recovered(&self.folder).pop().filter(|last| last.new_identity == Some(identity))?.origin
     }
 
     pub(crate) fn work_folder(&self) -> PathBuf {

@@ -46,9 +46,9 @@ impl LocalMember {
     }
 }
 
-/// Reads what the member has, or returns `None` if it has no database at all. `last` is the last recovery on this node.
+/// Reads what the member has, or returns `None` if it has no database at all. `recoveries` are this node's, the oldest first.
 /// The log is read only with `reads_log`, as that may take a second.
-pub fn read_holdings(installation: &Installation, last: Option<&Recovery>, reads_log: bool) -> Option<Holdings> {
+pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads_log: bool) -> Option<Holdings> {
     let staging = Staging::of(installation);
     let path = staging.live_database();
     if matches!(path.try_exists(), Ok(false)) {
@@ -56,11 +56,19 @@ pub fn read_holdings(installation: &Installation, last: Option<&Recovery>, reads
     }
     let position = read_database(&path).map(|data| data.position).unwrap_or_default();
     let identity = staging.inspect_live().ok().as_ref().and_then(identify);
-    let last = last.filter(|last| identity.is_some() && last.new_identity == identity);
-    Some(Holdings {
-        ids: identity.map(|identity| identity.member_id).into_iter().chain(last.map(|last| last.member.id)).collect(),
-        position,
-        may_have_more: reads_log && position.index.is_some_and(|index| staging.may_have_writes_after(index)),
-        origin: last.and_then(|last| last.origin.clone()),
-    })
+    let mut holdings = Holdings { ids: Vec::from_iter(identity.map(|own| own.member_id)), position, ..Holdings::default() };
+    for recovery in recoveries.iter().rev() {
+        if recovery.new_identity.is_none_or(|made| Some(&made.member_id) != holdings.ids.last()) {
+            break;
+        }
+        holdings.ids.push(recovery.member.id);
+        holdings.origins.splice(..0, recovery.origin.clone());
+        if recovery.request.snapshot.is_some() {
+            break;
+        }
+    }
+    if reads_log {
+        holdings.last_write = staging.find_last_write();
+    }
+    Some(holdings)
 }

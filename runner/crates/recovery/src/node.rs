@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member};
-use runner_core::diagnosis::Position;
+use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
 use runner_launch::recovery::Programs;
 
@@ -50,6 +50,12 @@ pub(crate) trait Node: Send + Sync {
 
     /// Reads a snapshot. Returns `None` if it is the member's own database.
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem>;
+
+    /// Returns the recoveries that a snapshot's data has gone through. Reads the whole file.
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Vec<Origin>, Problem>;
+
+    /// Returns the index of the last write in the member's log.
+    fn find_last_write(&self) -> u64;
 
     async fn is_running(&self) -> bool;
 

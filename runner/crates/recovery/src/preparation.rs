@@ -128,7 +128,9 @@ impl Preparation<'_> {
         }
 
         host.begin_step("found", "starting etcd once on the copy, where no client can reach it");
-        self.run_etcd(path.is_none()).await?;
+        // A stopped member's database may lack its last entries. The forced etcd has all of its log but what it discards.
+        let discarded = self.run_etcd(path.is_none()).await?;
+        let committed = (path.is_none() && discarded == 0).then(|| node.find_last_write()).filter(|index| *index < u64::MAX);
         let mut staged = node.read_staged().await.map_err(Failure::launch)?;
         let revision = match path {
             Some(_) => staged.1.position.revision.and_then(|bumped| bumped.checked_sub(bump)),
@@ -155,12 +157,14 @@ impl Preparation<'_> {
             let mut members: Vec<_> = survey.source.members.iter().chain(listed).map(|member| member.id).collect();
             members.sort();
             members.dedup();
-            Origin { run: recovery.plan.run.clone(), members, revision, bumped_revision }
+            let index = survey.source.position.index.max(committed).unwrap_or_default();
+            Origin { run: recovery.plan.run.clone(), members, index, revision, bumped_revision }
         });
         Ok((identity, origin))
     }
 
-    async fn run_etcd(&self, is_forced: bool) -> Result<(), Failure> {
+    /// Returns how many entries etcd has discarded.
+    async fn run_etcd(&self, is_forced: bool) -> Result<u64, Failure> {
         let (log_file, spec) = (self.journal.log_file(), self.local.make_spec(None));
         let ran = tokio::time::timeout(
             self.timeout,
@@ -180,7 +184,7 @@ impl Preparation<'_> {
                  committed: clients may have been told that such writes had succeeded"
             ));
         }
-        Ok(())
+        Ok(discarded)
     }
 
     fn offer_own_database(&self, mut failure: Failure) -> Failure {

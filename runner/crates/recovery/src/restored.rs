@@ -2,7 +2,7 @@
 //! old member whose cluster was recovered on another node.
 
 use runner_core::cluster::{Member, MemberList};
-use runner_core::diagnosis::{Fact, Holdings, RecoveryClient};
+use runner_core::diagnosis::{Comparison, Fact, Holdings, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
@@ -65,26 +65,45 @@ pub async fn check_superseded(
         check_is_successor(cluster, endpoint, member).await?;
     }
 
-    let Some(holdings) = &member.holdings else { return Ok(None) };
+    compare(cluster, first, member).await.map(|comparison| judge(member, comparison, ignores_newer)).transpose()
+}
+
+/// Checks a cluster that no longer lists the member, and has the same id. A recovery without a bump keeps that id, and drops
+/// members without a removal.
+pub async fn check_not_dropped(
+    cluster: &dyn RecoveryClient,
+    endpoint: &str,
+    member: &FormerMember<'_>,
+    ignores_newer: bool,
+) -> Result<(), Failure> {
+    let comparison = compare(cluster, endpoint, member).await.filter(|comparison| comparison.is_successor);
+    comparison.map_or(Ok(()), |comparison| judge(member, comparison, ignores_newer).map(drop))
+}
+
+async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Option<Comparison> {
+    let holdings = member.holdings.as_ref()?;
     let mut own_url = None;
     for url in &member.plan.client_urls {
         if cluster.status(url).await.is_ok_and(|status| status.member_id == member.identity.member_id) {
             own_url = Some(url.as_str());
         }
     }
-    let comparison = holdings.compare(cluster, own_url, first).await;
+    Some(holdings.compare(cluster, own_url, endpoint).await)
+}
+
+fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool) -> Result<String, Failure> {
     let verb = match comparison.has_more {
         Fact::Yes if !ignores_newer => "has",
         Fact::Unknown if !ignores_newer => "may have",
-        _ => return Ok(Some(comparison.description)),
+        _ => return Ok(comparison.description),
     };
     let text = format!("{} {verb} writes that the other cluster lacks: {}", member.plan.name, comparison.description);
     Err(Failure::new(Outcome::CheckRefused, text)
+        .hint("if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted")
         .hint(
-            "to keep them, stop etcd for good on the other cluster's nodes, whose own writes are then lost; then run `runner start` \
-             on each old node, and `runner status` here",
-        )
-        .hint("to give them up, add --ignore-newer; this node's data is then moved aside, and not deleted"))
+            "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes and never start it \
+             again; then run `runner start` on each old node, and `runner status` here",
+        ))
 }
 
 async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Result<(), Failure> {

@@ -32,6 +32,8 @@ pub(crate) struct Survey {
     pub(crate) source: StoredData,
     /// Whether that data is a snapshot's, and not the member's own.
     pub(crate) is_from_file: bool,
+    /// The recoveries that the snapshot has gone through, if it is not from this node's present cluster.
+    pub(crate) source_origins: Vec<Origin>,
     /// The alarms that any member or this node's database knows of.
     pub(crate) alarms: Vec<Alarm>,
     /// Whether the launcher says that this node's member runs.
@@ -50,6 +52,8 @@ pub(crate) struct Survivor {
     pub(crate) shares_log: Fact,
     pub(crate) presence: Presence,
     pub(crate) position: Position,
+    /// The index of the last write in its log, or zero if that was not read.
+    pub(crate) last_write: u64,
     /// The revision from before a bump, if nothing was written since.
     pub(crate) revision_before_bump: Option<u64>,
 }
@@ -95,6 +99,16 @@ impl Survey {
         if own.position.index.is_none() {
             own.position = stored.position;
         }
+        let mut source_origins = Vec::new();
+        if let Some((data, file)) = snapshot.as_ref().zip(request.snapshot.as_ref()) {
+            if identity.is_some() {
+                own.last_write = local.node.find_last_write();
+            }
+            let mut alive = [&own].into_iter().chain(&others).filter(|survivor| survivor.position.index.is_some());
+            if alive.any(|survivor| data.members.iter().all(|member| member.id != survivor.member.id)) {
+                source_origins = local.node.read_origins(file).map_err(Failure::bad_input)?;
+            }
+        }
         own.revision_before_bump =
             origin.zip(own.position.revision).and_then(|(origin, revision)| origin.undo_bump(revision));
         // The database may not show an alarm that was raised a moment ago.
@@ -108,6 +122,7 @@ impl Survey {
             source: snapshot.unwrap_or(StoredData { position: own.position, alarms: alarms.clone(), ..stored }),
             own,
             others,
+            source_origins,
             alarms,
             is_running: local.node.is_running().await,
             own_database_hint: suggest_own_database(local),
@@ -126,6 +141,12 @@ impl Survey {
     pub(crate) fn is_foreign_snapshot(&self) -> bool {
         let is_ours = |its: &Member| self.list_all().any(|ours| ours.is_listed && ours.member.has_peer_urls(&its.peer_urls));
         self.is_from_file && !self.source.members.iter().any(is_ours)
+    }
+
+    /// Returns the recovery that has made the snapshot's cluster out of this member's.
+    pub(crate) fn find_origin(&self, survivor: &Survivor) -> Option<&Origin> {
+        let is_in_source = self.source.members.iter().any(|member| member.id == survivor.member.id);
+        self.source_origins.iter().rfind(|origin| !is_in_source && origin.members.contains(&survivor.member.id))
     }
 
     /// Returns by how much the highest revision that a client may have seen exceeds that of the new data.
@@ -231,6 +252,7 @@ impl Survivor {
             shares_log: Fact::Unknown,
             presence: Presence::Silent,
             position: Position::default(),
+            last_write: 0,
             revision_before_bump: None,
         }
     }

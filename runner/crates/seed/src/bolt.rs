@@ -231,6 +231,33 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
         Err(BoltError::TooMuch("levels"))
     }
 
+    /// Shows each value of a bucket of any size to `visit`, in the order of the keys.
+    pub(super) fn visit_values(&self, bucket: &Bucket, visit: &mut dyn FnMut(&[u8])) -> Result<()> {
+        let mut first = Some(match bucket {
+            Bucket::At(id) => self.page(*id)?,
+            Bucket::Inside(page) => page.clone(),
+        });
+        let mut waiting = Vec::new();
+        // A tree has no page twice.
+        for _ in 0..self.end {
+            let page = match (first.take(), waiting.pop()) {
+                (Some(page), _) => page,
+                (None, Some(id)) => self.page(id)?,
+                (None, None) => return Ok(()),
+            };
+            for index in 0..page.count {
+                match page.kind {
+                    BRANCH => waiting.push(page.branch(page.count - 1 - index)?.child),
+                    _ => visit(page.value(&page.leaf(index)?)?),
+                }
+            }
+            if waiting.len() as u64 > self.end {
+                break;
+            }
+        }
+        Err(BoltError::TooMuch("pages"))
+    }
+
     /// Also reads the pages of the bucket `key`, whose values are the clients'.
     pub(super) fn allow_large_pages(self) -> Self {
         Self { largest_page: LARGEST_PAGE_OF_KEYS, ..self }

@@ -1,9 +1,10 @@
-//! Reads what a recovery must know of a member's own database or of a snapshot: revision, alarms and users.
+//! Reads what a recovery must know of a member's own database or of a snapshot: revision, origins, alarms and users.
 //!
 //! Source: etcd's `server/storage/schema/{bucket,alarm,auth,auth_users}.go`. The buckets are the same from 3.4 to 3.7.
 
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
+use runner_core::diagnosis::Origin;
 
 use super::bolt::{Database, ReadAt};
 use super::contents::{ContentsError, entries};
@@ -15,6 +16,27 @@ struct AlarmMember {
     member: u64,
     #[prost(int32, tag = "2")]
     kind: i32,
+}
+
+/// A value of the bucket `key` (`mvccpb.KeyValue`).
+#[derive(Message)]
+struct KeyValue {
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "5")]
+    value: Vec<u8>,
+}
+
+/// Returns the recoveries that the data has gone through, the oldest first. Reads the whole file.
+pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<Origin>, ContentsError> {
+    let database = Database::open_preallocated(file)?.allow_large_pages();
+    let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
+    let mut origins = Vec::new();
+    database.visit_values(&keys, &mut |value| {
+        let pair = KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(Origin::KEY_PREFIX.as_bytes()));
+        origins.extend(pair.and_then(|pair| serde_json::from_slice::<Origin>(&pair.value).ok()));
+    })?;
+    Ok(origins)
 }
 
 /// Returns the revision of the keys.

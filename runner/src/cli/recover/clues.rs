@@ -19,7 +19,7 @@ pub(super) async fn collect(state: &MemberState, known: &KnownMember, defaults: 
         clues.mentioned.extend(run.state.members.into_iter().flat_map(|list| list.members));
         clues.endpoints.extend(run.state.begun.into_iter().flat_map(|(plan, _)| plan.endpoints));
     }
-    clues.mentioned.extend(Recovery::find_last(state.folder()).into_iter().flat_map(|last| last.former_members));
+    clues.mentioned.extend(Recovery::list_recovered(state.folder()).pop().into_iter().flat_map(|last| last.former_members));
 
     // Any other kubeconfig may be that of another cluster.
     let kubernetes = KubernetesArgs::only(Some(defaults.kubeconfig.clone()));

@@ -1,13 +1,17 @@
 //! A control plane that loses two of its three nodes for good.
 
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Write;
 
 use etcd_client::GetOptions;
-use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, runner_bin};
+use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
+use rustix::process::Signal;
 
 use crate::{NEWEST, begun};
 
 const MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
+const SNAPSHOT: &str = "/var/lib/snapshot.db";
 
 /// Returns the printed command that begins with `start`.
 fn find_printed<'a>(run: &'a Finished, start: &str) -> &'a str {
@@ -76,4 +80,50 @@ async fn two_of_three_nodes_are_lost_and_the_printed_steps_bring_back_three() {
         let lost: Vec<_> = keys.difference(&read_keys(&plane.nodes[number]).await).cloned().collect();
         assert_eq!(lost, Vec::<Vec<u8>>::new());
     }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_node_with_a_damaged_database_restores_no_snapshot_beside_the_others() {
+    let plane = begun(NEWEST, 3).await;
+    plane.kubeadm_join(1).await;
+    plane.kubeadm_join(2).await;
+    let damaged = &plane.nodes[2];
+    damaged.runner(&["snapshot", SNAPSHOT]).await.expect_code(0);
+    damaged.break_kubelet().await;
+    damaged.signal("etcd", Signal::KILL);
+    eventually("etcd to end", SOON, async || damaged.processes("etcd").is_empty().then_some(()).ok_or("it runs")).await;
+    let database = damaged.path("/var/lib/etcd/member/snap/db");
+    File::options().write(true).open(database).unwrap().write_all(&[0; 16 * 1024]).unwrap();
+    damaged.mend_kubelet();
+    let manifest = damaged.read(MANIFEST);
+
+    let (etcd, etcdutl) = (newest().path.display().to_string(), find_etcdutl().display().to_string());
+    for source in [&[][..], &["--snapshot", SNAPSHOT, "--etcd", &etcd, "--etcdutl", &etcdutl]] {
+        let refused = damaged.runner(&[&["recover", "--yes"], source].concat()).await.expect_code(10);
+        assert!(refused.stderr.contains("has a quorum") && refused.stderr.contains("replace"), "{}", refused.stderr);
+    }
+    assert_eq!(damaged.read(MANIFEST), manifest);
+    assert_eq!(plane.members(0).await.len(), 3);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_only_node_goes_back_to_a_snapshot_as_runner_says() {
+    let plane = begun(NEWEST, 1).await;
+    let node = &plane.nodes[0];
+    node.kubectl(&["create", "configmap", "kept"]).await;
+    node.runner(&["snapshot", SNAPSHOT]).await.expect_code(0);
+    node.kubectl(&["create", "configmap", "mistake"]).await;
+
+    let refused = node.runner(&["recover", "--yes", "--snapshot", SNAPSHOT]).await.expect_code(10);
+    assert!(refused.stderr.contains("add --ignore-newer") && refused.stderr.contains("--etcdutl"), "{}", refused.stderr);
+    // The tests' image has no etcdutl.
+    let etcdutl = format!("--etcdutl={}", find_etcdutl().display());
+    let recovered =
+        node.runner(&["recover", "--yes", "--snapshot", SNAPSHOT, "--ignore-newer", &etcdutl]).await.expect_code(0);
+    node.run("sh", &["-c", find_printed(&recovered, "pkill ")]).await;
+
+    let listed = paste(node, "kubectl create configmap later && kubectl get configmaps").await;
+    assert!(listed.contains("kept") && !listed.contains("mistake"), "{listed}");
 }

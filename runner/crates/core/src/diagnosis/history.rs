@@ -27,6 +27,8 @@ pub struct Origin {
     pub run: String,
     /// The members of the cluster that the data came from.
     pub members: Vec<MemberId>,
+    /// The last entry of their log that the data has.
+    pub index: u64,
     /// The data's revision before the bump.
     pub revision: u64,
     /// The revision with which the new cluster began.
@@ -36,14 +38,14 @@ pub struct Origin {
 /// What this node's member has.
 #[derive(Clone, Debug, Default)]
 pub struct Holdings {
-    /// The member's id, and the one that it had before a recovery on this node.
+    /// The member's id, and those that it had before recoveries on this node.
     pub ids: Vec<MemberId>,
     /// How far its database reaches.
     pub position: Position,
-    /// Whether its log has committed writes that its database does not show yet, as after a kill.
-    pub may_have_more: bool,
-    /// The origin of the last recovery on this node.
-    pub origin: Option<Origin>,
+    /// The index of the last write in its log, which its database may not show yet. Zero if the log was not read.
+    pub last_write: u64,
+    /// The origins of the recoveries on this node that the data has come through, the oldest first.
+    pub origins: Vec<Origin>,
 }
 
 /// What a working cluster has of a former member's data.
@@ -51,6 +53,8 @@ pub struct Holdings {
 pub struct Comparison {
     /// Whether the member has writes that the cluster lacks.
     pub has_more: Fact,
+    /// Whether the cluster is known to be recovered from the member's.
+    pub is_successor: bool,
     /// Both sides in words.
     pub description: String,
 }
@@ -67,6 +71,9 @@ impl fmt::Display for Position {
 }
 
 impl Origin {
+    /// Each recovery leaves one key here, named after its run.
+    pub const KEY_PREFIX: &str = "/runner.dev/recoveries/";
+
     /// Returns the revision before the bump if a cluster at `revision` has had no write since, but that of its origin.
     pub fn undo_bump(&self, revision: u64) -> Option<u64> {
         (self.bumped_revision..=self.bumped_revision.saturating_add(1)).contains(&revision).then_some(self.revision)
@@ -80,18 +87,22 @@ impl Holdings {
         if let Some(url) = own_url
             && let Some(revision) = cluster.read_revision(url).await
         {
-            (own.position.revision, own.may_have_more) = (Some(revision), false);
+            own.position.revision = Some(revision);
             own_keys = cluster.count_keys(url).await;
         }
         let revision = cluster.read_revision(endpoint).await;
         let origins = cluster.read_origins(endpoint).await.unwrap_or_default();
+        let list = cluster.member_list(endpoint).await.unwrap_or_default();
+        let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
 
         let describe = |revision: Option<u64>, keys: Option<u64>| {
             let keys = keys.map(|keys| format!(" with {keys} keys")).unwrap_or_default();
             format!("{}{keys}", Position { index: None, revision })
         };
-        let more = if own.may_have_more { ", and its log may have more" } else { "" };
-        let origin = match own.find_origin(&origins) {
+        let found = own.find_origin(&origins);
+        let has_later_entry = own.origins.is_empty() && found.is_some_and(|origin| own.last_write > origin.index);
+        let more = if has_later_entry { ", and its log has writes from after the recovered data" } else { "" };
+        let origin = match found {
             Some(origin) => format!("was recovered from revision {}", origin.revision),
             None => "has no record of a recovery from this data".to_owned(),
         };
@@ -100,28 +111,39 @@ impl Holdings {
             describe(own.position.revision, own_keys),
             describe(revision, cluster.count_keys(endpoint).await)
         );
-        Comparison { has_more: own.has_more_than(revision, &origins), description }
+        Comparison { has_more: own.has_more_than(revision, &members, &origins), is_successor: found.is_some(), description }
     }
 
     fn find_origin<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
-        // The present id comes first: the cluster may descend from this node's own recovery.
-        self.ids.iter().find_map(|id| origins.iter().rfind(|origin| origin.members.contains(id)))
+        // A cluster that descends from this node's own recovery has gone on from there.
+        let first = origins.iter().rposition(|origin| self.origins.contains(origin)).map_or(0, |own| own + 1);
+        self.ids.iter().find_map(|id| origins[first..].iter().rfind(|origin| origin.members.contains(id)))
     }
 
-    /// Whether this data has writes that a cluster with this revision and these origins lacks.
-    fn has_more_than(&self, other_revision: Option<u64>, origins: &[Origin]) -> Fact {
+    /// Whether this data has writes that a cluster with this revision, these members and these origins lacks.
+    fn has_more_than(&self, other_revision: Option<u64>, members: &[MemberId], origins: &[Origin]) -> Fact {
         let Some(mut revision) = self.position.revision else { return Fact::Unknown };
-        if let Some(own) = self.origin.as_ref().filter(|own| !origins.contains(own)) {
+        let mut undone = None;
+        for own in self.origins.iter().rev().take_while(|own| !origins.contains(own)) {
             let Some(before_bump) = own.undo_bump(revision) else { return Fact::Yes };
-            revision = before_bump;
+            (revision, undone) = (before_bump, Some(own));
         }
-        // etcd begins at revision 1.
-        let kept = self.find_origin(origins).map(|origin| origin.revision).or((revision <= 1).then_some(1));
-        match kept {
-            Some(kept) if revision > kept => Fact::Yes,
-            Some(_) if !self.may_have_more => Fact::No,
-            None if other_revision.is_some_and(|other| revision > other) => Fact::Yes,
-            _ => Fact::Unknown,
+        // A cluster that was founded again has one id of the old one at most.
+        let is_old_cluster = |own: &Origin| members.iter().filter(|id| own.members.contains(id)).count() > 1;
+        let stored_index = self.position.index.unwrap_or_default();
+        let (kept_revision, kept_index) = match (self.find_origin(origins), other_revision) {
+            (Some(origin), _) if undone.is_none() => (origin.revision, origin.index),
+            // This node's own recovery has begun another log.
+            (Some(origin), _) => (origin.revision, stored_index),
+            (None, Some(other)) if revision > other || undone.is_some_and(is_old_cluster) => (other, stored_index),
+            // etcd begins at revision 1.
+            (None, _) if revision <= 1 => (1, 0),
+            (None, _) => return Fact::Unknown,
+        };
+        match (revision > kept_revision, self.last_write > kept_index) {
+            (true, _) => Fact::Yes,
+            (false, true) => Fact::Unknown,
+            (false, false) => Fact::No,
         }
     }
 }
@@ -134,7 +156,7 @@ mod tests {
 
     fn make_origin(run: &str, members: &[u64], revision: u64) -> Origin {
         let members = members.iter().copied().map(MemberId).collect();
-        Origin { run: run.to_owned(), members, revision, bumped_revision: revision + BUMP }
+        Origin { run: run.to_owned(), members, index: 50, revision, bumped_revision: revision + BUMP }
     }
 
     fn hold(revision: u64) -> Holdings {
@@ -142,29 +164,50 @@ mod tests {
         Holdings { ids: vec![MemberId(1)], position, ..Holdings::default() }
     }
 
+    fn compare(holdings: &Holdings, origins: &[Origin]) -> Fact {
+        holdings.has_more_than(Some(6000), &[], origins)
+    }
+
     #[test]
     fn a_bump_hides_no_write_that_was_left_behind() {
         let origins = [make_origin("first", &[1, 2], 11), make_origin("second", &[7], 5000)];
         for (revision, expected) in [(10, Fact::No), (11, Fact::No), (12, Fact::Yes)] {
-            assert_eq!(hold(revision).has_more_than(Some(6000), &origins), expected, "{revision}");
+            assert_eq!(compare(&hold(revision), &origins), expected, "{revision}");
         }
-        assert_eq!(Holdings { may_have_more: true, ..hold(11) }.has_more_than(Some(6000), &origins), Fact::Unknown);
-        assert_eq!(Holdings::default().has_more_than(Some(6000), &origins), Fact::Unknown);
+        assert_eq!(compare(&Holdings::default(), &origins), Fact::Unknown);
+    }
+
+    #[test]
+    fn a_write_in_the_log_counts_only_after_the_recovered_data() {
+        let origins = [make_origin("first", &[1, 2], 11)];
+        assert_eq!(compare(&Holdings { last_write: 50, ..hold(8) }, &origins), Fact::No);
+        assert_eq!(compare(&Holdings { last_write: 51, ..hold(11) }, &origins), Fact::Unknown);
     }
 
     #[test]
     fn a_cluster_without_an_origin_proves_nothing_by_a_higher_revision() {
-        assert_eq!(hold(31).has_more_than(Some(1), &[]), Fact::Yes);
-        assert_eq!(hold(31).has_more_than(Some(99), &[]), Fact::Unknown);
-        assert_eq!(hold(31).has_more_than(None, &[]), Fact::Unknown);
-        assert_eq!(hold(1).has_more_than(None, &[]), Fact::No);
+        assert_eq!(hold(31).has_more_than(Some(1), &[], &[]), Fact::Yes);
+        assert_eq!(hold(31).has_more_than(Some(99), &[], &[]), Fact::Unknown);
+        assert_eq!(hold(31).has_more_than(None, &[], &[]), Fact::Unknown);
+        assert_eq!(hold(1).has_more_than(None, &[], &[]), Fact::No);
     }
 
     #[test]
-    fn of_two_recovered_nodes_one_has_more_only_if_it_took_writes() {
-        let recovered = |revision| Holdings { origin: Some(make_origin("own", &[1, 2], 11)), ..hold(revision) };
-        let origins = [make_origin("other", &[1, 2], 11)];
-        assert_eq!(recovered(BUMP + 12).has_more_than(Some(6000), &origins), Fact::No);
-        assert_eq!(recovered(BUMP + 13).has_more_than(Some(6000), &origins), Fact::Yes);
+    fn a_recovered_node_has_more_only_if_it_took_writes_after_any_of_its_recoveries() {
+        let own = make_origin("own", &[1, 2, 3], 11);
+        let recovered = |revision| Holdings { origins: vec![own.clone()], ..hold(revision) };
+        let origins = [make_origin("other", &[1, 2, 3], 2000)];
+        assert_eq!(compare(&recovered(BUMP + 12), &origins), Fact::No);
+        assert_eq!(compare(&recovered(BUMP + 13), &origins), Fact::Yes);
+        assert_eq!(recovered(BUMP + 12).has_more_than(Some(20), &[MemberId(2), MemberId(3)], &[]), Fact::No);
+
+        let twice = Holdings { origins: vec![own.clone(), make_origin("again", &[1], BUMP + 15)], ..hold(2 * BUMP + 16) };
+        assert_eq!(compare(&twice, &origins), Fact::Yes);
+    }
+
+    #[test]
+    fn a_recovered_member_that_was_replaced_later_has_left_nothing_behind() {
+        let origins = [make_origin("own", &[1, 2], 11)];
+        assert_eq!(compare(&Holdings { origins: origins.to_vec(), ..hold(BUMP + 90) }, &origins), Fact::Unknown);
     }
 }

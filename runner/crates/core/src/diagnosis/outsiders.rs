@@ -3,8 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use futures::future::join;
+
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, RecoveryClient, list_names};
+use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
 use crate::terms::Severity;
@@ -44,7 +46,7 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
     let mut told: BTreeSet<_> = others.iter().flat_map(|other| &other.members).map(|member| member.id).collect();
     for witness in strangers {
         if !witness.is_related_to(&reference.list) {
-            if known.endpoints.contains(&witness.url) {
+            if known.endpoints.contains(&witness.url) && !others.contains(&&witness.list) {
                 let fault = format!("it belongs to another cluster ({:x})", witness.list.cluster_id);
                 found.causes.push(explain_endpoint(&witness.url, &fault));
             }
@@ -80,8 +82,8 @@ async fn find_writes_left_behind(
     let names = list_names(&reference.list.members);
     let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
     let cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own).then(format!(
-        "to keep them, stop etcd for good on the node of {names}, whose own writes are then lost; then run `runner start` on \
-         each old node, and `runner status` here"
+        "to keep them, stop etcd on the node of {names} and never start it again, which gives up its own writes; then run \
+         `runner start` on each old node, and `runner status` here"
     ));
     (comparison.has_more == Fact::Yes).then_some(cause)
 }
@@ -107,15 +109,18 @@ async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Referenc
 
 /// Returns the lists of the other clusters that have a common origin with this one.
 async fn find_second_clusters<'a>(
-    cluster: &dyn Cluster,
+    cluster: &dyn RecoveryClient,
     known: &'a Known,
     survey: &'a Survey,
     view: &View,
     reference: &Reference,
 ) -> Vec<&'a MemberList> {
     let mut lists = Vec::new();
-    for witness in survey.witnesses.iter().filter(|witness| witness.is_related_to(&reference.list)) {
+    for witness in &survey.witnesses {
         let is_second = match &witness.status {
+            _ if !witness.is_related_to(&reference.list) => {
+                witness.has_quorum && have_common_origin(cluster, &witness.url, &reference.endpoint).await
+            }
             Some(status) if witness.has_quorum => {
                 status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
             }
@@ -129,7 +134,7 @@ async fn find_second_clusters<'a>(
     if let (Some(own), Some(stored)) = (known.own, &known.list)
         && lists.is_empty()
         && stored.members.len() == 1
-        && has_left_the_others(view, own, stored)
+        && (has_left_the_others(view, own, stored) || is_recovered_apart(known, view, stored))
     {
         lists.push(stored);
     }
@@ -137,6 +142,19 @@ async fn find_second_clusters<'a>(
     let mut seen = BTreeSet::new();
     lists.retain(|list| seen.insert((list.cluster_id, list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>())));
     lists
+}
+
+/// Whether two clusters were recovered from one. Each recovery gives new ids, so nothing else shows that.
+async fn have_common_origin(cluster: &dyn RecoveryClient, one: &str, other: &str) -> bool {
+    let (one, other) = join(cluster.read_origins(one), cluster.read_origins(other)).await;
+    let list_ids = |origins: Vec<Origin>| origins.into_iter().flat_map(|origin| origin.members).collect::<BTreeSet<_>>();
+    !list_ids(one.unwrap_or_default()).is_disjoint(&list_ids(other.unwrap_or_default()))
+}
+
+/// Whether this node was recovered with new ids, and the cluster still lists the member that it had before.
+fn is_recovered_apart(known: &Known, view: &View, stored: &MemberList) -> bool {
+    let mut ids = known.holdings.iter().flat_map(|holdings| &holdings.ids);
+    stored.cluster_id != view.cluster_id && ids.any(|id| view.get(*id).is_some())
 }
 
 /// Whether this voter does not follow the cluster, and its own list has none of the cluster's other members.

@@ -70,10 +70,10 @@ impl Staging {
         data_dir::inspect(&self.live)
     }
 
-    /// Whether the member's log may have committed writes after this entry.
-    pub fn may_have_writes_after(&self, index: u64) -> bool {
+    /// Returns the index of the last write in the member's log. A log that cannot be read may have any.
+    pub fn find_last_write(&self) -> u64 {
         let folder = self.live.wal.clone().unwrap_or_else(|| self.live.data.join(wal_dir::USUAL));
-        wal::has_write_after(&folder, index).unwrap_or(true)
+        wal::find_last_write(&folder).unwrap_or(u64::MAX)
     }
 
     /// Fails if a disk is mounted in the member's data. It would move with the old data, and hide the new after a reboot.

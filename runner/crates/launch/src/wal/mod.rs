@@ -13,7 +13,7 @@ mod writes;
 
 pub use read::{WalError, read_header};
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
-pub(crate) use writes::has_write_after;
+pub(crate) use writes::find_last_write;
 
 /// The length of the word before each record, in bytes.
 const WORD: usize = 8;

@@ -1,12 +1,13 @@
-//! Finds committed writes that a database does not show yet. etcd commits its database only every 100 ms.
+//! Finds the last write in a log. A database lags 100 ms behind its log, and so does the commit index that the log stores.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use prost::Message;
+use prost::encoding::{DecodeContext, decode_key, skip_field};
 
-use super::messages::{HardState, Record};
+use super::messages::Record;
 use super::{WORD, kind};
 
 /// The largest record that is read. etcd advises against requests above 10 MiB.
@@ -24,52 +25,45 @@ struct Entry {
     data: Vec<u8>,
 }
 
-/// The requests that can change keys (`etcdserverpb.InternalRaftRequest`). Those that a lease's end deletes are left out:
-/// they would expire in any cluster.
-#[derive(Message)]
-struct Request {
-    #[prost(bytes = "vec", optional, tag = "4")]
-    put: Option<Vec<u8>>,
-    #[prost(bytes = "vec", optional, tag = "5")]
-    delete_range: Option<Vec<u8>>,
-    #[prost(bytes = "vec", optional, tag = "6")]
-    transaction: Option<Vec<u8>>,
-}
+/// The requests that change keys, users or roles (`etcdserverpb.InternalRaftRequest`). Leases are left out, as they would
+/// expire in any cluster.
+const WRITE_FIELDS: [u32; 14] = [4, 5, 6, 1000, 1011, 1100, 1101, 1103, 1104, 1105, 1200, 1201, 1203, 1204];
 
 impl Entry {
     fn is_write(&self) -> bool {
-        let request = Request::decode(self.data.as_slice()).ok().filter(|_| self.kind == 0);
-        request.is_some_and(|request| request.put.or(request.delete_range).or(request.transaction).is_some())
+        let mut rest = self.data.as_slice();
+        while let Ok((field, wire_type)) = decode_key(&mut rest) {
+            if self.kind == 0 && WRITE_FIELDS.contains(&field) {
+                return true;
+            }
+            if skip_field(wire_type, field, &mut rest, DecodeContext::default()).is_err() {
+                break;
+            }
+        }
+        false
     }
 }
 
-/// Whether the log in this folder has a committed write after the entry `index`.
-pub(crate) fn has_write_after(folder: &Path, index: u64) -> io::Result<bool> {
-    let mut segments = Vec::new();
-    for entry in folder.read_dir()? {
-        let path = entry?.path();
-        let name = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".wal")?.split_once('-'));
-        segments.extend(name.and_then(|(_, first)| u64::from_str_radix(first, 16).ok()).map(|first| (path.clone(), first)));
-    }
+/// Returns the index of the last write in this folder's log, committed or not, or zero if it has none.
+pub(crate) fn find_last_write(folder: &Path) -> io::Result<u64> {
+    let mut segments = folder.read_dir()?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    segments.retain(|path| path.extension().is_some_and(|extension| extension == "wal"));
     segments.sort();
-    let start = segments.iter().rposition(|(_, first)| *first <= index).unwrap_or(0);
-
-    let (mut first_write, mut committed) = (None, 0);
-    for (path, _) in &segments[start..] {
-        let mut reader = BufReader::new(File::open(path)?);
+    for path in segments.iter().rev() {
+        let (mut reader, mut writes) = (BufReader::new(File::open(path)?), Vec::new());
         while let Some(record) = read_record(&mut reader)? {
-            let data = record.data.unwrap_or_default();
-            if record.kind == kind::STATE {
-                committed = HardState::decode(data.as_slice())?.commit;
-            } else if record.kind == kind::ENTRY {
-                let entry = Entry::decode(data.as_slice())?;
+            if record.kind == kind::ENTRY {
+                let entry = Entry::decode(record.data.unwrap_or_default().as_slice())?;
                 // A new leader's entry takes the place of all from its index on.
-                first_write.take_if(|first| *first >= entry.index);
-                first_write = first_write.or((entry.index > index && entry.is_write()).then_some(entry.index));
+                writes.truncate(writes.partition_point(|index| *index < entry.index));
+                writes.extend(entry.is_write().then_some(entry.index));
             }
         }
+        if let Some(last) = writes.pop() {
+            return Ok(last);
+        }
     }
-    Ok(first_write.is_some_and(|first| first <= committed))
+    Ok(0)
 }
 
 /// Returns `None` at the segment's end, and at a record that a kill has torn.

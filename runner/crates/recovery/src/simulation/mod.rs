@@ -47,7 +47,7 @@ fn list_cases() -> Vec<Case> {
                         own,
                         others: others.clone(),
                         standby,
-                        has_etcdutl: number % 5 != 0,
+                        has_etcdutl: !number.is_multiple_of(5),
                         is_own_id_lowest: number % 7 < 3,
                     };
                     let rival_delay = has_rival.then_some(Duration::from_millis(number % 11 * (number % 11) * 60));
@@ -97,7 +97,7 @@ fn operators_who_follow_runner_end_with_one_cluster_and_all_writes() {
     let objections: Vec<_> = ends.iter().filter_map(|end| end.as_ref().err()).collect();
     assert!(objections.is_empty(), "{} of {} cases, such as:\n{}", objections.len(), ends.len(), objections[0]);
     let recovered = ends.iter().filter(|end| **end == Ok(1)).count();
-    assert!(recovered > ends.len() / 10 && ends.iter().any(|end| *end == Ok(0)), "{recovered} of {}", ends.len());
+    assert!(recovered > ends.len() / 10 && ends.contains(&Ok(0)), "{recovered} of {}", ends.len());
 }
 
 #[test]

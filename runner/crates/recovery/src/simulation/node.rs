@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Member;
+use runner_core::diagnosis::Origin;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
 use runner_launch::recovery::Programs;
 use tokio::sync::Notify;
@@ -86,6 +87,14 @@ impl Node for SimulatedNode {
             data.members.clear();
         }
         Ok(data)
+    }
+
+    fn read_origins(&self, _: &Snapshot) -> Result<Vec<Origin>, Problem> {
+        Ok(self.world.lock().snapshot.iter().flat_map(|data| data.origins.clone()).collect())
+    }
+
+    fn find_last_write(&self) -> u64 {
+        0
     }
 
     async fn is_running(&self) -> bool {

@@ -163,3 +163,19 @@ async fn an_etcdctl_beside_etcd_restores_if_there_is_no_etcdutl() {
     recover(&node, &["--yes", "--ignore-newer", "--snapshot", &snapshot]).await.expect_code(0);
     assert!(read_all(&node).await.1 > 1_000_000_000);
 }
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn entries_that_etcd_discards_are_reported() {
+    let mut stage = Stage::set(1, &newest(), Tls::Off).await;
+    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    let mut client = stage.node.client().await;
+    let id = client.status().await.unwrap().header().unwrap().member_id();
+    stage.cluster.client().await.move_leader(id).await.unwrap();
+    client.put("committed", "x", None).await.unwrap();
+    stage.cluster.kill(0);
+    // The leader logs this write before it notices that it has lost its quorum.
+    client.put("not-committed", "x", None).await.unwrap_err();
+
+    assert_refused(recover(&stage.node, &["--yes"]).await, 0, "etcd has discarded the last 1 entries");
+}

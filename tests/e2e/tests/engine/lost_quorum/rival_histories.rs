@@ -1,0 +1,60 @@
+//! Two nodes have gone on from the same data, and neither history is dropped without a word.
+
+use runner_harness::running::end;
+use runner_harness::{Node, SOON, Scratch, eventually, find_etcdutl};
+use rustix::process::Signal;
+
+use super::survivors::{found, kill, restore, save_snapshot, write_keys};
+use super::{assert_refused, recover, run};
+
+/// Returns a recovered node, and an old one that has acknowledged a write which the first lacks.
+async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
+    let [a, b, c] = found(scratch, ["a", "b", "c"]).await;
+    end(&a.data_dir, Signal::TERM).await.unwrap();
+    write_keys(&b, "acknowledged", 1).await;
+    kill(&b).await;
+    kill(&c).await;
+    recover(&a, &["--yes", flag]).await.expect_code(0);
+    [a, b]
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_plain_leave_keeps_a_write_that_only_the_log_has() {
+    let scratch = Scratch::new();
+    let [_a, b] = recover_behind(&scratch, "--bump-revision=0").await;
+    assert_refused(run(b.command("leave"), &[]).await, 10, "writes that the other cluster lacks");
+    run(b.command("leave"), &["--ignore-newer"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_bumped_snapshot_hides_no_write_and_two_recovered_clusters_are_seen() {
+    let scratch = Scratch::new();
+    let [a, b] = recover_behind(&scratch, &format!("--etcdutl={}", find_etcdutl().display())).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    kill(&a).await;
+
+    assert_refused(restore(&b, &snapshot, &[]).await, 10, "b has writes that the snapshot lacks");
+    restore(&b, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_code(0);
+    for node in [&a, &b] {
+        eventually("the second cluster", SOON, async || {
+            let shown = run(node.command("status"), &["--output=json"]).await.stdout;
+            if shown.contains("second-cluster") { Ok(()) } else { Err(shown) }
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn another_clusters_snapshot_with_a_higher_revision_needs_a_flag() {
+    let scratch = Scratch::new();
+    let ([own], [other]) = (found(&scratch, ["own"]).await, found(&scratch, ["other"]).await);
+    write_keys(&own, "own", 1).await;
+    write_keys(&other, "other", 10).await;
+    let snapshot = save_snapshot(&scratch, &other, "snapshot.db").await;
+    kill(&other).await;
+    assert_refused(restore(&own, &snapshot, &[]).await, 10, "which may be another cluster's");
+}
