@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: "The watcher {{ $labels.instance }} cannot read {{ $labels.etcd_cluster }}"
           description: "It promotes and replaces nobody there. Its log has the error."
+      - alert: RunnerWatcherBlockedByPolicy
+        expr: runner_watcher_blocked_by_policy == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The watcher {{ $labels.instance }} changes nothing in {{ $labels.etcd_cluster }} because of its policy"
+          description: "Its policy cannot be used, or the cluster requires another one. Its log says which."
       - alert: RunnerCertificateExpiring
         expr: runner_client_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

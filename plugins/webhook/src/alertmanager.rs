@@ -12,7 +12,7 @@ use crate::story::Story;
 pub(crate) const PATH: &str = "/api/v2/alerts";
 
 /// How far this node's clock may be ahead of Alertmanager's. A resolution that lies in its future does not shorten an
-/// alert, and one that lies before the alert's start is ignored, so both times are set back by this much.
+/// alert, so it is set back by this much.
 const CLOCK_MARGIN_MS: u64 = 60_000;
 
 /// The last time that RFC 3339 can write: the end of the year 9999.
@@ -25,7 +25,7 @@ pub(crate) fn build_alerts(settings: &Webhook, story: &Story) -> Option<Value> {
     let description = story.list_lines().join("\n");
     let now_ms = clock::now_ms();
     let set_back_ms = now_ms.saturating_sub(CLOCK_MARGIN_MS);
-    let build = |alert: Alert, ends_ms: u64| {
+    let build = |alert: Alert, starts_ms: u64, ends_ms: u64| {
         let mut labels = json!({ "alertname": alert.name(), "severity": alert.severity() });
         for (name, value) in [("cluster", story.name_cluster(settings.cluster.as_deref())), ("member", story.member())] {
             if let Some(value) = value {
@@ -35,14 +35,16 @@ pub(crate) fn build_alerts(settings: &Webhook, story: &Story) -> Option<Value> {
         json!({
             "labels": labels,
             "annotations": { "summary": Effect::summarize(alert, story, &headline), "description": description },
-            "startsAt": format_time(set_back_ms),
+            "startsAt": format_time(starts_ms),
             "endsAt": format_time(ends_ms),
         })
     };
 
     let Effect { raised, resolved } = Effect::of(story, news);
-    let raised = raised.into_iter().map(|alert| build(alert, now_ms.saturating_add(alert.lifetime_ms(news))));
-    Some(raised.chain(resolved.into_iter().map(|alert| build(alert, set_back_ms))).collect())
+    let raised = raised.into_iter().map(|alert| build(alert, now_ms, now_ms.saturating_add(alert.lifetime_ms(news))));
+    // Alertmanager would report any other as resolved, too.
+    let resolved = resolved.into_iter().filter(|alert| alert.may_be_firing(story));
+    Some(raised.chain(resolved.map(|alert| build(alert, set_back_ms, set_back_ms))).collect())
 }
 
 fn format_time(ms: u64) -> String {

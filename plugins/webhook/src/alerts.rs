@@ -51,10 +51,26 @@ impl Alert {
         !matches!(self, Self::Started | Self::Waiting)
     }
 
+    /// Whether an earlier call may have raised it for this run's member.
+    pub(crate) fn may_be_firing(self, story: &Story) -> bool {
+        let operation = story.start.as_ref().map_or("", |start| start.operation.as_str());
+        let has_event = |wanted: &str| story.events.iter().any(|(kind, _)| kind == wanted);
+        let is_continued = matches!(operation, "resume" | "rollback");
+        match self {
+            // A node cannot begin another join while its earlier one is stuck.
+            Self::Stuck => !matches!(operation, "join" | "check"),
+            Self::Started => is_continued || has_event("change-started"),
+            Self::Waiting => is_continued || has_event("approval-awaited"),
+            Self::VoterLost | Self::Failed | Self::Overridden => true,
+        }
+    }
+
     /// Returns how long it lasts if no news resolves it, as when the operator mends the cluster with other tools.
     pub(crate) fn lifetime_ms(self, news: &News) -> u64 {
         match (self, news) {
-            (Self::VoterLost | Self::Stuck, _) => 30 * 24 * HOUR_MS,
+            // The watcher repeats it twice a minute.
+            (Self::VoterLost, _) => HOUR_MS / 6,
+            (Self::Stuck, _) => 30 * 24 * HOUR_MS,
             (Self::Failed | Self::Overridden, _) => 24 * HOUR_MS,
             (Self::Waiting, News::Waiting { left_ms, .. }) => *left_ms,
             (Self::Started | Self::Waiting, _) => HOUR_MS,

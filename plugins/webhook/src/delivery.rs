@@ -1,11 +1,12 @@
-//! Posts one request, and tries again only if it has not been taken.
+//! Posts one request, and tries again. A message for people is sent again only if it has not been taken. An alert is sent again after any
+//! failure, because its receiver recognises it.
 
 use std::time::UNIX_EPOCH;
 
 use runner_plugin::prelude::*;
 use runner_plugin::{clock, http};
 
-use crate::Webhook;
+use crate::{Format, Webhook};
 
 /// The pause before the second attempt, unless the receiver names one.
 const FIRST_PAUSE_MS: u64 = 200;
@@ -21,6 +22,9 @@ impl Webhook {
 
     /// Posts the request. `secret_url` is what no message may repeat.
     pub(crate) fn deliver(&self, request: &http::Request, secret_url: &str) -> Result<()> {
+        if matches!(self.format, Format::Pagerduty | Format::Alertmanager) {
+            return self.deliver_alert(request, secret_url);
+        }
         // The clock stands still during a call, so only the pauses can be deducted. The call's limit bounds the rest.
         let mut left_ms = self.total_ms();
         let mut pause_ms = 0;
@@ -57,6 +61,46 @@ impl Webhook {
             log::info(format!("attempt {attempt} failed: {why}"));
             attempt += 1;
         }
+    }
+
+    /// Gives each attempt and each pause between two of them an equal share of the time.
+    fn deliver_alert(&self, request: &http::Request, secret_url: &str) -> Result<()> {
+        let share_ms = self.total_ms() / u64::from(2 * self.attempts - 1);
+        let mut left_ms = self.total_ms();
+        let mut pause_ms = 0;
+        let mut why = String::new();
+        for attempt in 1..=self.attempts {
+            // The last attempt gets what the earlier ones have left.
+            let limit_ms = if attempt == self.attempts { left_ms } else { left_ms.min(pause_ms + share_ms) };
+            let mut request = request.clone().timeout_ms(u32::try_from(limit_ms).unwrap_or(u32::MAX));
+            if pause_ms > 0 {
+                request = request.header("runner-delay-ms", pause_ms.to_string());
+            }
+            let (mut used_ms, mut asked_ms) = (pause_ms, None);
+            let may_repeat = match request.send() {
+                Ok(response) if response.is_success() => return Ok(()),
+                Ok(response) => {
+                    (why, asked_ms) = (format!("it answered {}", response.status), read_retry_after_ms(&response));
+                    matches!(response.status, 408 | 429 | 500..)
+                }
+                Err(failure) => {
+                    why = discreet(&failure, secret_url);
+                    used_ms = if failure.kind == FailureKind::Timeout { limit_ms } else { pause_ms };
+                    failure.kind != FailureKind::Denied
+                }
+            };
+            left_ms -= used_ms;
+            if !may_repeat || attempt == self.attempts {
+                let tried = if attempt == 1 { String::new() } else { format!(" in {attempt} attempts") };
+                return Err(Error::new(format!("the webhook took no alert{tried}: {why}")));
+            }
+            pause_ms = asked_ms.unwrap_or(share_ms);
+            if pause_ms + share_ms > left_ms {
+                break;
+            }
+            log::info(format!("attempt {attempt} failed: {why}"));
+        }
+        Err(Error::new(format!("the webhook took no alert: {why} and asks to wait longer than timeoutMs allows")))
     }
 }
 

@@ -55,17 +55,24 @@ fn in_force(distribution: &Distribution, named: Option<PathBuf>, machine: &Path)
 /// Fails if a banned flag was given. Fails also if the profile bans a flag that does not exist, as such a ban would
 /// have no effect.
 pub(super) fn refuse_banned(profile: &ProfileFile, command: &Command, matches: &ArgMatches) -> Result<(), Failure> {
-    for (i, banned) in profile.profile.banned.iter().enumerate() {
-        let name = banned.flag.0.trim_start_matches("--");
-        if !knows(command, name) {
-            let diagnostic =
-                profile.diagnostic(&["banned", &i.to_string(), "flag"], format!("there is no flag {}", banned.flag.0));
-            return Err(Failure::bad_input(diagnostic).hint("see the available flags with `--help`"));
-        }
-        if let Some(how) = given(command, matches, name) {
+    check_bans(profile, command)?;
+    for banned in &profile.profile.banned {
+        if let Some(how) = given(command, matches, banned.flag.0.trim_start_matches("--")) {
             let title = profile.title();
             return Err(Failure::bad_input(format!("{how} is banned by the profile {title}: {}", banned.reason.0))
                 .hint("omit the flag or unset the variable; only the distribution may change its profile"));
+        }
+    }
+    Ok(())
+}
+
+/// Fails if the profile bans a flag that does not exist.
+pub(super) fn check_bans(profile: &ProfileFile, command: &Command) -> Result<(), Failure> {
+    for (i, banned) in profile.profile.banned.iter().enumerate() {
+        if !knows(command, banned.flag.0.trim_start_matches("--")) {
+            let diagnostic =
+                profile.diagnostic(&["banned", &i.to_string(), "flag"], format!("there is no flag {}", banned.flag.0));
+            return Err(Failure::bad_input(diagnostic).hint("see the available flags with `--help`"));
         }
     }
     Ok(())

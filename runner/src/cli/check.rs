@@ -1,10 +1,13 @@
 //! `runner check`
 
+use runner_core::workflow::dry_run;
+
 use super::context::{CommandResult, Context};
 use super::join::{JoinArgs, Prepared, warn_insecure};
 use super::output::Readers;
+use super::run_config::RunConfig;
 use super::signals;
-use crate::pipeline::{Failure, Outcome, check_for_worker, check_only};
+use crate::pipeline::{Failure, JoinPlan, Outcome, check_for_worker, check_only};
 
 /// Arguments of `runner check`: those of a join.
 #[derive(Debug, clap::Args)]
@@ -37,18 +40,29 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 
 /// Checks whether this node, or any worker, would be accepted now.
 pub(super) async fn check(prepared: Prepared, role: NodeRole, context: &Context) -> Result<Outcome, Failure> {
-    let Prepared { plan, run_config, .. } = prepared;
+    try_plan(prepared.plan, &prepared.run_config, Some(role), context).await
+}
+
+/// Runs the checks for a node that is to join, or without one for whatever the plan changes.
+pub(super) async fn try_plan(
+    plan: JoinPlan,
+    run_config: &RunConfig,
+    role: Option<NodeRole>,
+    context: &Context,
+) -> Result<Outcome, Failure> {
     let readers = Readers::new(context, &context.commands.for_run(&plan.endpoints, &run_config.trust));
     let printer = context.printer;
     // Nothing is written to Kubernetes: a check changes nothing there, either.
     let session = run_config.session(&plan, false, readers.sink.clone());
-    let program = &context.defaults.distribution;
     let services =
-        run_config.services(&plan, program, readers.sink.clone(), None, session.as_ref(), move |text| printer.say(&text))?;
+        run_config.services(&plan, &context.defaults, readers.sink.clone(), None, session.as_ref(), move |text| {
+            printer.say(&text)
+        })?;
     let interrupt = signals::listen(printer);
     let conclusion = match role {
-        NodeRole::ControlPlane => check_only(plan, services, interrupt).await,
-        NodeRole::Worker => check_for_worker(plan, services, interrupt).await,
+        None => dry_run(plan, services, interrupt).await,
+        Some(NodeRole::ControlPlane) => check_only(plan, services, interrupt).await,
+        Some(NodeRole::Worker) => check_for_worker(plan, services, interrupt).await,
     };
     readers.flush();
     Ok(conclusion.outcome)

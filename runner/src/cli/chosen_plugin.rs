@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::distribution::Distribution;
 use crate::grants::Grants;
 use crate::pipeline::{Failure, FailurePolicy, Mode, Waiver};
-use crate::plugins::{Builtin, Embedded, Limits, PluginConfig, PluginSource};
+use crate::plugins::{Builtin, Embedded, Limits, PluginConfig, PluginSource, Role};
 use crate::supply::Resolved;
 
 /// A plugin as the journal keeps it. For a secret it has only the source, never the value.
@@ -96,6 +96,23 @@ impl ChosenPlugin {
             mode: self.mode,
             waivers: Arc::from(self.waivers.as_slice()),
         })
+    }
+
+    /// Makes the plugin one that is asked but not obeyed, unless a profile makes it mandatory.
+    pub(super) fn apply_override(&mut self) {
+        if self.mandatory.is_none() {
+            self.mode = Mode::Monitor;
+        }
+    }
+
+    /// Whether the plugin has rules for this question. A component that cannot be read may have them.
+    pub(super) fn has_role(&self, role: Role, program: &Distribution) -> bool {
+        self.config(program).ok().and_then(|config| config.list_active_roles()).is_none_or(|roles| roles.contains(&role))
+    }
+
+    /// Whether the plugin can refuse some change.
+    pub(super) fn is_judge(&self, program: &Distribution) -> bool {
+        self.has_role(Role::HealthCheck, program) || self.has_role(Role::Promotion, program)
     }
 
     fn inside(&self, name: &str, program: &Distribution) -> Result<Embedded, Failure> {

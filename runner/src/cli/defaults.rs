@@ -86,6 +86,12 @@ pub(super) struct Defaults {
     pub(super) profile: Option<Arc<ProfileFile>>,
 }
 
+/// Returns the policy at this path, or the one that ends in `.yml`, unless there certainly is none.
+pub(super) fn find_policy(path: &Path) -> Option<PathBuf> {
+    let is_absent = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+    [path.to_owned(), path.with_extension("yml")].into_iter().find(|path| !is_absent(path))
+}
+
 impl Defaults {
     /// Returns settings for a static pod that only say where the kubelet's files are.
     pub(super) fn locate_kubelet(&self) -> StaticPodConfig {
@@ -134,10 +140,7 @@ impl Defaults {
 
     /// Returns this node's policy, unless it certainly has none: one that cannot be read must not be passed over.
     pub(super) fn find_node_policy(&self) -> Option<PathBuf> {
-        let is_absent =
-            |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
-        let path = self.node_policy.as_ref()?;
-        [path.clone(), path.with_extension("yml")].into_iter().find(|path| !is_absent(path))
+        find_policy(self.node_policy.as_ref()?)
     }
 
     /// Returns the state folder.

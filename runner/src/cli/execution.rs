@@ -16,6 +16,7 @@ use crate::launch::{PodRestart, blocking};
 use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services, execute};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
+use crate::report::history::EARLIER_PART_SUFFIX;
 use crate::report::{Fanout, Printer};
 
 /// How long a slow disk may delay the end of the command.
@@ -60,8 +61,8 @@ pub(super) async fn execute_until(
         Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
         None => readers.sink.clone(),
     };
-    let program = &context.defaults.distribution;
-    let mut services = run_config.services(&plan, program, sink, to, session.as_ref(), move |text| printer.say(&text))?;
+    let mut services =
+        run_config.services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say(&text))?;
     services.policy = commands.before(services.policy);
     services.monitors = services.monitors.map(|monitors| commands.before(monitors) as _);
     let interrupt = begins(&mut services);
@@ -76,6 +77,7 @@ pub(super) async fn execute_until(
     let record = state.record_file(&run);
     // A slow disk must not hold up the runs of other clusters.
     blocking(move || {
+        keep_earlier_record(&record);
         if let Err(error) = readers.close(&record) {
             printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
         }
@@ -86,6 +88,14 @@ pub(super) async fn execute_until(
     })
     .await;
     Ok(conclusion.outcome)
+}
+
+/// Renames the record of the run's earlier process, which may be the only evidence of an override.
+fn keep_earlier_record(record: &Path) {
+    let mut names = (1..).map(|part: u32| record.with_extension(format!("{part}{EARLIER_PART_SUFFIX}")));
+    if let Some(free) = names.find(|name| !name.exists()) {
+        let _ = std::fs::rename(record, free);
+    }
 }
 
 /// Starts to record the plugins' calls. Returns `None` if there are no plugins, or if the recording cannot start: the

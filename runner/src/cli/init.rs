@@ -135,7 +135,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     let interrupt = signals::listen(context.printer);
     let began = tokio::time::Instant::now();
-    let rules = LimitArgs::default().resolve(None, &defaults, None, false, &mut Vec::new())?;
+    let rules = LimitArgs::default().resolve(None, &defaults, &mut Default::default(), false)?;
     let plan = join::plan(planned.clone(), planned.client_urls.clone(), rules);
     let started = match has_data {
         false => launcher.start(&spec).await.map_err(Failure::launch)?,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use runner_core::requirement::AppliedPolicy;
 use runner_core::workflow::plan_standby;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
@@ -27,7 +28,6 @@ use super::signals;
 use super::state_dir::{MemberState, StateArgs};
 use super::urls::host;
 use crate::config::kubeadm::NodeKind;
-use crate::config::policy::PolicyFile;
 use crate::kubernetes::{Api, KubernetesSettings};
 use crate::launch::{ClusterQuota, ExternalConfig, MemberExit, ProcessLauncher, source_toward};
 use crate::pipeline::{Failure, JoinPlan, Operation, Outcome, Purpose};
@@ -203,8 +203,7 @@ impl JoinArgs {
     /// Reads the plugins and the policy, and merges the policy's limits with those of the command line.
     fn resolve_limits(&self, defaults: &Defaults, external: bool) -> Result<(Chosen, RunLimits), Failure> {
         let mut chosen = self.plugins.chosen(defaults)?;
-        let (policy, overrides) = (chosen.policy.as_ref(), &mut chosen.overrides);
-        let limits = self.limits.resolve(self.seed.seed, defaults, policy, external, overrides)?;
+        let limits = self.limits.resolve(self.seed.seed, defaults, &mut chosen, external)?;
         Ok((chosen, limits))
     }
 }
@@ -234,7 +233,9 @@ pub(super) fn run_config(
         plugins: chosen.plugins,
         plugin_input: PluginInput { reads_nodes: kubernetes.is_some(), ..chosen.input },
         plugin_cache: defaults.plugin_cache(),
-        policy: policy_name(chosen.policy.as_ref()),
+        policy: name_policies(&chosen.applied),
+        policies: chosen.applied,
+        policy_source: Some(chosen.source),
         overrides: chosen.overrides,
         kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
         kubernetes,
@@ -242,14 +243,15 @@ pub(super) fn run_config(
         profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),
         copy_rate: None,
-        backup: chosen.policy.as_ref().and_then(|file| file.policy.spec.backup.clone()),
+        backup: chosen.spec.backup,
         certificates: None,
     }
 }
 
-/// Returns the policy's name and file, for reports.
-fn policy_name(policy: Option<&PolicyFile>) -> Option<String> {
-    policy.map(|file| format!("{} ({})", file.policy.metadata.name.0, file.path.display()))
+/// Returns the policies' names and files, for reports.
+fn name_policies(policies: &[AppliedPolicy]) -> Option<String> {
+    let titles: Vec<_> = policies.iter().map(|policy| format!("{} ({})", policy.id.name, policy.file.display())).collect();
+    (!titles.is_empty()).then(|| titles.join(" and "))
 }
 
 /// Returns the kubeconfig for plugins: the one that was chosen for the run itself, else the node's.

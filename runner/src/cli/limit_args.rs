@@ -3,9 +3,10 @@
 use std::fmt::Display;
 
 use super::defaults::Defaults;
+use super::plugin_args::Chosen;
 use super::profile_rules;
 use super::word_args::word;
-use crate::config::policy::{self, HumanDuration, PolicyFile};
+use crate::config::policy::{self, HumanDuration};
 use crate::pipeline::{Failure, Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
 
 /// Arguments about the gate and the time limits of a run.
@@ -71,13 +72,23 @@ impl LimitArgs {
         &self,
         seed: Option<Seed>,
         defaults: &Defaults,
-        policy: Option<&PolicyFile>,
+        chosen: &mut Chosen,
         external: bool,
-        overrides: &mut Vec<String>,
     ) -> Result<RunLimits, Failure> {
-        profile_rules::check_floors(defaults, self.gate(), policy)?;
-        let nothing = policy::Spec::default();
-        Ok(self.merged(seed, defaults, policy.map_or(&nothing, |file| &file.policy.spec), external, overrides))
+        profile_rules::check_floors(defaults, self.gate(), None)?;
+        for (file, applied) in chosen.policies.iter().zip(&mut chosen.applied) {
+            profile_rules::check_floors(defaults, policy::Gate::default(), Some(file))?;
+            applied.altered_by =
+                applied.altered_by.take().or(self.find_looser_flag(file.policy.spec.gate).map(str::to_owned));
+        }
+        Ok(self.merged(seed, defaults, &chosen.spec, external, &mut chosen.overrides))
+    }
+
+    /// Returns the flag that opens the gate earlier than this one.
+    fn find_looser_flag(&self, gate: policy::Gate) -> Option<&'static str> {
+        let has_more_lag = self.max_lag.zip(gate.max_lag).is_some_and(|(flag, policy)| flag > policy);
+        let is_shorter = self.stability.zip(gate.stability).is_some_and(|(flag, policy)| flag < policy);
+        has_more_lag.then_some("--max-lag").or(is_shorter.then_some("--stability"))
     }
 
     /// Returns the gate's numbers that have a flag.
@@ -179,9 +190,9 @@ mod tests {
     #[test]
     fn without_a_policy_nothing_is_overridden() {
         let args = LimitArgs { max_lag: Some(500), ..LimitArgs::default() };
-        let mut overrides = Vec::new();
-        let limits = args.resolve(None, &Defaults::built_in(), None, true, &mut overrides).unwrap();
+        let mut chosen = Chosen::default();
+        let limits = args.resolve(None, &Defaults::built_in(), &mut chosen, true).unwrap();
         assert_eq!((limits.gate.max_lag, limits.timeouts.start), (500, Duration::from_secs(1800)));
-        assert!(overrides.is_empty());
+        assert!(chosen.overrides.is_empty());
     }
 }

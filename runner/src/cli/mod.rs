@@ -49,6 +49,7 @@ mod leave;
 mod limit_args;
 mod member_args;
 mod output;
+mod output_file;
 mod own_member;
 mod paths;
 mod plan;
@@ -57,6 +58,8 @@ mod plugin_args;
 mod plugin_entries;
 mod policy;
 mod policy_args;
+mod policy_notes;
+mod policy_source;
 mod printed_commands;
 mod profile;
 mod profile_rules;
@@ -69,8 +72,10 @@ mod reference;
 mod remove;
 mod replace;
 mod report;
+mod requirement_status;
 mod reset;
 mod resume;
+mod resumed_policy;
 mod run_config;
 mod run_plugins;
 mod runs;
@@ -145,7 +150,7 @@ enum Command {
     /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is lost for good
     Recover(Box<recover::Args>),
     /// Resume an interrupted run
-    Resume(resume::Args),
+    Resume(resume::ResumeArgs),
     /// Undo an interrupted run
     Rollback(resume::RollbackArgs),
     /// List the runs of this node: when, what, and how each ended
@@ -229,7 +234,7 @@ fn run(distribution: Distribution) -> ExitCode {
     let printer = Printer::detect(cli.global.color);
     trace(cli.global.verbose);
     core_files::forbid();
-    let commands = PrintedCommands::new(&command, &matches);
+    let commands = PrintedCommands::new(&command, &matches).keeping(helpful.find_node_policy());
     let telemetry = Telemetry::new(&matches);
     let failed = |failure: &Failure| {
         let problem = commands.complete_problem(failure);
@@ -304,7 +309,7 @@ impl Command {
             Self::Man(args) => reference::man(&args, command(&context.defaults)),
             Self::Plugin(command) => plugin::run(command, context).await,
             Self::Policy(command) => policy::run(command, context).await,
-            Self::Profile(command) => profile::run(command, context),
+            Self::Profile(command) => profile::run(command, &self::command(&context.defaults), context),
         }
     }
 }

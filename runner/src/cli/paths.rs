@@ -14,3 +14,8 @@ pub(super) fn locate_component(folder: &Path, source: impl AsRef<Path>) -> PathB
     let source = source.as_ref();
     if Builtin::is_source(source) { source.to_owned() } else { absolute(folder.join(source)) }
 }
+
+/// Whether two paths lead to one file, as far as that can be told.
+pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
+    one == other || one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
+}

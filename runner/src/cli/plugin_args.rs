@@ -8,14 +8,16 @@ use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
 use super::paths::locate_component;
 use super::policy_args::PolicyArgs;
+use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
 use super::run_plugins::PluginInput;
 use super::store_args::StoreArgs;
-use crate::config::policy::PolicyFile;
-use crate::pipeline::{Failure, FailurePolicy, Mode};
+use crate::config::policy::{PolicyFile, Spec};
+use crate::pipeline::{Failure, FailurePolicy};
 use crate::plugins;
 use crate::supply;
 use crate::terms::Word;
+use runner_core::requirement::AppliedPolicy;
 use runner_core::{invisible, user_file};
 
 /// The largest file with settings, in bytes.
@@ -43,12 +45,17 @@ pub(super) struct PluginArgs {
     pub(super) policy: PolicyArgs,
 }
 
-/// The plugins of a run, and its policy, if any.
+/// The plugins of a run, and its policies.
 #[derive(Debug, Default)]
 pub(super) struct Chosen {
     /// The plugins, in the order of reports.
     pub(super) plugins: Vec<ChosenPlugin>,
-    pub(super) policy: Option<PolicyFile>,
+    pub(super) policies: Vec<PolicyFile>,
+    /// The name and digest of each of those.
+    pub(super) applied: Vec<AppliedPolicy>,
+    /// What they say together, apart from their plugins.
+    pub(super) spec: Spec,
+    pub(super) source: PolicySource,
     /// A sentence for each value of the command line that overrides the policy.
     pub(super) overrides: Vec<String>,
     pub(super) input: PluginInput,
@@ -65,44 +72,60 @@ impl PluginArgs {
         }
     }
 
+    /// Creates arguments that name only the store.
+    pub(super) fn with_store(store: StoreArgs) -> Self {
+        Self { store, ..Self::default() }
+    }
+
     /// Finds the files, reads the policy and the settings. Loads no component.
     pub(super) fn chosen(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
         let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));
         let mut overrides = Vec::new();
-        let file = self.policy.choose_file(&policies, defaults, &mut overrides)?;
+        let source = self.policy.choose_source(&policies, &self.store, defaults, &mut overrides);
+        let mut files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
         let override_reason = self.policy.override_policy.clone();
 
-        let mut chosen = match self.read(file.as_deref(), paths.clone(), overrides.clone(), defaults) {
+        let mut chosen = match self.read(&files, paths.clone(), overrides.clone(), defaults) {
             // A mistake in a policy must not stand in the way in an emergency.
-            Err(failure) if override_reason.is_some() && file.is_some() => {
+            Err(failure) if override_reason.is_some() && !files.is_empty() => {
                 overrides.push(format!("the policy is left out, with its backup and its notifiers: {}", failure.message));
-                self.read(None, paths, overrides, defaults).map_err(|_| failure)?
+                let alone = Self::with_store(self.store.clone());
+                files.retain(|file| alone.read(std::slice::from_ref(file), Vec::new(), Vec::new(), defaults).is_ok());
+                let read_rest = |files: &[PathBuf]| self.read(files, paths.clone(), overrides.clone(), defaults);
+                read_rest(&files).or_else(|_| read_rest(&[])).map_err(|_| failure)?
             }
             read => read?,
         };
         if override_reason.is_some() {
-            let overridden = chosen.plugins.iter_mut().filter(|plugin| plugin.mandatory.is_none());
-            overridden.for_each(|plugin| plugin.mode = Mode::Monitor);
+            chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
         }
-        chosen.input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
-        Ok(chosen)
+        let input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
+        Ok(Chosen { source, input, ..chosen })
     }
 
-    /// Combines the profile's plugins, those of the policy in `file`, and those at `paths`.
-    fn read(
+    /// Combines the profile's plugins, those of the policies in `files`, and those at `paths`.
+    pub(super) fn read(
         &self,
-        file: Option<&Path>,
+        files: &[PathBuf],
         paths: Vec<PathBuf>,
         mut overrides: Vec<String>,
         defaults: &Defaults,
     ) -> Result<Chosen, Failure> {
-        let policy = file.map(|path| PolicyFile::read(path).map_err(Failure::bad_input)).transpose()?;
-        let idle = policy.is_none() && paths.is_empty() && defaults.profile.is_none();
+        let policies: Vec<_> =
+            files.iter().map(|path| PolicyFile::read(path).map_err(Failure::bad_input)).collect::<Result<_, _>>()?;
+        let idle = policies.is_empty() && paths.is_empty() && defaults.profile.is_none();
         let store = if idle { None } else { self.store.open(defaults)? };
         let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
-        let of_policy = policy.as_ref().map(|file| mandatory.apply_policy(file, store.as_ref())).transpose()?;
+        let (mut of_policies, mut applied) = (Vec::new(), Vec::new());
+        for file in &policies {
+            let (own, id) = mandatory.apply_policy(file, store.as_ref())?;
+            let own = add_plugins(&mut of_policies, own, &id.name);
+            let mut policy = AppliedPolicy::new(id, file.path.clone());
+            policy.altered_by = self.find_altering_flag(&own).map(str::to_owned);
+            applied.push(policy);
+        }
         let mut plugins = mandatory.plugins.clone();
-        plugins.extend(of_policy.unwrap_or_default());
+        plugins.extend(of_policies);
         let ruled = plugins.len();
         let (locked, paths): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| names_locked(path));
         for source in locked {
@@ -120,7 +143,32 @@ impl PluginArgs {
         refuse_twins(&plugins)?;
         self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
         plugins.sort_by_key(|plugin| plugin.order);
-        Ok(Chosen { plugins, policy, overrides, input: PluginInput::default() })
+
+        let mut specs = policies.iter().map(|file| &file.policy.spec);
+        let first = specs.next().cloned().unwrap_or_default();
+        let spec = specs.fold(first, |all, spec| all.combine(spec, defaults.gate));
+        for (file, policy) in policies.iter().zip(&mut applied) {
+            if file.policy.spec.backup.as_ref().is_some_and(|own| Some(own) != spec.backup.as_ref()) {
+                overrides.push(format!("an earlier policy's backup is made in place of that of {}", file.path.display()));
+                policy.altered_by.get_or_insert("the earlier --policy".to_owned());
+            }
+        }
+        Ok(Chosen { plugins, policies, applied, spec, overrides, ..Chosen::default() })
+    }
+
+    /// Returns the flag that makes one of a policy's plugins decide otherwise.
+    fn find_altering_flag(&self, plugins: &[ChosenPlugin]) -> Option<&'static str> {
+        plugins.iter().find_map(|plugin| {
+            let find = |pairs: &[(String, String)]| {
+                pairs.iter().find(|(name, _)| *name == plugin.name).map(|(_, text)| text.clone())
+            };
+            let is_ignored = plugin.failure_policy == Some(FailurePolicy::Ignore);
+            if find(&self.plugin_settings).is_some() {
+                Some("--plugin-settings")
+            } else {
+                find(&self.plugin_failure).is_some_and(|text| text != "fail" && !is_ignored).then_some("--plugin-failure")
+            }
+        })
     }
 
     /// Applies the settings and failure policies of the command line. The first `ruled` plugins come from the profile
@@ -168,6 +216,21 @@ impl PluginArgs {
         }
         Ok(())
     }
+}
+
+/// Adds one policy's plugins to those of the earlier policies, and returns them under their names in the run. A plugin that is there
+/// already is asked once. One that only has a taken name gets its policy's name before its own.
+pub(super) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin>, policy: &str) -> Vec<ChosenPlugin> {
+    let earlier = all.len();
+    for plugin in &mut own {
+        while all[..earlier].iter().any(|other| other.name == plugin.name && other != plugin) {
+            plugin.name = format!("{policy}.{}", plugin.name);
+        }
+        if !all[..earlier].contains(plugin) {
+            all.push(plugin.clone());
+        }
+    }
+    own
 }
 
 /// Whether this is a policy file: its name ends in `.yaml` or `.yml`.

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Subcommand;
+use runner_core::change::ChangeKind;
+use runner_core::requirement::PolicyId;
 use serde::Serialize;
 
 use super::chosen_plugin::ChosenPlugin;
@@ -15,12 +17,15 @@ use super::profile_rules::{self, Mandatory};
 use super::store_args::StoreArgs;
 use crate::capabilities::OfflineProvider;
 use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
+use crate::distribution::Distribution;
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
-use crate::plugins::Plugins;
+use crate::plugins::{Plugins, Role};
 use crate::report::Buffer;
 use crate::supply::Store;
+use crate::terms::Word as _;
 
+mod require;
 mod test;
 
 #[derive(Debug, Subcommand)]
@@ -35,6 +40,8 @@ pub(super) enum Command {
     },
     /// Test a whole policy against scenario files: a change in, the expected decision out, no cluster
     Test(test::Args),
+    /// Make the cluster refuse every change of its members without this policy; or show, change or lift that
+    Require(Box<require::Args>),
     /// Print the JSON Schema of policy files, for editors
     Schema,
 }
@@ -45,8 +52,10 @@ pub(super) enum Command {
 struct Checked {
     policy: String,
     file: PathBuf,
+    digest: String,
     plugins: Vec<CheckedPlugin>,
     passed_over: Vec<String>,
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -54,6 +63,8 @@ struct Checked {
 struct CheckedPlugin {
     name: String,
     roles: Vec<String>,
+    /// The changes that it is asked about, or a notifier told of.
+    operations: Vec<ChangeKind>,
     mode: Mode,
     /// The profile that makes the plugin mandatory, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -67,9 +78,11 @@ struct CheckedPlugin {
 pub(super) async fn run(command: Command, context: &Context) -> CommandResult {
     let shown = match command {
         Command::Test(args) => return test::run(&args, context).await,
+        Command::Require(args) => return require::run(*args, context).await,
         Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
         Command::Check { file, store } => {
             let checked = check(file, store.open(&context.defaults)?, &context.defaults).await?;
+            checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
             match context.global.output {
                 Output::Text => checked.text(),
                 Output::Json => serde_json::to_string_pretty(&checked).unwrap_or_default(),
@@ -85,19 +98,19 @@ fn read_policy(
     path: PathBuf,
     store: Option<&Store>,
     defaults: &Defaults,
-) -> Result<(PolicyFile, Vec<ChosenPlugin>), Failure> {
+) -> Result<(PolicyFile, Vec<ChosenPlugin>, PolicyId), Failure> {
     let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
     let mut mandatory = Mandatory::of(defaults, store)?;
-    let own = mandatory.apply_policy(&file, store)?;
+    let (own, id) = mandatory.apply_policy(&file, store)?;
     profile_rules::check_floors(defaults, Gate::default(), Some(&file))?;
     let mut chosen = mandatory.plugins;
     chosen.extend(own);
     chosen.sort_by_key(|plugin| plugin.order);
-    Ok((file, chosen))
+    Ok((file, chosen, id))
 }
 
 async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
-    let (file, chosen) = read_policy(path, store.as_ref(), defaults)?;
+    let (file, chosen, id) = read_policy(path, store.as_ref(), defaults)?;
     let told = Arc::new(Buffer::default());
     let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     let provider = Arc::new(OfflineProvider::default());
@@ -107,11 +120,33 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
     let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     Ok(Checked {
-        policy: file.policy.metadata.name.0.clone(),
+        policy: id.name,
+        digest: id.digest,
+        warnings: chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect(),
         plugins,
         passed_over: file.passed_over.iter().map(other).collect(),
         file: file.path,
     })
+}
+
+/// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.
+fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<String> {
+    let settings = plugin.settings.to_string();
+    let mentions = |words: &[&str]| words.iter().any(|word| settings.contains(word));
+    let name = &plugin.name;
+    if !plugin.is_judge(program) {
+        None
+    } else if plugin.triggers.is_asked_about(ChangeKind::Remove) {
+        let text = format!("{name} has `remove` among its `operations`, but only promotion rules, which no removal asks");
+        (!plugin.has_role(Role::HealthCheck, program)).then_some(text)
+    } else {
+        // Whoever has listed the operations may mean only the member that a replacement removes.
+        let is_about_removals = mentions(&[r#"\"remove\""#, "'remove'"])
+            || (plugin.triggers.operations.is_none() && mentions(&["leaving", "votersAfter"]));
+        is_about_removals.then(|| {
+            format!("{name} has a rule about members that leave, but no removal asks it: add `remove` to its `operations`")
+        })
+    }
 }
 
 impl CheckedPlugin {
@@ -125,8 +160,13 @@ impl CheckedPlugin {
         let (roles, digest, mut notes) = loaded.unwrap_or_default();
         notes.extend(provider.list_notes(&plugin.name));
         let (pinned, waivers) = (plugin.digest.is_some(), plugin.waivers.len());
+        let is_involved = |change: &ChangeKind| match roles == [Role::Notifier.name()] {
+            true => plugin.triggers.operations.as_ref().is_none_or(|chosen| chosen.contains(change)),
+            false => plugin.triggers.is_asked_about(*change),
+        };
         Self {
             name: plugin.name.clone(),
+            operations: ChangeKind::ALL.iter().copied().filter(is_involved).collect(),
             roles,
             mode: plugin.mode,
             mandatory: plugin.mandatory.clone(),
@@ -155,6 +195,8 @@ impl Checked {
             let mandatory =
                 plugin.mandatory.as_ref().map(|by| format!(", mandatory in the profile {by}")).unwrap_or_default();
             lines.push(format!("  {} ({}){mode}{waivers}{mandatory}", plugin.name, plugin.roles.join(", ")));
+            let operations: Vec<_> = plugin.operations.iter().map(ToString::to_string).collect();
+            lines.push(format!("    operations: {}", operations.join(", ")));
             let pinned = if plugin.pinned { "pinned" } else { "not pinned: any component at its source is accepted" };
             lines.push(format!("    {}, {pinned}", plugin.digest));
             lines.extend(plugin.notes.iter().map(|note| format!("    note: {note}")));
@@ -162,6 +204,7 @@ impl Checked {
         if !self.passed_over.is_empty() {
             lines.push(format!("skipped documents: {}", self.passed_over.join(", ")));
         }
+        lines.push(format!("the policy's digest is {}", self.digest));
         lines.join("\n")
     }
 }

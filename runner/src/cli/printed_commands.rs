@@ -11,12 +11,12 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use clap::parser::ValueSource;
 use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
-use runner_core::summary::RunSummary;
+use runner_core::summary::{PolicySummary, RunSummary};
 use serde_json::Value;
 
 use super::cluster_args::{TEMPORARY_FOLDER_PREFIX, Trust};
 use super::kubeadm_line::is_kubeadm_flag;
-use super::paths::absolute;
+use super::paths::{absolute, is_same_file};
 use super::plugin_args::is_policy;
 use crate::Problem;
 use crate::cluster::{MemberId, View};
@@ -31,8 +31,8 @@ const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "
 const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
 const JOURNAL_FLAG: &str = "state-dir";
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 8] =
-    ["yes", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
+const DROPPED_FLAGS: [&str; 9] =
+    ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
 /// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
 const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
 const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";
@@ -47,6 +47,8 @@ type Flag = (String, Option<String>);
 pub(super) struct PrintedCommands {
     program: String,
     flags: Vec<Flag>,
+    /// The policy that a command with another one must name, too.
+    node_policy: Option<PathBuf>,
     etcdctl_flags: Vec<Flag>,
     /// The flags of each completed subcommand.
     accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
@@ -68,16 +70,34 @@ impl PrintedCommands {
         {
             flags.extend(command.get_arguments().flat_map(|argument| read_flags(argument, matches)));
         }
-        // A policy among the plugins has taken the place of the variable's. As flags, the two would conflict.
-        if flags.iter().any(is_policy_among_plugins) {
+        // A policy among the plugins has taken the place of the variable's.
+        let source = matches
+            .subcommand()
+            .and_then(|(_, it)| it.try_contains_id("policy").ok().and_then(|_| it.value_source("policy")));
+        if source == Some(ValueSource::EnvVariable) && flags.iter().any(is_policy_among_plugins) {
             flags.retain(|(name, _)| name != "policy");
         }
         Self {
             program: program.get_name().to_owned(),
             flags,
+            node_policy: None,
             etcdctl_flags: Vec::new(),
             accepted: Arc::new(accepted.collect()),
         }
+    }
+
+    /// Returns the commands for a node with this policy, which none of them displaces.
+    pub(super) fn keeping(self, node_policy: Option<PathBuf>) -> Self {
+        Self { node_policy, ..self }
+    }
+
+    /// Returns the flag for the node's policy if the other flags would displace it.
+    fn find_displaced_policy(&self) -> Option<Flag> {
+        let of_node = self.node_policy.as_ref()?;
+        let policies = self.flags.iter().filter(|flag| flag.0 == "policy" || is_policy_among_plugins(flag));
+        let files: Vec<_> = policies.filter_map(|(_, file)| file.as_deref()).collect();
+        let is_displaced = !files.is_empty() && !files.iter().any(|file| is_same_file(Path::new(file), of_node));
+        is_displaced.then(|| flag("policy", &of_node.to_string_lossy()))
     }
 
     /// Returns the commands with these further flags, each written `--name` or `--name=value`.
@@ -108,7 +128,7 @@ impl PrintedCommands {
         ]));
         flags.extend(entry.user.iter().map(|user| flag("user", user)));
         flags.extend(entry.endpoints.iter().map(|url| flag("endpoints", url)));
-        Self { flags, ..self.clone() }
+        Self { flags, node_policy: None, ..self.clone() }
     }
 
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
@@ -149,7 +169,7 @@ impl PrintedCommands {
             let words: Vec<&str> = text[start..end].split([' ', '=']).collect();
             let Some(accepted) = self.accepted.get(words[1]) else { continue };
             let is_wanted = |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
-            insertions.push((end, render(self.flags.iter().filter(is_wanted))));
+            insertions.push((end, render(self.find_displaced_policy().iter().chain(&self.flags).filter(is_wanted))));
         }
         let changes = ETCDCTL_CHANGES.iter().flat_map(|command| text.match_indices(command));
         let removals = text.match_indices(ETCDCTL_REMOVAL).map(|(start, command)| {
@@ -186,7 +206,10 @@ impl PrintedCommands {
     /// Completes runner's own texts. Plugins' findings stay as they are.
     fn complete_event(&self, mut event: Event) -> Event {
         let texts: Vec<&mut String> = match &mut event.kind {
-            EventKind::Finding { source, message, remedy, .. } if source == "runner" => {
+            // The reason for an override is the operator's own text.
+            EventKind::Finding { source, code, message, remedy, .. }
+                if source == "runner" && code != "emergency-override" =>
+            {
                 remedy.iter_mut().chain([message]).collect()
             }
             EventKind::Forecast(forecast) => forecast.fix.iter_mut().collect(),
@@ -315,6 +338,14 @@ impl PolicyEngine for Completing<dyn PolicyEngine> {
 
     async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
         self.inner.send_notice(&self.commands.complete_events(events), notice).await
+    }
+
+    fn summarize(&self) -> PolicySummary {
+        self.inner.summarize()
+    }
+
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        Ok(self.inner.reload()?.map(|amendment| self.commands.before(amendment) as Arc<dyn PolicyEngine>))
     }
 }
 

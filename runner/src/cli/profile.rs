@@ -6,6 +6,7 @@ use std::sync::Arc;
 use clap::Subcommand;
 use serde::Serialize;
 
+use super::active_profile;
 use super::context::{CommandResult, Context};
 use super::defaults::Defaults;
 use super::exit_status::ExitStatus;
@@ -34,11 +35,12 @@ struct Row {
     from: String,
 }
 
-pub(super) fn run(command: Command, context: &Context) -> CommandResult {
+pub(super) fn run(command: Command, program: &clap::Command, context: &Context) -> CommandResult {
     let defaults = match command {
         Command::Show => context.defaults.clone(),
         Command::Check { file } => {
             let profile = ProfileFile::read(&absolute(file)).map_err(Failure::bad_input)?;
+            active_profile::check_bans(&profile, program)?;
             let bare = Defaults { distribution: context.defaults.distribution.clone(), ..Defaults::built_in() };
             bare.with_profile(Arc::new(profile))
         }

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use runner_core::requirement::PolicyId;
+
 use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
 use super::plugin_entries;
@@ -11,7 +13,7 @@ use crate::config::profile::{Profile, ProfileFile};
 use crate::grants::Grants;
 use crate::pipeline::{Failure, FailurePolicy, Mode};
 use crate::plugins;
-use crate::supply::Store;
+use crate::supply::{Digest, Store};
 
 /// The hint for a refused entry: what a policy may say instead.
 const MAY: &str = "a policy may add plugins, and set `failurePolicy: Fail` for a mandatory one";
@@ -54,12 +56,17 @@ impl Mandatory {
         Ok(Self { profile: Some(Arc::clone(profile)), plugins })
     }
 
-    /// Returns the plugins that a policy adds, in the order of the file. Applies its entries about mandatory plugins, as
+    /// Returns the plugins that a policy adds, in the order of the file, and the policy's id. Applies its entries about mandatory plugins, as
     /// far as the profile allows.
     ///
     /// A plugin from the store is used as it was accepted, or not at all.
-    pub(super) fn apply_policy(&mut self, file: &PolicyFile, store: Option<&Store>) -> Result<Vec<ChosenPlugin>, Failure> {
+    pub(super) fn apply_policy(
+        &mut self,
+        file: &PolicyFile,
+        store: Option<&Store>,
+    ) -> Result<(Vec<ChosenPlugin>, PolicyId), Failure> {
         let mut chosen = Vec::new();
+        let mut content = file.to_canonical_json().map_err(Failure::bad_input)?;
         for (i, plugin) in file.policy.spec.plugins.iter().enumerate() {
             let at = |key: &str, what: String| file.plugin_diagnostic(i, key, what);
             for resolved in plugin_entries::components(file.folder(), plugin, store, &at).map_err(Failure::bad_input)? {
@@ -67,12 +74,16 @@ impl Mandatory {
                     resolved.digest.to_string(),
                     plugin_entries::applied(file.folder(), plugin, ChosenPlugin::resolved(resolved)),
                 );
+                // A built-in plugin counts by its name, so that the policy is the same after an upgrade of runner.
+                if !plugins::Builtin::is_source(&one.path) {
+                    content.push_str(&format!("\n{i} {} {digest}", one.name));
+                }
                 if !self.takes(file, i, plugin, &digest, &one.name).map_err(Failure::bad_input)? {
                     chosen.push(one);
                 }
             }
         }
-        Ok(chosen)
+        Ok((chosen, PolicyId::new(file.policy.metadata.name.0.clone(), Digest::of(content.as_bytes()).to_string())))
     }
 
     /// Applies a policy's entry to a mandatory plugin. Returns false if the entry is about another plugin.

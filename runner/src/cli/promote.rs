@@ -1,5 +1,6 @@
 //! `runner promote`
 
+use runner_core::change::ChangeKind;
 use runner_core::workflow::{Initiator, check_lost_voter, check_promotable, plan_promotion};
 
 use super::confirm::confirm_departure;
@@ -7,7 +8,7 @@ use super::context::{CommandResult, Context};
 use super::exit_status::ExitStatus;
 use super::output::print_result;
 use super::plan::member;
-use super::promotions::PromotionArgs;
+use super::promotions::{PromotionArgs, Promotions};
 use super::signals;
 use crate::cluster::{Cluster, Member, View};
 use crate::pipeline::{Failure, Outcome, observe_led};
@@ -24,6 +25,9 @@ pub(super) struct Args {
     /// Do not ask before a voter is replaced
     #[arg(long, short, requires = "replace")]
     yes: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     promotion: PromotionArgs,
 }
@@ -38,6 +42,7 @@ It becomes a voter once it has caught up, and has applied an entry that runner w
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.promotion.use_own_member(context).await?;
     let mut promotions = args.promotion.prepare(context)?;
+    promotions.is_dry_run = args.dry_run;
     promotions.find().await?;
     let cluster = promotions.trust.cluster()?;
     let view = observe_led(&*cluster, &promotions.endpoints).await?;
@@ -49,7 +54,10 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
         return Ok(ExitStatus::Success);
     }
     let lost_voter = match &args.replace {
-        Some(old) => Some(choose_lost_voter(&*cluster, &view, old, learner, args.yes, context).await?),
+        Some(old) => Some(
+            choose_lost_voter(&*cluster, &view, old, learner, (!args.yes && !args.dry_run).then_some(&promotions), context)
+                .await?,
+        ),
         None => None,
     };
 
@@ -64,7 +72,7 @@ async fn choose_lost_voter(
     view: &View,
     who: &str,
     learner: &Member,
-    agrees: bool,
+    to_confirm: Option<&Promotions>,
     context: &Context,
 ) -> Result<Member, Failure> {
     let new = learner.label();
@@ -73,7 +81,8 @@ async fn choose_lost_voter(
     })?;
     check_lost_voter(cluster, view, seen, learner).await?;
 
-    if !agrees {
+    if let Some(promotions) = to_confirm {
+        promotions.print_policy_notes(ChangeKind::Replace, context);
         let label = seen.member.label();
         let question =
             format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);

@@ -3,8 +3,10 @@
 
 use std::sync::Arc;
 
-use runner_core::watch::LoadNotifiers;
+use runner_core::change::{ChangeKind, Occasion};
+use runner_core::requirement::AppliedPolicy;
 
+use super::check::try_plan;
 use super::cluster_args::{ClusterArgs, Trust};
 use super::context::Context;
 use super::execution::execute_until;
@@ -12,14 +14,18 @@ use super::join;
 use super::limit_args::{LimitArgs, RunLimits};
 use super::member_args::Planned;
 use super::plugin_args::PluginArgs;
+use super::policy_source::Stamp;
 use super::run_config::{ChosenLauncher, RunConfig};
+use super::run_plugins::PluginPlace;
 use super::state_dir::{MemberState, StateArgs};
 use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
+use crate::distribution::Distribution;
 use crate::event::NullSink;
 use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, Services};
+use crate::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome, PolicyEngine as _, Services};
+use crate::plugins::{Plugins, RunSettings};
 
 /// Arguments about promotions.
 #[derive(Clone, Debug, clap::Args)]
@@ -35,6 +41,7 @@ pub(super) struct PromotionArgs {
 }
 
 /// Everything that the promotions of one command have in common.
+#[derive(Clone)]
 pub(super) struct Promotions {
     pub(super) trust: Trust,
     /// Where the cluster was found. Empty before [`Self::find`].
@@ -48,6 +55,8 @@ pub(super) struct Promotions {
     pub(super) state: MemberState,
     /// The way to the cluster's Kubernetes API, if there is one.
     pub(super) kubernetes: Option<KubernetesSettings>,
+    /// Whether a run ends after its checks.
+    pub(super) is_dry_run: bool,
     cluster: ClusterArgs,
     run_config: RunConfig,
 }
@@ -73,10 +82,10 @@ impl PromotionArgs {
         let defaults = &context.defaults;
         let kubernetes = self.cluster.kubernetes.settings(defaults, "", false)?;
         let mut chosen = self.plugins.chosen(defaults)?;
-        let limits = self.limits.resolve(None, defaults, chosen.policy.as_ref(), true, &mut chosen.overrides)?;
+        let limits = self.limits.resolve(None, defaults, &mut chosen, true)?;
         self.cluster.trust.check()?;
         let trust = self.cluster.trust.trust(defaults);
-        let watch = chosen.policy.as_ref().map(|file| file.policy.spec.watch.clone()).unwrap_or_default();
+        let watch = chosen.spec.watch.clone();
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
         let run_config = join::run_config(defaults, trust.clone(), launcher, chosen, kubernetes.clone());
         let run_config = RunConfig { kubernetes: None, ..run_config };
@@ -87,7 +96,18 @@ impl PromotionArgs {
         }
         let state = self.state.resolve(defaults)?.promotions(None);
         let (cluster, endpoints) = (self.cluster.clone(), Vec::new());
-        Ok(Promotions { trust, endpoints, limits, own_peer_urls: Vec::new(), watch, state, kubernetes, cluster, run_config })
+        Ok(Promotions {
+            trust,
+            endpoints,
+            limits,
+            own_peer_urls: Vec::new(),
+            watch,
+            state,
+            kubernetes,
+            is_dry_run: false,
+            cluster,
+            run_config,
+        })
     }
 
     /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig
@@ -127,16 +147,50 @@ impl Promotions {
         Ok(())
     }
 
-    /// Returns the way to the notifiers that want to hear of lost voters, or `None` if none does.
-    pub(super) fn voter_notifiers(&self, context: &Context) -> Option<LoadNotifiers> {
-        let config = self.run_config.select_voter_notifiers()?;
-        let endpoints = self.endpoints.clone();
-        let program = context.defaults.distribution.clone();
-        Some(Box::new(move || {
-            let load =
-                || config.load_plugins(config.cluster_without_quorum()?, &endpoints, &program, Arc::new(NullSink), None);
-            Ok(Arc::new(load().map_err(|failure| failure.problem)?))
-        }))
+    /// See [`RunConfig::print_policy_notes`].
+    pub(super) fn print_policy_notes(&self, change: ChangeKind, context: &Context) {
+        self.run_config.print_policy_notes(change, context);
+    }
+
+    pub(super) fn policies(&self) -> &[AppliedPolicy] {
+        &self.run_config.policies
+    }
+
+    /// Returns what the policy's files held when they were read.
+    pub(super) fn policy_stamp(&self) -> Option<&Stamp> {
+        self.run_config.policy_source.as_ref()?.stamp.as_ref()
+    }
+
+    /// Returns what they hold now.
+    pub(super) fn take_policy_stamp(&self) -> Option<Stamp> {
+        self.run_config.policy_source.as_ref().map(|source| source.take_stamp())
+    }
+
+    /// Takes over from the promotions under an earlier policy where the cluster is, and what the notifiers know.
+    pub(super) fn succeeding(mut self, earlier: &Self) -> Self {
+        self.endpoints.clone_from(&earlier.endpoints);
+        self.run_config.notes.clone_from(&earlier.run_config.notes);
+        self.run_config.plugin_input.told = Arc::clone(&earlier.run_config.plugin_input.told);
+        self
+    }
+
+    /// Fails unless every plugin can be loaded and accepts its settings.
+    pub(super) async fn try_plugins(&self, program: &Distribution) -> Result<(), Failure> {
+        self.load_outside_run(&self.run_config, program)?.ready().await.map_err(Failure::bad_input)
+    }
+
+    /// Starts to load the notifiers that want to be told on this occasion.
+    pub(super) fn load_notifiers(&self, occasion: Occasion, program: &Distribution) -> Result<Plugins, Failure> {
+        self.load_outside_run(&self.run_config.select_notifiers(occasion, program), program)
+    }
+
+    fn load_outside_run(&self, config: &RunConfig, program: &Distribution) -> Result<Plugins, Failure> {
+        let (cluster, endpoints) = (config.cluster_without_quorum()?, self.endpoints.clone());
+        config.load_plugins(
+            PluginPlace { cluster, endpoints, sink: Arc::new(NullSink), recorder: None },
+            program,
+            RunSettings::default(),
+        )
     }
 
     /// Returns a plan with a new id, the endpoints and the limits, to make a promotion or a removal of.
@@ -155,15 +209,26 @@ impl Promotions {
     ) -> Result<Outcome, Failure> {
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version: learner_version });
         let run_config = RunConfig { launcher, ..self.run_config.clone() };
+        if self.is_dry_run {
+            return try_plan(plan, &run_config, None, context).await;
+        }
         self.state.create()?;
         self.execute(plan, &run_config, begins, context).await
     }
 
     /// Executes a removal.
-    pub(super) async fn remove(&self, plan: JoinPlan, interrupt: Interrupt, context: &Context) -> Result<Outcome, Failure> {
+    pub(super) async fn remove(
+        &self,
+        plan: JoinPlan,
+        listen: impl FnOnce() -> Interrupt,
+        context: &Context,
+    ) -> Result<Outcome, Failure> {
+        if self.is_dry_run {
+            return try_plan(plan, &self.run_config, None, context).await;
+        }
         // A removal may be urgent. Without the folder, the run warns that it has no record.
         let _ = self.state.create();
-        self.execute(plan, &self.run_config, |_| interrupt, context).await
+        self.execute(plan, &self.run_config, |_| listen(), context).await
     }
 
     async fn execute(

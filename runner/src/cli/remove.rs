@@ -1,5 +1,6 @@
 //! `runner remove`
 
+use runner_core::change::ChangeKind;
 use runner_core::diagnosis::{Links, explain_refused_removal};
 use runner_core::workflow::{RemovalCondition, choose_removal_condition, plan_removal};
 
@@ -28,6 +29,9 @@ pub(super) struct Args {
     /// Succeed if there is no such member
     #[arg(long)]
     if_present: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -49,6 +53,7 @@ Of a policy, the backup and the notifiers apply, and the checks that have `remov
 pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.use_own_member(&args.state, &context.defaults).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.is_dry_run = args.dry_run;
     cluster.find().await?;
     // An empty name is an unset variable in a script.
     if args.if_present && !args.member.is_empty() {
@@ -89,12 +94,13 @@ pub(super) async fn remove_member(
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
-    if !yes {
+    if !yes && !cluster.is_dry_run {
+        cluster.print_policy_notes(ChangeKind::Remove, context);
         let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
         let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
         confirm_departure(context, &question, &label, "remove")?;
     }
 
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
-    cluster.remove(plan, signals::listen_for_removal(printer), context).await
+    cluster.remove(plan, || signals::listen_for_removal(printer), context).await
 }

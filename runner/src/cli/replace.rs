@@ -1,5 +1,8 @@
 //! `runner replace`
 
+use runner_core::change::ChangeKind;
+
+use super::check::try_plan;
 use super::confirm::confirm_departure;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
@@ -21,6 +24,9 @@ pub(super) struct Args {
     /// Only join if that member has left already; the command can then be repeated
     #[arg(long)]
     if_present: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     join: JoinArgs,
 }
@@ -36,14 +42,17 @@ If the old member's data is corrupt, stop its etcd first: a running leader would
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
-    let mut prepared = args.join.prepare(true, context).await?;
+    let mut prepared = args.join.prepare(!args.dry_run, context).await?;
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
     if args.if_present && has_left(&prepared, &view, &args.old)? {
         context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));
     } else {
-        prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes, context).await?);
+        prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes || args.dry_run, context).await?);
     }
     let Prepared { plan, run_config, state } = prepared;
+    if args.dry_run {
+        return Ok(try_plan(plan, &run_config, None, context).await?.into());
+    }
     let journal = run_config.fresh_journal(&state)?;
     Ok(execute_run(Operation::Join, plan, &run_config, journal, &state, context).await?.into())
 }
@@ -81,6 +90,7 @@ pub(super) async fn agreed(
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
     if !agrees(&replaced) {
+        prepared.run_config.print_policy_notes(ChangeKind::Replace, context);
         confirm_departure(context, &question, &label, "replace")?;
     }
     Ok(replaced)

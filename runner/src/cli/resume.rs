@@ -6,9 +6,11 @@ use super::builtins;
 use super::context::{CommandResult, Context};
 use super::execution::execute_run;
 use super::exit_status::ExitStatus;
+use super::policy_args::ResumedPolicyArgs;
 use super::profile_rules;
 use super::recover;
 use super::reset::{RunFiles, print_notice};
+use super::resumed_policy::{self, GivenPolicy};
 use super::run_config::RunConfig;
 use super::state_dir::{MemberState, StateArgs, StateDir};
 use super::urls::endpoint;
@@ -29,10 +31,19 @@ pub(super) struct Args {
     endpoints: Vec<String>,
 }
 
-pub(super) async fn resume(args: Args, context: &Context) -> CommandResult {
-    match find_recovery(&args, context)? {
+/// Arguments of `runner resume`.
+#[derive(Debug, clap::Args)]
+pub(super) struct ResumeArgs {
+    #[command(flatten)]
+    which: Args,
+    #[command(flatten)]
+    policy: ResumedPolicyArgs,
+}
+
+pub(super) async fn resume(args: ResumeArgs, context: &Context) -> CommandResult {
+    match find_recovery(&args.which, context)? {
         Some(state) => recover::resume(&state, context).await,
-        None => run(args, Operation::Resume, context).await,
+        None => run(args.which, Some(args.policy.into()), context).await,
     }
 }
 
@@ -56,7 +67,7 @@ pub(super) async fn rollback(args: RollbackArgs, context: &Context) -> CommandRe
         (Some(state), true) => recover::abandon(&state, context).await,
         (Some(state), false) => recover::roll_back(&state, context).await,
         (None, true) => abandon(args.which, context),
-        (None, false) => run(args.which, Operation::Rollback, context).await,
+        (None, false) => run(args.which, None, context).await,
     }
 }
 
@@ -87,7 +98,9 @@ fn chosen(args: &Args, context: &Context) -> Result<(String, MemberState), Failu
     Ok((name, state))
 }
 
-async fn run(args: Args, operation: Operation, context: &Context) -> CommandResult {
+/// Resumes the run with what the command says about its policy, or without that undoes the run.
+async fn run(args: Args, policy: Option<GivenPolicy>, context: &Context) -> CommandResult {
+    let operation = if policy.is_some() { Operation::Resume } else { Operation::Rollback };
     let (_, state) = chosen(&args, context)?;
     let mut journal = state.unfinished_journal()?;
     let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
@@ -103,11 +116,10 @@ async fn run(args: Args, operation: Operation, context: &Context) -> CommandResu
         let files = RunFiles(&run_config);
         return Ok(close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await?.into());
     }
-    let run_config = if operation == Operation::Rollback {
-        run_config.without_absent(&context.defaults.distribution, context.printer)
-    } else {
-        run_config
-    };
+    match policy {
+        Some(policy) => resumed_policy::apply(policy, &mut plan, &mut run_config, journal.state(), &context.defaults)?,
+        None => run_config = run_config.without_absent(&context.defaults.distribution, context.printer),
+    }
     Ok(execute_run(operation, plan, &run_config, journal, &state, context).await?.into())
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::change::ChangeKind;
+use runner_core::requirement::AppliedPolicy;
 use runner_core::workflow::Workflow;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -12,7 +12,9 @@ use tempfile::TempDir;
 use super::certificates;
 use super::chosen_plugin::ChosenPlugin;
 use super::cluster_args::Trust;
-use super::run_plugins::PluginInput;
+use super::defaults::Defaults;
+use super::policy_source::PolicySource;
+use super::run_plugins::{PluginInput, PluginPlace};
 use super::state_dir::MemberState;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::config::policy::Backup;
@@ -25,7 +27,7 @@ use crate::launch::{
 };
 use crate::pipeline::{
     Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
-    Services, Severity,
+    Services,
 };
 use crate::plugins::Recorder;
 use crate::report::Printer;
@@ -51,6 +53,12 @@ pub(super) struct RunConfig {
     /// The policy's name and file, for reports.
     #[serde(default)]
     pub(super) policy: Option<String>,
+    /// The name and digest of each policy. Earlier releases kept none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) policies: Vec<AppliedPolicy>,
+    /// Where the policies are read again. Earlier releases did not keep it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) policy_source: Option<PolicySource>,
     /// A sentence for each value of the command line that overrides the policy, for reports.
     #[serde(default)]
     pub(super) overrides: Vec<String>,
@@ -120,6 +128,8 @@ impl RunConfig {
             plugin_input: PluginInput::default(),
             plugin_cache: None,
             policy: None,
+            policies: Vec::new(),
+            policy_source: None,
             overrides: Vec::new(),
             kubeconfig: None,
             profile: None,
@@ -187,7 +197,7 @@ impl RunConfig {
     pub(super) fn services(
         &self,
         plan: &JoinPlan,
-        program: &Distribution,
+        defaults: &Defaults,
         sink: Arc<dyn EventSink>,
         recorder: Option<Arc<dyn Recorder>>,
         session: Option<&KubernetesSession>,
@@ -208,8 +218,15 @@ impl RunConfig {
             Some(session) => session.locks(lock),
             None => lock,
         };
-        self.tell_policy(workflow.change_kind(), &*sink);
-        let all = self.load_plugins(Arc::clone(&cluster), &plan.endpoints, program, Arc::clone(&sink), recorder)?;
+        let change = workflow.change_kind();
+        self.list_policy_notes(change, &defaults.distribution).iter().for_each(|note| tell(&*sink, note));
+        let place = PluginPlace {
+            cluster: Arc::clone(&cluster),
+            endpoints: plan.endpoints.clone(),
+            sink: Arc::clone(&sink),
+            recorder,
+        };
+        let all = self.load_for_run(change, place, defaults)?;
         // Without an enforced plugin, the built-in checks and the gate decide alone.
         let monitors = all.only(Mode::Monitor).map(|monitors| Arc::new(monitors) as Arc<dyn PolicyEngine>);
         let policy = Arc::new(all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()));
@@ -275,28 +292,6 @@ impl RunConfig {
         });
         self
     }
-
-    /// Reports the run's profile and policy, and where the command line overrides the policy.
-    fn tell_policy(&self, change: ChangeKind, sink: &dyn EventSink) {
-        let finding = |severity, code: &str, message: String, remedy: Option<&str>| {
-            let (code, remedy) = (code.to_owned(), remedy.map(str::to_owned));
-            tell(sink, &Finding { severity, code, message, remedy, member: None });
-        };
-        if let Some(policy) = &self.policy {
-            finding(Severity::Info, "policy", format!("using the policy {policy}"), None);
-        }
-        if let Some(profile) = &self.profile {
-            finding(Severity::Info, "profile", format!("using the profile {profile}"), None);
-        }
-        if !self.plugins.is_empty() && !self.has_judge(change) {
-            let text = format!("no plugin judges this change, as none has `{change}` among its `operations`");
-            finding(Severity::Info, "not-judged", text, None);
-        }
-        for text in &self.overrides {
-            let remedy = Some("to make this permanent, change the policy");
-            finding(Severity::Warning, "policy-overridden", text.clone(), remedy);
-        }
-    }
 }
 
 fn tell(sink: &dyn EventSink, finding: &Finding) {
@@ -328,6 +323,14 @@ impl ChosenLauncher {
     /// for one with its log elsewhere.
     fn own_data_dir(&self) -> Option<&Path> {
         self.member().filter(|member| member.wal_dir().is_none()).map(|member| member.data_dir.as_path())
+    }
+
+    /// Returns the folder on this machine in which the member syncs its log, if that is known.
+    pub(super) fn log_dir(&self) -> Option<PathBuf> {
+        match self {
+            Self::External(config) => config.local.then(|| config.data_dir.clone()),
+            _ => self.member().map(|member| member.wal_dir().map_or_else(|| member.data_dir.clone(), PathBuf::from)),
+        }
     }
 
     /// Returns the certificates that the member will use, if known.

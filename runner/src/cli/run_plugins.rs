@@ -1,18 +1,21 @@
 //! Loads the plugins of a run, with what they are to know about it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use runner_core::change::{ChangeKind, Labels, Occasion, PolicyInput};
 use serde::{Deserialize, Serialize};
 
+use super::chosen_plugin::ChosenPlugin;
+use super::defaults::Defaults;
+use super::plugin_args::{Chosen, add_plugins};
 use super::run_config::RunConfig;
 use crate::capabilities::{HostContext, SystemProvider};
 use crate::cluster::etcd::EtcdCluster;
 use crate::distribution::Distribution;
 use crate::event::EventSink;
 use crate::kubernetes::NodeReader;
-use crate::pipeline::{Failure, NodeSource};
-use crate::plugins::{Plugins, Recorder, RunSettings, Told};
+use crate::pipeline::{Failure, Mode, NodeSource};
+use crate::plugins::{Plugins, Recorder, Role, RunSettings, Told};
 
 /// What the command line tells a run's plugins. The journal keeps it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -27,23 +30,87 @@ pub(super) struct PluginInput {
     pub(super) told: Arc<Told>,
 }
 
+/// What a run's plugins read, and where they report.
+#[derive(Clone)]
+pub(super) struct PluginPlace {
+    pub(super) cluster: Arc<EtcdCluster>,
+    pub(super) endpoints: Vec<String>,
+    pub(super) sink: Arc<dyn EventSink>,
+    pub(super) recorder: Option<Arc<dyn Recorder>>,
+}
+
 impl RunConfig {
-    /// Starts to load the plugins. Those that may read etcd do so at these endpoints.
+    /// Starts to load the plugins for this change. They can read their policy again.
+    pub(super) fn load_for_run(
+        &self,
+        change: ChangeKind,
+        place: PluginPlace,
+        defaults: &Defaults,
+    ) -> Result<Plugins, Failure> {
+        let mut settings = RunSettings::default();
+        let skipped = self.list_skipped(change, &defaults.distribution);
+        settings.summary.skipped_plugins = skipped.into_iter().map(|plugin| plugin.name.clone()).collect();
+        if let Some(source) = self.policy_source.clone() {
+            let (config, place, defaults) = (self.clone(), place.clone(), defaults.clone());
+            let last =
+                Mutex::new((source.stamp.clone(), self.policies.iter().map(|policy| policy.id.clone()).collect::<Vec<_>>()));
+            settings.reload = Some(Box::new(move || {
+                let (last_stamp, last_ids) = &mut *last.lock().unwrap_or_else(PoisonError::into_inner);
+                let stamp = Some(source.take_stamp());
+                if stamp == *last_stamp {
+                    return Ok(None);
+                }
+                let today = source.read(&defaults).map_err(|failure| failure.problem)?;
+                let ids: Vec<_> = today.applied.iter().map(|policy| policy.id.clone()).collect();
+                let is_changed = !ids.iter().all(|id| last_ids.contains(id));
+                let amendment = is_changed.then(|| config.amend(today, &defaults.distribution));
+                let load =
+                    |amendment: Self| amendment.load_plugins(place.clone(), &defaults.distribution, RunSettings::default());
+                let plugins = amendment.map(load).transpose().map_err(|failure| failure.problem)?;
+                (*last_stamp, *last_ids) = (stamp, ids);
+                Ok(plugins)
+            }));
+        }
+        self.load_plugins(place, &defaults.distribution, settings)
+    }
+
+    /// Returns the configuration of the plugins that today's policy has and this one lacks, without those that are only monitored.
+    fn amend(&self, mut today: Chosen, program: &Distribution) -> Self {
+        if self.plugin_input.override_reason.is_some() {
+            today.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        }
+        today.plugins.retain(|plugin| plugin.mode == Mode::Enforce || !plugin.is_judge(program));
+        let mut all = self.plugins.clone();
+        add_plugins(&mut all, today.plugins, "today");
+        // A flag that alters the policy has not touched today's plugins, but still sets the gate.
+        let altered_by = self.policies.iter().find_map(|policy| policy.altered_by.clone());
+        today.applied.iter_mut().for_each(|policy| policy.altered_by = policy.altered_by.take().or(altered_by.clone()));
+        Self { plugins: all.split_off(self.plugins.len()), policies: today.applied, ..self.clone() }
+    }
+
+    /// Whether the run has each of these plugins, with the same settings.
+    pub(super) fn has_all(&self, plugins: &[ChosenPlugin]) -> bool {
+        plugins.iter().all(|plugin| self.plugins.contains(plugin))
+    }
+
+    /// Starts to load the plugins, and adds to `settings` what this configuration says.
     pub(super) fn load_plugins(
         &self,
-        cluster: Arc<EtcdCluster>,
-        endpoints: &[String],
+        place: PluginPlace,
         program: &Distribution,
-        sink: Arc<dyn EventSink>,
-        recorder: Option<Arc<dyn Recorder>>,
+        mut settings: RunSettings,
     ) -> Result<Plugins, Failure> {
-        let configs = self.plugins.iter().map(|plugin| plugin.config(program)).collect::<Result<_, _>>()?;
-        let mut site = HostContext::new(cluster, endpoints.to_vec(), self.trust.tls());
+        let PluginPlace { cluster, endpoints, sink, recorder } = place;
+        let mut configs: Vec<_> = self.plugins.iter().map(|plugin| plugin.config(program)).collect::<Result<_, _>>()?;
+        for check in configs.iter_mut().filter(|config| config.is_disk_check() && config.find_measured_folder().is_none()) {
+            self.find_member_disk().iter().for_each(|folder| check.measure_folder(folder));
+        }
+        let mut site = HostContext::new(cluster, endpoints, self.trust.tls());
         site.kubeconfig = self.kubeconfig.clone();
 
         let given = &self.plugin_input;
         let read_nodes = || Arc::new(NodeReader::new(self.kubeconfig.clone())) as Arc<dyn NodeSource>;
-        let mut settings = RunSettings::default();
+        settings.summary.policies.clone_from(&self.policies);
         settings.input = PolicyInput {
             labels: given.labels.clone(),
             override_reason: given.override_reason.clone(),
@@ -57,15 +124,14 @@ impl RunConfig {
         Ok(Plugins::load_recorded(configs, self.plugin_cache.clone(), provider, sink, recorder).with_settings(settings))
     }
 
-    /// Whether some plugin may be asked about a change of this kind.
-    pub(super) fn has_judge(&self, change: ChangeKind) -> bool {
-        self.plugins.iter().any(|plugin| plugin.triggers.is_asked_about(change))
-    }
-
-    /// Returns the configuration with only the plugins that want to hear of lost voters, or `None` if none does.
-    pub(super) fn select_voter_notifiers(&self) -> Option<Self> {
+    /// Returns the configuration with only the notifiers for news outside of a run. Those that want to hear of lost voters always
+    /// get it: they are a watcher's way to alert.
+    pub(super) fn select_notifiers(&self, occasion: Occasion, program: &Distribution) -> Self {
         let mut config = self.clone();
-        config.plugins.retain(|plugin| plugin.triggers.is_told(Occasion::Voters, None));
-        (!config.plugins.is_empty()).then_some(config)
+        let is_told =
+            |plugin: &ChosenPlugin| [occasion, Occasion::Voters].iter().any(|it| plugin.triggers.is_told(*it, None));
+        config.plugins.retain(|plugin| is_told(plugin) && plugin.has_role(Role::Notifier, program));
+        config.plugins.iter_mut().for_each(|plugin| plugin.triggers.notify_on = Some(vec![occasion]));
+        config
     }
 }

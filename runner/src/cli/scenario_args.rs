@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::context::{CommandResult, Context, Output};
 use super::exit_status::ExitStatus;
+use super::output_file;
 use crate::pipeline::Failure;
 use crate::scenario::{self, Report, Scenario, Subject};
 
@@ -28,6 +29,7 @@ impl ScenarioArgs {
         given: &[PathBuf],
         default: PathBuf,
     ) -> Result<Vec<(String, Scenario)>, Failure> {
+        self.junit.iter().try_for_each(|path| output_file::JUNIT.check_replaceable(path))?;
         if given.is_empty() && !default.is_dir() {
             let after = if subject == Subject::Policy { "policy" } else { "plugin" };
             return Err(Failure::bad_input(format!("there are no scenarios: {} is not a folder", default.display()))
@@ -53,7 +55,7 @@ impl ScenarioArgs {
     /// show that of an earlier one.
     pub(super) fn finish(&self, tested: &Path, reports: Result<Vec<Report>, Failure>, context: &Context) -> CommandResult {
         let written = self.write_junit(&tested.display().to_string(), &reports);
-        let reports = reports?;
+        let reports = reports.map_err(|failure| written.clone().err().unwrap_or(failure))?;
         show_summary(&reports, context);
         written?;
         Ok(if reports.iter().all(|report| report.passed) { ExitStatus::Success } else { ExitStatus::Differs })
@@ -67,6 +69,7 @@ impl ScenarioArgs {
 
     fn write_junit(&self, name: &str, reports: &Result<Vec<Report>, Failure>) -> Result<(), Failure> {
         let Some(path) = &self.junit else { return Ok(()) };
+        output_file::JUNIT.check_replaceable(path)?;
         let document = match reports {
             Ok(reports) => scenario::format_junit(name, reports),
             Err(failure) => scenario::format_junit_error(name, failure),

@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 49] = [
+const PAGES: [(&str, &str, &str); 50] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -65,6 +65,7 @@ const PAGES: [(&str, &str, &str); 49] = [
     ("policy", "check policy.yaml", ""),
     ("policy check", "policy.yaml", "store"),
     ("policy test", "policy.yaml", "only junit"),
+    ("policy require", "policy.yaml", "add lift endpoints"),
     ("policy schema", "", ""),
     ("profile", "show", ""),
     ("profile show", "", ""),

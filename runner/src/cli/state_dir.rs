@@ -1,6 +1,5 @@
 //! The folder where runs keep their journal, log and record on this node.
 
-use std::collections::BTreeSet;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -12,6 +11,7 @@ use super::paths::absolute;
 use crate::pipeline::{Failure, Journal, JournalError, Peeked};
 
 mod history;
+mod pruning;
 
 pub(super) use history::MemberRun;
 
@@ -151,23 +151,6 @@ impl MemberState {
             Failure::bad_input(format!("cannot create {}: {error}", self.folder.display()))
                 .hint("give another --state-dir, or run as root")
         })
-    }
-
-    /// Removes the records of all runs but the newest ones. A file that cannot be removed stays.
-    pub(super) fn keep_records(&self, newest: usize) {
-        let Ok(files) = std::fs::read_dir(&self.folder) else { return };
-        let names = files.flatten().filter_map(|file| file.file_name().into_string().ok());
-        let run = |name: &String| {
-            let name = name.strip_prefix("run-").or_else(|| name.strip_prefix("decisions-"))?;
-            name.split_once('.').map(|(run, _)| run.to_owned())
-        };
-        let names: Vec<_> = names.filter_map(|name| run(&name).map(|run| (run, name))).collect();
-        // The ids begin with the time.
-        let runs: BTreeSet<&String> = names.iter().map(|(run, _)| run).collect();
-        let kept: BTreeSet<_> = runs.into_iter().rev().take(newest).collect();
-        for (_, name) in names.iter().filter(|(run, _)| !kept.contains(run)) {
-            let _ = std::fs::remove_file(self.folder.join(name));
-        }
     }
 
     /// Returns the file that records what the run's plugins were asked and answered.

@@ -10,12 +10,15 @@ use super::paths::absolute;
 use crate::pipeline::Failure;
 use crate::supply::{Access, PublicKey, Store, SupplyError};
 
+const STORE_VARIABLE: &str = "RUNNER_PLUGIN_DIR";
+
 /// Arguments about the plugin store.
-#[derive(Clone, Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args, serde::Serialize, serde::Deserialize)]
+#[serde(transparent)]
 pub(super) struct StoreArgs {
     /// The folder for accepted plugins and their lock [default: /var/lib/runner/plugins, or
     /// ~/.local/share/runner/plugins if not root]
-    #[arg(long = "store", visible_alias = "plugin-store", value_name = "DIR", env = "RUNNER_PLUGIN_DIR")]
+    #[arg(long = "store", visible_alias = "plugin-store", value_name = "DIR", env = STORE_VARIABLE)]
     folder: Option<PathBuf>,
 }
 
@@ -47,6 +50,16 @@ impl StoreArgs {
     #[cfg(test)]
     pub(super) fn at(folder: PathBuf) -> Self {
         Self { folder: Some(folder) }
+    }
+
+    /// Returns the store of a command without `--store`.
+    pub(super) fn of_variable() -> Self {
+        Self { folder: std::env::var_os(STORE_VARIABLE).map(PathBuf::from) }
+    }
+
+    /// Returns the same store for a process in another folder.
+    pub(super) fn to_absolute(&self) -> Self {
+        Self { folder: self.folder.clone().map(absolute) }
     }
 
     /// Opens the store, and creates it if it does not exist.

@@ -8,6 +8,7 @@ use clap::{Arg, ArgMatches, Command, value_parser};
 use runner_telemetry::{FinishedCommand, Textfile, Traces, WatchMetrics};
 
 use super::context::Context;
+use super::output_file;
 use crate::event::EventSink;
 use crate::report::Printer;
 
@@ -76,10 +77,16 @@ impl Telemetry {
 
     /// Writes the file and sends the last spans. Neither changes the exit status. The runtime must still be there.
     pub(super) fn finish(&self, exit_status: u8, printer: Printer) {
-        if let Some(CommandFile { file, command, began }) = self.textfile.as_deref()
-            && let Err(error) = file.write(&FinishedCommand { name: command, exit_status, duration: began.elapsed() })
-        {
-            printer.print_warning(&format!("the metrics could not be written to {}: {error}", file.path().display()));
+        if let Some(CommandFile { file, command, began }) = self.textfile.as_deref() {
+            let is_for_collector = file.path().extension().is_some_and(|extension| extension == "prom");
+            let finished = FinishedCommand { name: command, exit_status, duration: began.elapsed() };
+            let written = match output_file::METRICS.check_replaceable(file.path()) {
+                Err(failure) if !is_for_collector => Err(std::io::Error::other(failure.problem.message)),
+                _ => file.write(&finished),
+            };
+            if let Err(error) = written {
+                printer.print_warning(&format!("the metrics could not be written to {}: {error}", file.path().display()));
+            }
         }
         if let Some(Some(traces)) = self.traces.get() {
             traces.finish();

@@ -82,8 +82,18 @@ pub fn run_promtool(arguments: &[&str], input: &str) {
 impl Alertmanager {
     /// Starts an Alertmanager.
     pub async fn start(scratch: &Scratch) -> Self {
+        Self::start_at(scratch, free_port()).await
+    }
+
+    /// Kills it, and starts it again at the same port. It has no alerts then.
+    pub async fn restart(self, scratch: &Scratch) -> Self {
+        let port = self.port;
+        drop(self);
+        Self::start_at(scratch, port).await
+    }
+
+    async fn start_at(scratch: &Scratch, port: u16) -> Self {
         let program = find_service("RUNNER_ALERTMANAGER", "alertmanager/prometheus-alertmanager");
-        let port = free_port();
         let config = scratch.write("alertmanager/config.yaml", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n");
         let storage = format!("--storage.path={}", scratch.join("alertmanager/data").display());
         // Without an empty address it would listen for peers on every interface.

@@ -77,8 +77,8 @@ fn a_lost_voters_alert_lasts_until_it_is_resolved_by_the_same_labels() {
     let lost = json!({
         "labels": {"alertname": "EtcdVoterLost", "cluster": "c1d", "member": "cp-2", "severity": "critical"},
         "annotations": {"summary": "etcd in c1d: cp-2: voter-lost", "description": ""},
-        "startsAt": "2027-01-15T07:59:00.000Z",
-        "endsAt": "2027-02-14T08:00:00.000Z",
+        "startsAt": "2027-01-15T08:00:00.000Z",
+        "endsAt": "2027-01-15T08:10:00.000Z",
     });
     assert_eq!(alert(&[voter("voter-lost")]), std::slice::from_ref(&lost));
 
@@ -92,19 +92,43 @@ fn a_lost_voters_alert_lasts_until_it_is_resolved_by_the_same_labels() {
 
 #[test]
 fn a_runs_alerts_end_with_the_run_or_with_a_later_success() {
-    let split = |last: Event| {
+    let split = |events: &[Event]| {
         let (resolved, raised): (Vec<_>, Vec<_>) =
-            alert(&[start(), last]).into_iter().partition(|alert| alert["endsAt"] == alert["startsAt"]);
+            alert(events).into_iter().partition(|alert| alert["endsAt"] == alert["startsAt"]);
         let name = |alert: &Value| alert["labels"]["alertname"].as_str().unwrap().replace("Etcd", "");
         [raised, resolved].map(|alerts| alerts.iter().map(name).collect::<Vec<_>>().join(" "))
     };
-    assert_eq!(split(begun()), ["ChangeStarted", ""]);
-    assert_eq!(split(awaited()), ["ApprovalAwaited", ""]);
-    assert_eq!(split(end("stuck", 16)), ["ChangeStuck", "ChangeStarted ApprovalAwaited"]);
-    assert_eq!(split(end("timed-out", 14)), ["ChangeFailed", "ChangeStarted ApprovalAwaited"]);
-    assert_eq!(split(end("joined", 0)), ["", "ChangeStuck ChangeFailed ChangeStarted ApprovalAwaited"]);
+    let resume = event(json!({"kind": "run-started", "operation": "resume", "member": "cp-4"}));
+    assert_eq!(split(&[start(), begun()]), ["ChangeStarted", ""]);
+    assert_eq!(split(&[start(), awaited()]), ["ApprovalAwaited", ""]);
+    assert_eq!(split(&[start(), begun(), awaited(), end("stuck", 16)]), ["ChangeStuck", "ChangeStarted ApprovalAwaited"]);
+    assert_eq!(split(&[start(), end("timed-out", 14)]), ["ChangeFailed", ""]);
+    assert_eq!(split(&[start(), begun(), end("joined", 0)]), ["", "ChangeFailed ChangeStarted"]);
+    assert_eq!(split(&[resume, end("joined", 0)]), ["", "ChangeStuck ChangeFailed ChangeStarted ApprovalAwaited"]);
     set_emergency();
-    assert_eq!(split(end("joined", 0))[0], "PolicyOverridden");
+    assert_eq!(split(&[start(), end("joined", 0)])[0], "PolicyOverridden");
+}
+
+#[test]
+fn an_alert_is_sent_again_after_any_failure_with_the_attempts_spread_over_the_time() {
+    let failures = [
+        (Ok(http::Response::new(504)), 5600),
+        (Ok(http::Response::new(429)), 5600),
+        (Err(Failure::new(FailureKind::Failed, "connection reset")), 5600),
+        (Err(Failure::new(FailureKind::Timeout, "no answer")), 2800),
+    ];
+    for (failure, last_limit_ms) in failures {
+        // Each thread has its own fakes.
+        let deliver = move || {
+            fake::http::respond(POST, failure.clone());
+            fake::http::respond(POST, failure);
+            fake::http::respond(POST, Ok(http::Response::new(200)));
+            notify(r#"{"format": "alertmanager"}"#, &[start(), end("stuck", 16)]).unwrap();
+            take_timing()
+        };
+        let timing = std::thread::spawn(deliver).join().unwrap();
+        assert_eq!(timing, [(1400, None), (2800, Some(1400)), (last_limit_ms, Some(1400))]);
+    }
 }
 
 #[test]

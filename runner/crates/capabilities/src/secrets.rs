@@ -50,9 +50,14 @@ pub(super) fn local(source: &SecretSource) -> Option<Result<String, HostError>> 
     }
 }
 
-/// Removes the one newline that editors and `echo` add at the end, and checks that the rest can be a secret.
+/// Removes what editors and `echo` add: a byte order mark, the space around a single line, or the newline after several. Checks that
+/// the rest can be a secret.
 pub(super) fn whole(text: String) -> Result<String, HostError> {
-    let text = text.strip_suffix('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).unwrap_or(&text);
+    let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
+    let text = match text.trim() {
+        line if !line.contains('\n') => line,
+        _ => text.strip_suffix('\n').map_or(text, |lines| lines.strip_suffix('\r').unwrap_or(lines)),
+    };
     match text.len() {
         0 => Err(HostError::new("failed", "it is empty")),
         length if length < MIN => {
@@ -104,9 +109,9 @@ fn file(path: &Path) -> Result<String, HostError> {
     let failed = |what: String| HostError::new("failed", what);
     let file = open_private(path)?;
     let mut bytes = Vec::new();
-    // Three bytes more than the largest secret: the newline, which may be `\r\n`, and one that shows that the file is
+    // More than the largest secret: a byte order mark, a newline, which may be `\r\n`, and one byte that shows that the file is
     // too large.
-    file.take(MAX + 3).read_to_end(&mut bytes).map_err(|e| failed(format!("{shown} cannot be read: {}", e.kind())))?;
+    file.take(MAX + 6).read_to_end(&mut bytes).map_err(|e| failed(format!("{shown} cannot be read: {}", e.kind())))?;
     String::from_utf8(bytes).map_err(|_| failed(format!("{shown} is not UTF-8 text, or is larger than {} KiB", MAX >> 10)))
 }
 
@@ -136,6 +141,8 @@ mod tests {
         };
         assert!(kept(&source).unwrap_err().contains("does not exist"));
         write(b"T0ken\r\n", 0o600);
+        assert_eq!(kept(&source).unwrap(), "T0ken");
+        write(b"\xef\xbb\xbf T0ken \r\n\r\n", 0o600);
         assert_eq!(kept(&source).unwrap(), "T0ken");
         write(b"two\nlines\n\n", 0o640);
         assert_eq!(kept(&source).unwrap(), "two\nlines\n");

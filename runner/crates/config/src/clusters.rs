@@ -23,7 +23,7 @@ pub struct ClusterList {
 }
 
 /// One cluster. Its keys mean what the flags of the same names do.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterEntry {
     /// Its name in messages, and that of its folders.

@@ -20,6 +20,7 @@ pub mod owned;
 pub mod pipeline;
 pub mod plain_record;
 mod problem;
+pub mod requirement;
 pub mod serving;
 pub mod summary;
 pub mod terms;
@@ -35,6 +36,7 @@ pub mod workflow {
         Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal, plan_standby,
     };
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
+    pub use crate::pipeline::workflows::dry_run;
 }
 
 pub use problem::Problem;

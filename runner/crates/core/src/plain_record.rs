@@ -91,7 +91,7 @@ impl PlainRecord {
             "started": self.started, "finished": self.finished, "durationMs": count_millis(self.started, self.finished),
             "outcome": self.outcome, "exitStatus": self.exit_status, "message": self.problem.message, "hints": self.problem.hints,
             "steps": steps.collect::<Vec<_>>(), "findings": findings.collect::<Vec<_>>(),
-            "waits": [], "sync": null, "plugins": {}, "undo": [],
+            "author": crate::summary::Author::current(), "waits": [], "sync": null, "plugins": {}, "undo": [],
         })
     }
 

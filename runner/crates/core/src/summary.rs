@@ -1,8 +1,11 @@
 //! What the record of a run holds besides its events.
 
+use serde::{Deserialize, Serialize};
+
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
 use crate::pipeline::Gate;
+use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
 #[derive(Clone, Debug)]
@@ -20,4 +23,63 @@ pub struct RunSummary {
     pub members_before: Option<MemberList>,
     /// The members at its end, or `None` if no voter could tell.
     pub members_after: Option<MemberList>,
+    /// The name of the member that the run removes or replaces.
+    pub leaving: Option<String>,
+    /// Who ran the command, and where.
+    pub author: Author,
+    /// The policies that the run began with, and those that their files held later.
+    pub policies: Vec<AppliedPolicy>,
+    /// The plugins that judge other changes, but not this one.
+    pub skipped_plugins: Vec<String>,
+    /// Why the operator has overridden the policy.
+    pub override_reason: Option<String>,
+}
+
+/// What a run needs to know about its plugins as a whole.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PolicySummary {
+    /// The policies that they come from.
+    pub policies: Vec<AppliedPolicy>,
+    /// The plugins that judge other changes, but not the run's.
+    pub skipped_plugins: Vec<String>,
+    /// Whether a notifier needs an alert again and again for as long as it fires.
+    pub repeats_alerts: bool,
+}
+
+/// The user of this process, and its machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct Author {
+    /// The name of the user, or the number of one that `/etc/passwd` lacks.
+    pub user: String,
+    /// Who has called `sudo`, as its variable says.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sudo_user: Option<String>,
+    /// The host name.
+    pub host: String,
+}
+
+impl Author {
+    /// Returns who runs this process.
+    pub fn current() -> Self {
+        let id = rustix::process::geteuid().as_raw().to_string();
+        let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+        let entry = users.lines().find(|line| line.split(':').nth(2) == Some(&id));
+        Self {
+            user: entry.and_then(|line| line.split(':').next()).unwrap_or(&id).to_owned(),
+            sudo_user: std::env::var("SUDO_USER").ok().filter(|name| !name.is_empty()),
+            host: rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        }
+    }
+}
+
+impl std::fmt::Display for Author {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.sudo_user {
+            Some(caller) => write!(f, "{caller} as {} on {}", self.user, self.host),
+            None => write!(f, "{} on {}", self.user, self.host),
+        }
+    }
 }

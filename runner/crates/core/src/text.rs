@@ -48,7 +48,19 @@ pub fn quote_for_shell(word: &str) -> String {
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
     } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
+        format!("'{}'", word.chars().map(quote_character).collect::<String>())
+    }
+}
+
+/// Returns a character as it stands between single quotes. An invisible one would be dropped when the command is printed.
+fn quote_character(character: char) -> String {
+    match character {
+        '\'' => r"'\''".to_owned(),
+        _ if invisible(character) => {
+            let octal: Vec<_> = character.to_string().bytes().map(|byte| format!("\\{byte:03o}")).collect();
+            format!(r#"'"$(printf '{}')"'"#, octal.concat())
+        }
+        _ => character.to_string(),
     }
 }
 

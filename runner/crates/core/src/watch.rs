@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 pub use self::news::LoadNotifiers;
+pub use self::policy_alert::alert_on_policy;
 pub use self::probes::{ClusterHealth, MemberHealth};
 use self::voters::Sighting;
 use crate::cluster::{Cluster, Member, MemberList, MemberView};
@@ -22,6 +23,7 @@ use crate::pipeline::{
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
 mod news;
+mod policy_alert;
 mod probes;
 mod voters;
 
@@ -104,6 +106,9 @@ pub trait WatchHost {
 
     /// Executes a removal, and shows how it went.
     fn remove(&mut self, plan: JoinPlan, interrupt: Interrupt) -> impl Future<Output = Outcome>;
+
+    /// Takes the voters' endpoints after each look: over the years, all given ones may be replaced.
+    fn note_endpoints(&self, _endpoints: &[String]) {}
 }
 
 /// The loop's state.
@@ -182,6 +187,7 @@ impl<H: WatchHost> Controller<'_, H> {
             let is_reachable = !matches!(look, Look::Unreachable);
             (self.report)(WatchEvent::Looked { is_reachable });
             self.share_sighting(cluster, &look);
+            self.host.note_endpoints(self.watcher.endpoints());
 
             // The large futures are boxed, so that a cluster takes their memory only while they run.
             match look {

@@ -43,6 +43,7 @@ mod proxy;
 mod quota;
 mod read;
 mod recovery;
+mod requirement;
 mod snapshot;
 mod user;
 
@@ -315,6 +316,10 @@ impl Cluster for EtcdCluster {
 
     async fn lacks_connection_from(&self, voter: &Member, learner: &Member, list: &MemberList) -> bool {
         links::lacks_connection_from(voter, learner, list).await
+    }
+
+    async fn read_requirement(&self, endpoint: &str) -> Result<Option<runner_core::requirement::Requirement>> {
+        Ok(self.read_versioned_requirement(endpoint).await?.map(|(requirement, _)| requirement))
     }
 
     async fn is_forced(&self, endpoint: &str) -> Option<bool> {

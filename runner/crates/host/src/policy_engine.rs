@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -15,6 +15,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cache::Cache;
 use super::call::{Called, Trace};
 use super::engine::Engine;
+use super::habits::Habits;
 use super::load::{self, Plugin, PluginConfig, default_failure_policy};
 use super::load_error::{self, LoadError};
 use super::record::{Question, Recorder, ToldEvent};
@@ -30,6 +31,7 @@ use runner_core::event::{Event, EventSink, Usage};
 use runner_core::pipeline::{
     Answer, FailurePolicy, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict,
 };
+use runner_core::summary::PolicySummary;
 
 /// The least time between two questions to a plugin that has approved and may ask a server.
 const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,7 +46,21 @@ pub struct Plugins {
     settings: Arc<RunSettings>,
     /// The change that questions are about.
     change: Mutex<Option<Arc<Change>>>,
+    habits: Arc<BTreeMap<String, Habits>>,
+    history: Mutex<History>,
 }
+
+/// What the plugins were asked and told in this run, as far as their habits need it.
+#[derive(Default)]
+struct History {
+    has_checked: bool,
+    /// The notices, each with its notifier.
+    notices: Vec<(String, ToldEvent)>,
+}
+
+/// Returns the plugins that a policy has got since the last call, if its files have changed.
+#[doc(hidden)]
+pub type Reload = Box<dyn Fn() -> Result<Option<Plugins>, Problem> + Send + Sync>;
 
 /// What a run says about its plugins as a whole.
 #[derive(Default)]
@@ -56,6 +72,12 @@ pub struct RunSettings {
     pub triggers: BTreeMap<String, Triggers>,
     /// What the notifiers know from earlier runs.
     pub told: Arc<Told>,
+    /// Where they come from.
+    #[doc(hidden)]
+    pub summary: PolicySummary,
+    /// Reads their policy again.
+    #[doc(hidden)]
+    pub reload: Option<Reload>,
 }
 
 /// Which plugins a question is put to.
@@ -123,10 +145,19 @@ impl Plugins {
         recorder: Option<Arc<dyn Recorder>>,
     ) -> Self {
         let configured = configs.iter().map(|c| (c.name.clone(), c.failure_policy, c.mode)).collect();
+        let habits = Arc::new(configs.iter().map(|config| (config.name.clone(), Habits::of(config))).collect());
         let loading = AbortOnDropHandle::new(tokio::spawn(load_all(configs, cache_dir, provider, sink, recorder)));
         let loaded = loading.map(|ended| ended.unwrap_or_else(|e| Err(LoadError::Internal(e.to_string()).of("*").into())));
         let loaded = loaded.boxed().shared();
-        Self { configured, asked: Asked::Everybody, loaded, settings: Arc::default(), change: Mutex::default() }
+        Self {
+            configured,
+            asked: Asked::Everybody,
+            loaded,
+            settings: Arc::default(),
+            change: Mutex::default(),
+            habits,
+            history: Mutex::default(),
+        }
     }
 
     /// Returns the same plugins with these settings.
@@ -150,11 +181,36 @@ impl Plugins {
             loaded: self.loaded.clone(),
             settings: Arc::clone(&self.settings),
             change: Mutex::new(self.read_change()),
+            habits: Arc::clone(&self.habits),
+            history: Mutex::default(),
         }
     }
 
     fn read_change(&self) -> Option<Arc<Change>> {
         self.change.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn has_habit(&self, plugin: &str, habit: impl Fn(&Habits) -> bool) -> bool {
+        self.habits.get(plugin).is_some_and(habit)
+    }
+
+    fn lock_history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the events for one notifier. One that raises alerts learns at the end which notices it was sent, so that it resolves
+    /// those and no others.
+    fn choose_events(&self, plugin: &str, events: &Arc<[ToldEvent]>, occasion: Occasion) -> Arc<[ToldEvent]> {
+        let Some((last, earlier)) = events.split_last().filter(|_| self.has_habit(plugin, |it| it.repeats_alerts)) else {
+            return events.clone();
+        };
+        let notices = &mut self.lock_history().notices;
+        if occasion != Occasion::End {
+            notices.push((plugin.to_owned(), last.clone()));
+            return events.clone();
+        }
+        let sent = notices.iter().filter(|(name, _)| name == plugin).map(|(_, notice)| notice);
+        earlier.iter().chain(sent).chain([last]).cloned().collect()
     }
 
     fn find_triggers(&self, plugin: &str) -> &Triggers {
@@ -171,9 +227,10 @@ impl Plugins {
     async fn tell(&self, events: Arc<[ToldEvent]>, news: News, change: Option<Arc<Change>>) -> Vec<Answer<()>> {
         let kind = change.as_ref().map(|change| change.operation);
         let told = &self.settings.told;
-        let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && !told.has(plugin, &news);
+        let is_news = |plugin: &str| self.has_habit(plugin, |it| it.repeats_alerts) || !told.has(plugin, &news);
+        let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && is_news(plugin);
         let question = |plugin: Arc<Plugin>, role| {
-            let events = events.clone();
+            let events = self.choose_events(&plugin.callee.name, &events, news.occasion);
             let change = change.clone();
             let asked = Question::Notifier { events: events.clone() };
             async move { plugin.callee.put(asked, change, |guest| notifier_role::notify(guest, role, events).boxed()).await }
@@ -254,7 +311,10 @@ impl PolicyEngine for Plugins {
     async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
         let newcomer = Arc::new(newcomer.clone());
         let change = self.read_change();
-        let is_chosen = |plugin: &str| self.is_judge(plugin, change.as_deref());
+        let is_repeated = std::mem::replace(&mut self.lock_history().has_checked, true);
+        let is_chosen = |plugin: &str| {
+            self.is_judge(plugin, change.as_deref()) && !self.has_habit(plugin, |it| is_repeated && it.is_asked_once)
+        };
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
             let change = change.clone();
@@ -264,7 +324,10 @@ impl PolicyEngine for Plugins {
             };
             ask.boxed()
         };
-        self.ask(Role::HealthCheck, is_chosen, |exports| exports.health_check.clone(), question).await
+        let mut answers = self.ask(Role::HealthCheck, is_chosen, |exports| exports.health_check.clone(), question).await;
+        let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::HealthCheck));
+        answers.retain(|answer| !(answer.result.as_ref().is_ok_and(Vec::is_empty) && is_idle(&answer.plugin)));
+        answers
     }
 
     async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
@@ -286,6 +349,8 @@ impl PolicyEngine for Plugins {
         if let Ok(plugins) = self.loaded.clone().await {
             slow_down_for_servers(&mut answers, &plugins);
         }
+        let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::Promotion));
+        answers.retain(|answer| !(answer.result == Ok(Verdict::Approve) && is_idle(&answer.plugin)));
         answers
     }
 
@@ -313,6 +378,17 @@ impl PolicyEngine for Plugins {
     async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
         let change = self.read_change();
         self.tell(notifier_role::append_notice(events, notice), News::of_notice(notice, change.as_deref()), change).await
+    }
+
+    fn summarize(&self) -> PolicySummary {
+        let mut summary = self.settings.summary.clone();
+        summary.repeats_alerts = self.habits.values().any(|habits| habits.repeats_alerts);
+        summary
+    }
+
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        let plugins = self.settings.reload.as_ref().map(|reload| reload()).transpose()?.flatten();
+        Ok(plugins.map(|plugins| Arc::new(plugins) as Arc<dyn PolicyEngine>))
     }
 }
 

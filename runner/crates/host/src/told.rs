@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use runner_core::change::{Change, Notice, Occasion};
 use runner_core::event::{Event, EventKind};
+use runner_core::terms::RunKind;
 
 /// The last news that each notifier has taken about each member.
 #[derive(Debug, Default)]
@@ -34,9 +35,12 @@ impl News {
     }
 
     pub(crate) fn of_end(events: &[Event], change: Option<&Change>) -> Self {
+        // Only a watcher that cannot use its policy tells notifiers of a check, and repeats that news.
+        let first = events.first().map(|event| &event.kind);
+        let is_repeated = change.is_some() || matches!(first, Some(EventKind::RunStarted { operation: RunKind::Check, .. }));
         let (gist, is_final) = match events.last().map(|event| &event.kind) {
             Some(EventKind::RunFinished { outcome, exit_status, message, .. }) => {
-                (format!("{outcome}: {}", drop_digits(message)), *exit_status == 0 || change.is_none())
+                (format!("{outcome}: {}", drop_digits(message)), *exit_status == 0 || !is_repeated)
             }
             _ => (String::new(), true),
         };

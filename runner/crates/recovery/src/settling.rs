@@ -28,6 +28,13 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
     }
 
+    if let Ok(Some(requirement)) = cluster.read_requirement(endpoint).await {
+        host.warn(&format!(
+            "the restored data requires {requirement} of every change, so the nodes that join need it; `runner policy require` \
+             shows, changes or lifts that"
+        ));
+    }
+
     // This write also raises NOSPACE again if the database is still above the quota.
     let written = match &recovery.origin {
         Some(origin) => cluster.write_origin(endpoint, origin).await,

@@ -1,19 +1,16 @@
 //! The snapshot file that a recovery restores.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
 use runner_launch::recovery::is_member_database;
-use runner_seed::StreamCheck;
+use runner_seed::is_whole;
 use serde::{Deserialize, Serialize};
 
 /// The length of the SHA-256 with which a snapshot ends.
 const CHECKSUM_BYTES: usize = 32;
-
-const READ_BYTES: usize = 1 << 20;
 
 /// A snapshot to restore.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,22 +64,4 @@ fn read_checksum(path: &Path) -> Option<String> {
     let offset = file.metadata().ok()?.len().checked_sub(CHECKSUM_BYTES as u64)?;
     file.read_exact_at(&mut checksum, offset).ok()?;
     Some(checksum.iter().map(|byte| format!("{byte:02x}")).collect())
-}
-
-fn is_whole(path: &Path) -> io::Result<bool> {
-    let file = File::open(path)?;
-    let length = file.metadata()?.len();
-    let mut reader = BufReader::with_capacity(READ_BYTES, file);
-    let mut check = StreamCheck::default();
-    loop {
-        let piece = reader.fill_buf()?;
-        let size = piece.len();
-        if size == 0 {
-            return Ok(check.finish().is_ok());
-        }
-        if check.push(piece, length.saturating_sub(check.length() + size as u64)).is_err() {
-            return Ok(false);
-        }
-        reader.consume(size);
-    }
 }

@@ -215,7 +215,9 @@ impl EventSink for RunRecord {
     }
 
     fn summarize(&self, summary: &RunSummary) {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner).summary = summary.into();
+        let mut record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
+        let passed = record.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
+        record.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
     }
 
     fn emit(&self, event: Event) {
@@ -332,6 +334,12 @@ impl Record {
 }
 
 impl Plugin {
+    /// Whether its last answer that counted let the run go on.
+    fn has_passed(&self) -> bool {
+        let last = self.verdicts.iter().filter(|said| said.verdict != VerdictKind::Told).max_by_key(|said| said.last);
+        last.is_some_and(|said| matches!(said.verdict, VerdictKind::Pass | VerdictKind::Approve))
+    }
+
     fn take(&mut self, at: Timestamp, (verdict, would): (VerdictKind, Option<VerdictKind>), reason: String, usage: &Usage) {
         self.usage.add(usage);
         let shape = shape(&reason);

@@ -4,8 +4,8 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use jiff::Timestamp;
@@ -19,7 +19,7 @@ use runner_launch::{blocking, free_space};
 use rustix::fs::{FileType, OFlags};
 
 use super::copier::unreached;
-use super::save::save;
+use super::save::{is_whole, save};
 
 /// The time in a file's name, with milliseconds: several nodes may use the same folder.
 const TIME: &str = "%Y%m%dT%H%M%S%.3fZ";
@@ -37,7 +37,11 @@ pub struct BackupFolder {
     folder: PathBuf,
     keep: usize,
     max_age: Duration,
+    verified: Mutex<Option<FileVersion>>,
 }
+
+/// A file with its size and the time of its last change.
+type FileVersion = (PathBuf, u64, SystemTime);
 
 /// A backup in the folder.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +56,7 @@ struct Kept {
 impl BackupFolder {
     /// Keeps this many backups, and makes no new one if the newest is no older than `max_age`. Does nothing yet.
     pub fn new(cluster: Arc<EtcdCluster>, folder: PathBuf, keep: usize, max_age: Duration) -> Self {
-        Self { cluster, folder, keep, max_age }
+        Self { cluster, folder, keep, max_age, verified: Mutex::default() }
     }
 
     /// Returns the newest of these backups and its age, if that is new enough.
@@ -61,6 +65,22 @@ impl BackupFolder {
         // The clock may have been set back since.
         let age = Duration::try_from(now.duration_since(newest.made)).ok()?;
         (age <= self.max_age).then_some((newest, age))
+    }
+
+    /// Returns the backup's size if it is whole. A file that this run has read or written, and that is unchanged, is not read again.
+    async fn verify(&self, file: &Path) -> Option<u64> {
+        let version = read_version(file)?;
+        let is_known = self.verified.lock().unwrap_or_else(PoisonError::into_inner).as_ref() == Some(&version);
+        let path = file.to_owned();
+        if !is_known && !blocking(move || is_whole(&path)).await.unwrap_or(false) {
+            return None;
+        }
+        self.remember(file);
+        Some(version.1)
+    }
+
+    fn remember(&self, file: &Path) {
+        *self.verified.lock().unwrap_or_else(PoisonError::into_inner) = read_version(file);
     }
 
     fn cannot(&self, error: &io::Error) -> Problem {
@@ -106,18 +126,28 @@ impl Backups for BackupFolder {
         let mut before = before.map_err(|error| self.cannot(&error))?;
         let generation = generation(&before, index);
         before.retain(|backup| backup.generation == generation);
-        if let Some((newest, age)) = self.new_enough(&before, now) {
+        while let Some((newest, age)) = self.new_enough(&before, now) {
             let file = newest.file.clone();
-            let bytes = fs::metadata(&file).map_err(|error| self.cannot(&error))?.len();
-            return Ok(Backup { file, bytes, age: Some(age) });
+            if let Some(bytes) = self.verify(&file).await {
+                return Ok(Backup { file, bytes, age: Some(age) });
+            }
+            // It stays for the operator to look at, and takes no whole backup's place.
+            tracing::warn!("the backup {} is damaged, and is not used", file.display());
+            before.pop();
         }
         let file = self.folder.join(format!("{cluster:016x}-{generation}-{}-{index}.db", now.strftime(TIME)));
         let bytes = save(&self.cluster, source, &file, tell).await?;
+        self.remember(&file);
         before.truncate((before.len() + 1).saturating_sub(self.keep));
         let removed = blocking(move || before.iter().try_for_each(|old| gone(&old.file)));
         removed.await.map_err(|error| self.cannot(&error))?;
         Ok(Backup { file, bytes, age: None })
     }
+}
+
+fn read_version(file: &Path) -> Option<FileVersion> {
+    let metadata = fs::metadata(file).ok().filter(fs::Metadata::is_file)?;
+    Some((file.to_owned(), metadata.len(), metadata.modified().ok()?))
 }
 
 /// Removes a file. Another node that uses the same folder may have done so already.

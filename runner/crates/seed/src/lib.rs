@@ -29,5 +29,5 @@ pub use copier::Copier;
 pub use disk::{Disk, DiskFile, LocalDisk};
 pub use draft::{Draft, Drafted, Prepared, SeedError};
 pub use runner_launch::UNFINISHED;
-pub use save::save;
+pub use save::{is_whole, save};
 pub use stream::{StreamCheck, StreamError};

@@ -1,7 +1,7 @@
 //! Saves a member's database in a file, as `etcdctl snapshot save` does.
 
 use std::fs::{self, DirEntry, File};
-use std::io;
+use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -9,16 +9,18 @@ use std::time::Duration;
 use tempfile::NamedTempFile;
 use tokio::time::timeout;
 
-use super::DiskFile;
 use super::copier::unreached;
 use super::receive::Transfer;
 use super::source_watch::given_up;
+use super::{DiskFile, StreamCheck};
 use runner_core::cluster::{AlarmKind, MemberStatus};
 use runner_core::lockable_file::LockableFile;
 use runner_core::pipeline::{CopyError, Source, Tell};
 use runner_core::{Problem, human};
 use runner_etcd::EtcdCluster;
 use runner_launch::blocking;
+
+const READ_BYTES: usize = 1 << 20;
 
 /// The end of an unfinished file's name.
 const UNFINISHED: &str = ".runner-unfinished";
@@ -65,6 +67,30 @@ pub async fn save(cluster: &EtcdCluster, source: &Source, file: &Path, tell: Tel
     });
     kept.await.map_err(cannot)?;
     Ok(length)
+}
+
+/// Whether a saved database ends with the checksum of its data.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read.
+#[doc(hidden)]
+pub fn is_whole(path: &Path) -> io::Result<bool> {
+    let file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let mut reader = BufReader::with_capacity(READ_BYTES, file);
+    let mut check = StreamCheck::default();
+    loop {
+        let piece = reader.fill_buf()?;
+        let size = piece.len();
+        if size == 0 {
+            return Ok(check.finish().is_ok());
+        }
+        if check.push(piece, length.saturating_sub(check.length() + size as u64)).is_err() {
+            return Ok(false);
+        }
+        reader.consume(size);
+    }
 }
 
 /// Fails if the source has run out of space since the copy began, or is about to.

@@ -15,6 +15,7 @@ use runner_core::pipeline::{
     Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
+use runner_core::summary::PolicySummary;
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
 
 /// The etcd versions that are simulated.
@@ -92,6 +93,10 @@ pub struct Verdicts {
     pub notices: Mutex<Vec<Notice>>,
     /// How long each such delivery takes.
     pub delivery_time: Mutex<Duration>,
+    /// The plugins that the policy's file has got.
+    pub amendment: Mutex<Option<Arc<Self>>>,
+    /// What they are as a whole.
+    pub summary: Mutex<PolicySummary>,
 }
 
 /// The finding of a health check after the maintenance window has closed.
@@ -106,6 +111,16 @@ pub fn closed() -> Finding {
 }
 
 impl World {
+    /// Returns the plugins, for a test that changes their answers during a run.
+    pub fn share_verdicts(&self) -> Arc<Verdicts> {
+        Arc::clone(&self.verdicts)
+    }
+
+    /// Does the same for the plugins in monitor mode, which the world has from then on.
+    pub fn share_monitors(&mut self) -> Arc<Verdicts> {
+        Arc::clone(self.monitors.get_or_insert_default())
+    }
+
     /// Creates a world with this cluster and a newcomer with the default plan.
     pub fn new(builder: Builder) -> Self {
         let simulation = builder.build();
@@ -525,6 +540,16 @@ impl PolicyEngine for Verdicts {
         let delivery_time = *self.delivery_time.lock().unwrap();
         tokio::time::sleep(delivery_time).await;
         vec![self.answer(())]
+    }
+
+    fn summarize(&self) -> PolicySummary {
+        self.summary.lock().unwrap().clone()
+    }
+
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        // A run describes its change to the plugins that it has taken on.
+        let is_new = |amendment: &Arc<Self>| amendment.change.lock().unwrap().run != self.change.lock().unwrap().run;
+        Ok(self.amendment.lock().unwrap().clone().filter(is_new).map(|amendment| amendment as Arc<dyn PolicyEngine>))
     }
 }
 

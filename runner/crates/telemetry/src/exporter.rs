@@ -45,6 +45,27 @@ pub(crate) struct Exporter {
     warn: Warn,
 }
 
+/// What stands for the timeout 0, which means no limit.
+const UNLIMITED_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+
+/// Returns a sentence for each variable that the exporter would ignore. None holds a value, which may be a token.
+pub(crate) fn list_ignored_variables(variable: impl Fn(&str) -> Option<String>) -> Vec<String> {
+    let is_number = |value: &str| value.parse::<u64>().is_ok();
+    let is_header =
+        |pair: &str| pair.split_once('=').is_some_and(|(name, _)| name.trim().parse::<http::HeaderName>().is_ok());
+    let mut warnings = Vec::new();
+    for prefix in ["OTEL_EXPORTER_OTLP_", "OTEL_EXPORTER_OTLP_TRACES_"] {
+        let read = |option: &str| variable(&format!("{prefix}{option}")).filter(|value| !value.is_empty());
+        if read("TIMEOUT").is_some_and(|value| !is_number(&value)) {
+            warnings.push(format!("{prefix}TIMEOUT is ignored: give a number of milliseconds"));
+        }
+        if read("HEADERS").is_some_and(|value| !value.split_terminator(',').all(is_header)) {
+            warnings.push(format!("a header in {prefix}HEADERS is ignored: write them as NAME=VALUE,NAME=VALUE"));
+        }
+    }
+    warnings
+}
+
 impl Settings {
     /// Returns `None` if no spans are wanted. An error never holds an endpoint, which may have a password.
     pub(crate) fn read(variable: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, String> {
@@ -77,8 +98,10 @@ impl Settings {
             },
         };
         let is_tls = endpoint.map(|endpoint| check_endpoint(&endpoint, is_grpc)).transpose()?.unwrap_or(false);
-        let millis = read_option("TIMEOUT").and_then(|timeout| timeout.value.parse().ok());
-        let timeout = millis.map_or(opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, Duration::from_millis);
+        let timeout = match read_option("TIMEOUT").and_then(|timeout| timeout.value.parse().ok()) {
+            Some(0) => UNLIMITED_TIMEOUT,
+            millis => millis.map_or(opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, Duration::from_millis),
+        };
         Ok(Some(Self { is_grpc, is_tls, ca_file: read_option("CERTIFICATE"), timeout }))
     }
 
@@ -118,7 +141,8 @@ impl Exporter {
         let builder = opentelemetry_otlp::SpanExporter::builder();
         let mut http = None;
         let built = if settings.is_grpc {
-            let builder = builder.with_tonic().with_protocol(Protocol::Grpc).with_retry_policy(retries);
+            let builder =
+                builder.with_tonic().with_protocol(Protocol::Grpc).with_timeout(settings.timeout).with_retry_policy(retries);
             match settings.is_tls {
                 true => builder.with_tls_config(ClientTlsConfig::new().trust_anchors(roots.roots)).build(),
                 false => builder.build(),
@@ -126,7 +150,11 @@ impl Exporter {
         } else {
             let client = Arc::new(Client::new(roots, settings.timeout).map_err(|error| error.to_string())?);
             http = Some(Arc::clone(&client));
-            let builder = builder.with_http().with_protocol(Protocol::HttpBinary).with_retry_policy(retries);
+            let builder = builder
+                .with_http()
+                .with_protocol(Protocol::HttpBinary)
+                .with_timeout(settings.timeout)
+                .with_retry_policy(retries);
             builder.with_shared_http_client(client).build()
         };
         Ok(Self { inner: built.map_err(|error| error.to_string())?, http, is_failing: AtomicBool::new(false), warn })

@@ -16,6 +16,9 @@ use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
 /// node_exporter runs as another user.
 const FILE_MODE: u32 = 0o644;
 
+/// The series of a file with this name have no label for it.
+const USUAL_FILE_NAME: &str = "runner.prom";
+
 /// Adds up the steps and plugin calls of a command, and writes them at its end.
 pub struct Textfile {
     path: PathBuf,
@@ -86,14 +89,17 @@ impl Textfile {
         let plugin_calls = register("last_run_plugin_calls", "How often the latest run called each plugin");
         let plugin_time = register("last_run_plugin_duration_seconds", "How long those calls took together");
 
-        let operation = ("operation", command.name.to_owned());
-        last_run.set(&vec![operation.clone()], command.exit_status, SystemTime::now(), command.duration);
+        // node_exporter serves only one of two equal series.
+        let name = self.path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let mut common = vec![("operation", command.name.to_owned())];
+        common.extend((name != USUAL_FILE_NAME).then_some(("file", name)));
+        last_run.set(&common, command.exit_status, SystemTime::now(), command.duration);
         let totals = self.totals.lock();
         for (step, duration) in &totals.steps {
-            step_time.set(&vec![operation.clone(), ("step", step.clone())], duration.as_secs_f64());
+            step_time.set(&[common.clone(), vec![("step", step.clone())]].concat(), duration.as_secs_f64());
         }
         for (plugin, (calls, duration)) in &totals.plugins {
-            let labels = vec![operation.clone(), ("plugin", plugin.clone())];
+            let labels = [common.clone(), vec![("plugin", plugin.clone())]].concat();
             plugin_calls.set(&labels, *calls);
             plugin_time.set(&labels, duration.as_secs_f64());
         }

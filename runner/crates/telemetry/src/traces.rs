@@ -18,6 +18,9 @@ use runner_core::terms::{Outcome, RunKind};
 use crate::exporter::{Exporter, Settings, Warn};
 use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
 
+/// The memory for the whole queue is taken at the start, about 350 bytes for each span.
+const MAX_QUEUED_SPANS: usize = 65_536;
+
 /// How long the end of the program waits for the collector.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -55,7 +58,17 @@ impl Traces {
         let exporter = exporter.inspect_err(|error| warn(&format!("no spans are sent: {error}"))).ok()?;
 
         let resource = describe_program(program, version);
-        let provider = SdkTracerProvider::builder().with_resource(resource).with_batch_exporter(exporter).build();
+        crate::exporter::list_ignored_variables(|name| std::env::var(name).ok()).iter().for_each(|warning| warn(warning));
+        let mut batches = opentelemetry_sdk::trace::BatchConfigBuilder::default();
+        if std::env::var("OTEL_BSP_MAX_QUEUE_SIZE")
+            .is_ok_and(|size| size.parse().is_ok_and(|size: usize| size > MAX_QUEUED_SPANS))
+        {
+            warn(&format!("OTEL_BSP_MAX_QUEUE_SIZE is lowered to {MAX_QUEUED_SPANS}"));
+            batches = batches.with_max_queue_size(MAX_QUEUED_SPANS);
+        }
+        let processor =
+            opentelemetry_sdk::trace::BatchSpanProcessor::builder(exporter).with_batch_config(batches.build()).build();
+        let provider = SdkTracerProvider::builder().with_resource(resource).with_span_processor(processor).build();
         Some(Self { tracer: provider.tracer("runner"), provider, caller: read_caller(), warn })
     }
 

@@ -51,6 +51,7 @@ struct ClusterState {
     wanted_voters: usize,
     /// In seconds since 1970.
     certificate_expiry: Option<i64>,
+    is_blocked_by_policy: bool,
     run_began: Option<Instant>,
     last_run: Option<LastRun>,
 }
@@ -99,6 +100,11 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().certificate_expiry = expiry;
     }
 
+    /// Takes whether the watcher's policy cannot be used, or is not the one that the cluster requires.
+    pub fn set_blocked_by_policy(&self, cluster: &'static str, is_blocked: bool) {
+        self.lock().entry(cluster).or_default().is_blocked_by_policy = is_blocked;
+    }
+
     /// Notes that a run begins.
     pub fn begin_run(&self, cluster: &'static str) {
         self.lock().entry(cluster).or_default().run_began = Some(Instant::now());
@@ -128,6 +134,8 @@ impl WatchMetrics {
         let ready = register("watcher_ready", "Whether the watcher could read the cluster at its last look");
         let reachable = register("cluster_reachable", "Whether any voter answers the watcher");
         let wanted = register("wanted_voters", "How many voters the cluster is to have");
+        let blocked =
+            register("watcher_blocked_by_policy", "Whether the watcher's policy is unusable, or not the required one");
         let running = register("run_in_progress", "Whether a promotion or a removal is under way");
         let expiry = register("client_certificate_expiry_timestamp_seconds", "When the watcher's certificate for etcd ends");
         let health_gauges = HealthGauges::register(&mut registry);
@@ -147,6 +155,7 @@ impl WatchMetrics {
             ready.set(&labels, is_ready(cluster));
             reachable.set(&labels, health.is_some());
             wanted.set(&labels, state.wanted_voters as f64);
+            blocked.set(&labels, state.is_blocked_by_policy);
             running.set(&labels, state.run_began.is_some());
             if let Some(seconds) = state.certificate_expiry {
                 expiry.set(&labels, seconds as f64);

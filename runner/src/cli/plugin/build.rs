@@ -26,6 +26,7 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     let project = Project::load(&args.dir).map_err(Failure::bad_input)?;
     let printer = &context.printer;
     let say = |line: &str| printer.say(line);
+    args.to.iter().try_for_each(|path| crate::cli::output_file::COMPONENT.check_replaceable(path))?;
     let place = args.to.clone().unwrap_or_else(|| project.component());
     let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)
         .map_err(|problem| Failure::bad_input(print_tool_output(problem, context)))?;

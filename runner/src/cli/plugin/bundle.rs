@@ -25,6 +25,7 @@ pub(in crate::cli) struct Args {
 }
 
 pub(super) fn run(args: Args, context: &Context) -> CommandResult {
+    crate::cli::output_file::BUNDLE.check_replaceable(&args.file)?;
     let store = args.store.existing(&context.defaults)?;
     let policy = args.policy.map(|path| supply::read_file(&path, MAX_POLICY, "the policy")).transpose()?;
     let bundle = Bundle::collect(&store, &args.names, policy)?;

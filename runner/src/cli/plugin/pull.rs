@@ -32,6 +32,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             .hint("give a reference such as oci://host/repository:tag"));
     };
     let file = args.file.unwrap_or_else(|| format!("{}.wasm", reference.last_part()).into());
+    crate::cli::output_file::COMPONENT.check_replaceable(&file)?;
     let spec = FetchSpec {
         digest: args.digest,
         key: args.key.key()?,

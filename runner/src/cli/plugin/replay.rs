@@ -1,6 +1,7 @@
 //! `runner plugin replay`: asks the plugins of a recorded run the same questions again.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -89,7 +90,12 @@ fn write_scenarios(recording: &Recording, folder: &Path, context: &Context) -> C
         let calls = recording.calls.iter().filter(|call| call.plugin.name == name);
         let Some(text) = recording::scenarios(calls) else { continue };
         let file = folder.join(format!("{}.yaml", name.replace('/', "-")));
-        let mut new = std::fs::OpenOptions::new().write(true).create_new(true).open(&file).map_err(|e| cannot(&file, &e))?;
+        let mut new = std::fs::OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&file)
+            .map_err(|e| cannot(&file, &e))?;
         std::io::Write::write_all(&mut new, text.as_bytes()).map_err(|e| cannot(&file, &e))?;
         let _ = context.printer.data(&file.display().to_string());
     }

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
-use serde_json::{Map, Value};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -14,8 +13,8 @@ use crate::cli::exit_status::ExitStatus;
 use crate::cli::scenario_args::{ScenarioArgs, show_report};
 use crate::config::policy::{self, PolicyFile};
 use crate::pipeline::Failure;
-use crate::plugins::{PluginSource, StandalonePlugin};
-use crate::scenario::{self, Report, Subject};
+use crate::plugins::{PluginSource, Role, StandalonePlugin};
+use crate::scenario::{self, Difference, Report, Scenario, Subject};
 
 /// How long to wait for further changes after one: editors and builds write several files.
 const QUIET: Duration = Duration::from_millis(200);
@@ -81,20 +80,26 @@ impl Args {
 
     async fn play_all(&self, context: &Context) -> Result<Vec<Report>, Failure> {
         let mut found = self.test.read(Subject::Plugin, &self.scenarios, self.folder())?;
-        if let Some(settings) = self.settings()? {
+        let entry = self.find_entry()?;
+        if let Some(policy::Plugin { settings, .. }) = &entry {
             let without = found.iter_mut().filter(|(_, scenario)| scenario.settings.is_empty());
-            without.for_each(|(_, scenario)| scenario.settings.clone_from(&settings));
+            without.for_each(|(_, scenario)| scenario.settings.clone_from(settings));
         }
         let plugin = self.plugin(context).await?;
         let mut reports = Vec::new();
         for (file, scenario) in &found {
-            reports.push(show_report(scenario::play(scenario, file, &plugin).await, context));
+            let mut report = scenario::play(scenario, file, &plugin).await;
+            if let Some(what) = entry.as_ref().and_then(|entry| explain_unasked(entry, scenario, &plugin)) {
+                report.differences.insert(0, Difference { what, expected: Vec::new(), got: Vec::new() });
+                report.passed = false;
+            }
+            reports.push(show_report(report, context));
         }
         Ok(reports)
     }
 
-    /// Returns the plugin's settings in the policy, if one was given: those of the entry with this component.
-    fn settings(&self) -> Result<Option<Map<String, Value>>, Failure> {
+    /// Returns the policy's entry with this component, if a policy was given.
+    fn find_entry(&self) -> Result<Option<policy::Plugin>, Failure> {
         let Some(path) = &self.policy else { return Ok(None) };
         let policy = PolicyFile::read(path).map_err(Failure::bad_input)?.policy;
         let name_of = |path: &Path| PluginSource { path: path.to_owned(), name: None }.name();
@@ -104,7 +109,7 @@ impl Args {
         };
         let mut found = policy.spec.plugins.iter().filter(is_it);
         match (found.next(), found.next()) {
-            (Some(plugin), None) => Ok(Some(plugin.settings.clone())),
+            (Some(plugin), None) => Ok(Some(plugin.clone())),
             (None, _) => Err(Failure::bad_input(format!("{} has no plugin {component}", path.display()))
                 .hint("the policy names it by its file or by `name`")),
             (Some(_), Some(_)) => Err(Failure::bad_input(format!("{} has several plugins {component}", path.display()))
@@ -134,6 +139,16 @@ impl Args {
         });
         loading.await.map_err(|e| Failure::bad_input(format!("the plugin could not be loaded: {e}")))?
     }
+}
+
+/// Says so if a scenario tests an answer that no run under this policy would ask for.
+fn explain_unasked(entry: &policy::Plugin, scenario: &Scenario, plugin: &StandalonePlugin) -> Option<String> {
+    let operation = scenario.change.as_ref().map(|change| change.operation).unwrap_or_default();
+    let is_judge = plugin.roles().iter().any(|role| *role != Role::Notifier);
+    let is_question = scenario.expect.problems.is_none() && scenario.events.is_none();
+    (is_judge && is_question && !entry.triggers().is_asked_about(operation)).then(|| {
+        format!("a real run would not ask it about this change: add `{operation}` to its `operations` in the policy")
+    })
 }
 
 /// Watches files for changes.

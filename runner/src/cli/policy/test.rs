@@ -36,7 +36,7 @@ pub(super) async fn run(args: &Args, context: &Context) -> CommandResult {
 
 async fn play_all(args: &Args, context: &Context) -> Result<Vec<Report>, Failure> {
     let defaults = &context.defaults;
-    let (_, chosen) = super::read_policy(args.file.clone(), args.store.open(defaults)?.as_ref(), defaults)?;
+    let (_, chosen, _) = super::read_policy(args.file.clone(), args.store.open(defaults)?.as_ref(), defaults)?;
     let scenarios = args.test.read(Subject::Policy, &args.scenarios, args.file.with_file_name("scenarios"))?;
     refuse_banned_override(&scenarios, defaults)?;
     let plugins = load_plugins(chosen, defaults).await?;

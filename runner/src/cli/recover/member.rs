@@ -73,7 +73,7 @@ impl KnownMember {
     }
 
     fn describe(planned: Planned, config: &RunConfig, remembered: Vec<Member>, context: &Context) -> Result<Self, Failure> {
-        let limits = LimitArgs::default().resolve(None, &context.defaults, None, false, &mut Vec::new())?;
+        let limits = LimitArgs::default().resolve(None, &context.defaults, &mut Default::default(), false)?;
         let endpoints = planned.client_urls.clone();
         Ok(Self {
             plan: join::plan(planned, endpoints, limits),

@@ -7,7 +7,10 @@ use super::Run;
 use crate::cli::context::Context;
 use crate::cli::inquiry::Inquiry;
 use crate::cli::joins;
+use crate::cli::requirement_status::RequirementStatus;
+use crate::cli::store_args::StoreArgs;
 use crate::clock;
+use crate::cluster::Cluster as _;
 use crate::kubernetes::{self, Api, Joins};
 use crate::pipeline::{Failure, Outcome};
 use crate::report::{Stream, status};
@@ -19,6 +22,8 @@ pub(super) struct Reading {
     pub(super) runs: Vec<Run>,
     /// The joins that Kubernetes knows of, if it was asked.
     joins: Option<Result<Joins, String>>,
+    /// The policy that the cluster requires, if it requires one or does not tell.
+    requirement: Option<Result<RequirementStatus, String>>,
 }
 
 impl Reading {
@@ -38,7 +43,13 @@ impl Reading {
             }
             None => None,
         };
-        Self { diagnosis, failure, runs, joins }
+        let requirement = match diagnosis.view.as_ref().and_then(|view| view.endpoints().into_iter().next()) {
+            Some(endpoint) => inquiry.client.read_requirement(&endpoint).await.transpose(),
+            None => None,
+        };
+        let judge = |requirement| RequirementStatus::judge(requirement, &StoreArgs::of_variable(), &context.defaults);
+        let requirement = requirement.map(|read| read.map(judge).map_err(|error| error.to_string()));
+        Self { diagnosis, failure, runs, joins, requirement }
     }
 
     pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
@@ -47,12 +58,21 @@ impl Reading {
             let width = stream.width.unwrap_or(usize::MAX);
             lines.extend(joins::text(seen, &context.defaults.kubernetes, clock::now(), stream.style, width));
         }
+        lines.extend(self.requirement.iter().map(|requirement| match requirement {
+            Ok(requirement) => requirement.render_text(),
+            Err(error) => stream.style.clean(&format!("cannot read which policy the cluster requires: {error}")),
+        }));
         lines.join("\n")
     }
 
     pub(super) fn render_json(&self) -> Value {
         let mut value = status::diagnosis::render_json(&self.diagnosis);
         value["unfinishedRuns"] = json!(self.runs);
+        match &self.requirement {
+            Some(Ok(requirement)) => value["policyRequirement"] = json!(requirement),
+            Some(Err(error)) => value["policyRequirement"] = json!({ "error": error }),
+            None => {}
+        }
         match &self.failure {
             Some(failure) => value["error"] = json!(failure.message),
             None => value["joins"] = json!(self.joins.as_ref().and_then(|joins| joins.as_ref().ok())),
@@ -78,6 +98,7 @@ impl Reading {
             "causes": causes.collect::<Vec<_>>(),
             "joins": joins.collect::<Vec<_>>(),
             "runs": self.runs,
+            "requirement": self.requirement.as_ref().map(|requirement| requirement.as_ref().ok()),
         })
     }
 }

@@ -52,15 +52,11 @@ pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Wa
         }
         // The list is read once, and its names are needed until the program ends.
         let printer = Printer { cluster: Some(name.clone().leak()), ..context.printer };
-        let promotions = args.promotion.prepare_entry(entry, context);
-        let watched = promotions.and_then(|promotions| {
-            Watched::new(
-                args,
-                promotions,
-                entry.policy.is_some(),
-                Context { printer, commands: context.commands.for_entry(entry), ..context.clone() },
-            )
-        });
+        let watched = Watched::new(
+            args,
+            Some(entry),
+            Context { printer, commands: context.commands.for_entry(entry), ..context.clone() },
+        );
         clusters.push(watched.map_err(|mut failure| {
             failure.message = format!("the cluster {name}: {}", failure.message);
             failure

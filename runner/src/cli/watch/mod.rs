@@ -17,9 +17,10 @@ use crate::pipeline::{Failure, Selector};
 mod cluster;
 mod health;
 mod list;
+mod policy;
 
 /// Arguments of `runner watch`.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(super) struct Args {
     /// The learners, by name or id, or by their Nodes as `label:KEY[=VALUE]` or `annotation:KEY[=VALUE]`; they need not exist
@@ -92,7 +93,7 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
         list::watch(clusters, &stop).await?;
     } else {
         args.promotion.use_own_member(context).await?;
-        let cluster = Watched::new(&args, args.promotion.prepare(context)?, false, context.clone())?;
+        let cluster = Watched::new(&args, None, context.clone())?;
         let _probes = health::serve(args.health_address, vec![cluster.health()], metrics).await?;
         cluster.watch(stop).await?;
     }

@@ -8,6 +8,7 @@ mod contract;
 mod cookbook;
 mod go_guests;
 mod node_policy;
+mod obedience;
 mod plugin_tests;
 mod policy;
 mod policy_tests;

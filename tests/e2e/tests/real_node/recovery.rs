@@ -99,10 +99,11 @@ async fn a_node_with_a_damaged_database_restores_no_snapshot_beside_the_others()
     let manifest = damaged.read(MANIFEST);
 
     let (etcd, etcdutl) = (newest().path.display().to_string(), find_etcdutl().display().to_string());
-    for source in [&[][..], &["--snapshot", SNAPSHOT, "--etcd", &etcd, "--etcdutl", &etcdutl]] {
-        let refused = damaged.runner(&[&["recover", "--yes"], source].concat()).await.expect_code(10);
-        assert!(refused.stderr.contains("has a quorum") && refused.stderr.contains("replace"), "{}", refused.stderr);
-    }
+    let advised = damaged.runner(&["recover", "--yes"]).await.expect_code(10);
+    assert!(advised.stderr.contains("--snapshot FILE"), "{}", advised.stderr);
+    let restore = ["recover", "--yes", "--snapshot", SNAPSHOT, "--etcd", &etcd, "--etcdutl", &etcdutl];
+    let refused = damaged.runner(&restore).await.expect_code(10);
+    assert!(refused.stderr.contains("has a quorum") && refused.stderr.contains("replace"), "{}", refused.stderr);
     assert_eq!(damaged.read(MANIFEST), manifest);
     assert_eq!(plane.members(0).await.len(), 3);
 }
@@ -124,6 +125,6 @@ async fn the_only_node_goes_back_to_a_snapshot_as_runner_says() {
         node.runner(&["recover", "--yes", "--snapshot", SNAPSHOT, "--ignore-newer", &etcdutl]).await.expect_code(0);
     node.run("sh", &["-c", find_printed(&recovered, "pkill ")]).await;
 
-    let listed = paste(node, "kubectl create configmap later && kubectl get configmaps").await;
+    let listed = paste(node, "kubectl label --overwrite configmap kept seen=yes && kubectl get configmaps").await;
     assert!(listed.contains("kept") && !listed.contains("mistake"), "{listed}");
 }

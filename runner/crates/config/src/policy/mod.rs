@@ -5,6 +5,7 @@
 //! is suggested.
 
 pub use backup::Backup;
+pub use combination::tighten_gate;
 pub use model::{
     ApiVersion, Digest, Gate, JoinPolicy, Limits, Metadata, Plugin, PluginName, Reason, Source, Spec, Timeouts, Until,
     Waiver,
@@ -18,6 +19,7 @@ pub use super::document::{Diagnostic, Location, MAX_SIZE};
 pub use super::spelled::Spelled;
 
 mod backup;
+mod combination;
 mod model;
 mod quantity;
 mod read;

@@ -86,6 +86,19 @@ impl PolicyFile {
         Ok(file)
     }
 
+    /// Returns the policy as JSON with sorted keys. Comments, layout and other documents in the file do not change it, and neither
+    /// does a release that knows more keys.
+    ///
+    /// # Errors
+    ///
+    /// Fails for a value that JSON lacks.
+    #[doc(hidden)]
+    pub fn to_canonical_json(&self) -> Result<String, Diagnostic> {
+        let mut value: serde_json::Value = self.document.decode(&self.path)?;
+        value.sort_all_objects();
+        Ok(value.to_string())
+    }
+
     /// Returns the policy file's folder. Relative paths in the policy are relative to it.
     pub fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))

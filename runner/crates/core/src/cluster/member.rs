@@ -110,11 +110,13 @@ impl MemberList {
     /// and its name.
     ///
     /// etcd reads the flag as a map from names to URLs, and compares only the URLs with the cluster. So the others' names
-    /// are free: a member gets its id if it has no name yet, if another one has the same, or if a `,` or `=` in it would
-    /// end it.
+    /// are free: a member gets its id if it has no name yet, if another one has the same, if a `,` or `=` in it would
+    /// end it, or if it cannot be printed as it is.
     pub fn initial_cluster(&self, own: MemberId, own_name: &str) -> Vec<(String, String)> {
         let alone = |m: &Member| self.members.iter().all(|other| other.id == m.id || other.name != m.name);
-        let usable = |m: &Member| m.started() && m.name != own_name && alone(m) && !m.name.contains([',', '=']);
+        let usable = |m: &Member| {
+            m.started() && m.name != own_name && alone(m) && !m.name.contains([',', '=']) && m.label() == m.name
+        };
         let mut all = Vec::new();
         for m in &self.members {
             let name = match m.id == own {

@@ -103,6 +103,12 @@ pub trait Cluster: Send + Sync {
         true
     }
 
+    /// Returns which policy the cluster requires, as the voter at this endpoint has it. By default a cluster stores none.
+    #[doc(hidden)]
+    async fn read_requirement(&self, _endpoint: &str) -> Result<Option<crate::requirement::Requirement>> {
+        Ok(None)
+    }
+
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer
     /// port. `list` has the other members, whose connections may be there.
     async fn lacks_connection_from(&self, _voter: &Member, _learner: &Member, _list: &MemberList) -> bool {

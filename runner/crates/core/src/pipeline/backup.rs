@@ -19,7 +19,7 @@ use crate::terms::{Outcome, Step};
 /// The time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_secs(2);
 /// A backup that this run has made so recently is new enough for any policy.
-const SHORT_WAIT: Duration = Duration::from_secs(60);
+const SHORT_WAIT: Duration = Duration::from_secs(2);
 
 /// Whether this run has yet to change the members, and the policy asks for a backup before that.
 pub(super) fn is_due(run: &Run) -> bool {
@@ -27,8 +27,8 @@ pub(super) fn is_due(run: &Run) -> bool {
     run.services.backups.is_some()
         && match run.workflow {
             Workflow::Join { role: Role::Standby, .. } if run.checks.is_redundant => false,
-            Workflow::Join { .. } => state.member().is_none() && !state.replace_intended,
-            Workflow::Promote { .. } => true,
+            Workflow::Join { .. } => !state.promoted && !state.replace_intended,
+            Workflow::Promote { .. } => !state.replace_intended,
             // A learner that never ran has no data and no vote, and a watcher that tries again and
             // again would replace the useful backups.
             Workflow::Remove { condition, .. } => condition != RemovalCondition::StillAbsent,
@@ -55,11 +55,10 @@ pub(super) async fn preflight(run: &Run, view: &View) -> Result<(), Failure> {
     ready.map_err(|problem| problem.ends(Outcome::CheckRefused))
 }
 
-/// Makes another backup if a wait has made this run's last one too old. Not for a promotion: its backup comes last, and after a
-/// long one the learner has to be steady anew, but not another backup made.
+/// Makes another backup if a wait has made this run's last one too old.
 pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
     let is_old = run.backed_up.is_some_and(|at| at.elapsed() > SHORT_WAIT);
-    if is_old && is_due(run) && !run.workflow.is_promotion() {
+    if is_old && is_due(run) {
         take(run).await?;
     }
     Ok(())

@@ -13,7 +13,7 @@ use super::{Failure, Finding, NodeSource};
 use crate::Problem;
 use crate::change::{Change, Labels, Participant};
 use crate::cluster::View;
-use crate::terms::Severity;
+use crate::terms::{Outcome, Severity};
 
 /// How long to wait for all Nodes. The API server is often away while etcd is unwell.
 const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
     let input = run.services.policy.input();
     if let Some(nodes) = input.nodes.filter(|_| is_judged) {
         let leaving = run.workflow.leaving_member().map(|member| &member.name);
-        let own_node = input.own_node.as_ref().unwrap_or(&run.plan.name);
+        let own_node = &input.own_node.unwrap_or_else(|| run.plan.name.clone());
         let names = view.members.iter().map(|seen| &seen.member.name).chain(leaving).chain([own_node]);
         let unread: BTreeSet<String> =
             names.filter(|name| !name.is_empty() && !run.checks.node_labels.contains_key(*name)).cloned().collect();
@@ -51,9 +51,25 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
             findings::tell_all(run, &[finding], &mut Counts::default());
         }
         run.checks.node_labels.extend(found);
+        if let Some(of_node) =
+            run.checks.node_labels.get(own_node).filter(|_| run.is_judged(view) && run.workflow.adds_member())
+        {
+            check_labels(&input.labels, own_node, of_node)?;
+        }
     }
     publish(run, Some(view));
     Ok(())
+}
+
+/// Fails if the operator has given a label another value than the Node of the member that joins has.
+fn check_labels(given: &Labels, node: &str, of_node: &Labels) -> Result<(), Failure> {
+    let find = |(key, value)| Some((key, value, of_node.get(key).filter(|other| *other != value)?));
+    let Some((key, value, other)): Option<(&String, &String, _)> = given.iter().find_map(find) else { return Ok(()) };
+    Err(Failure::new(
+        Outcome::CheckRefused,
+        format!("--label {key}={value} contradicts the Node {node}, which has {key}={other}"),
+    )
+    .hint("omit that label; or, if the Node is wrong or is that of an earlier machine, correct or delete the Node"))
 }
 
 /// Fills in the labels of the Nodes of these names.
@@ -67,7 +83,8 @@ async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<String, Label
     timeout(LABELS_TIMEOUT, read_all).await.unwrap_or_else(|_| Err(Problem::new("the Kubernetes API does not answer")))
 }
 
-fn publish(run: &Run, view: Option<&View>) {
+/// Tells the plugins the change with these members, and reads no Node.
+pub(super) fn publish(run: &Run, view: Option<&View>) {
     let change = Arc::new(build_change(run, view));
     run.engines().for_each(|engine| engine.set_change(&change));
 }

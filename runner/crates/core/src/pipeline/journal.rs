@@ -23,6 +23,10 @@ use crate::cluster::{MemberId, MemberList};
 use crate::lockable_file::LockableFile;
 use crate::owned::{ours, refused};
 use crate::terms::Outcome;
+use crate::user_file::check_size;
+
+/// The size of the largest journal that is read. One usually has a few KiB.
+const MAX_JOURNAL_BYTES: u64 = 16 << 20;
 
 /// One record of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -251,6 +255,7 @@ impl Journal {
                 Err(error) => return Err(failed(error)),
             }
         };
+        check_size(path, MAX_JOURNAL_BYTES).map_err(failed)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(failed)?;
         let (state, good) = read(&bytes, &path.display().to_string())?;
@@ -276,6 +281,7 @@ impl Journal {
             Err(error) => return Err(failed(error)),
         };
         let busy = matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
+        check_size(path, MAX_JOURNAL_BYTES).map_err(failed)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(failed)?;
         let (state, _) = read(&bytes, &path.display().to_string())?;

@@ -74,4 +74,4 @@ mod summary;
 mod versions;
 mod waiver;
 mod watcher;
-mod workflows;
+pub(crate) mod workflows;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -33,6 +34,9 @@ const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 /// been stopped since.
 const FRESH: Duration = Duration::from_secs(3);
 
+/// How long the renewal of a decision may take until the cluster has to be observed again.
+const MAX_RENEWAL_TIME: Duration = Duration::from_secs(1);
+
 /// The condition on which a member is removed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum While {
@@ -42,6 +46,32 @@ pub(super) enum While {
     Down { successor: Option<Candidate> },
     /// Nobody runs it: see [`is_absent`].
     Absent,
+}
+
+/// Which member is to be removed, and what may still stop that.
+pub(super) struct Removal<'a> {
+    /// The member, as it was when it was chosen.
+    pub(super) chosen: &'a Member,
+    pub(super) condition: While,
+    /// Ends the removal until it is requested.
+    pub(super) cancel: &'a CancellationToken,
+}
+
+/// The decision for a removal, which the wait for the lock may have outdated.
+#[async_trait]
+pub(super) trait Decision: Send {
+    /// Fails if the removal is no longer allowed in this cluster.
+    async fn renew(&mut self, view: &View) -> Result<(), Failure>;
+}
+
+/// A decision that the caller has made without a policy.
+struct Unconditional;
+
+#[async_trait]
+impl Decision for Unconditional {
+    async fn renew(&mut self, _view: &View) -> Result<(), Failure> {
+        Ok(())
+    }
 }
 
 /// Observes the cluster, and waits for a new leader if the last one was lost a moment ago: until then the others still name
@@ -123,7 +153,7 @@ pub async fn remove(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Chosen, cancel).await
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional).await
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
@@ -139,29 +169,18 @@ pub async fn remove_absent(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Absent, cancel).await
-}
-
-/// Like [`remove`], for a member that was down when it was chosen. A voter stays if it runs again.
-pub(super) async fn remove_down(
-    cluster: &dyn Cluster,
-    lock: &dyn JoinLock,
-    endpoints: &[String],
-    chosen: &Member,
-    cancel: &CancellationToken,
-) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, chosen, While::Down { successor: None }, cancel).await
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional).await
 }
 
 /// Takes the lock, and removes the member.
-async fn locked(
+pub(super) async fn locked(
     cluster: &dyn Cluster,
     lock: &dyn JoinLock,
     endpoints: &[String],
-    chosen: &Member,
-    condition: While,
-    cancel: &CancellationToken,
+    removal: Removal<'_>,
+    decision: &mut dyn Decision,
 ) -> Result<(), Failure> {
+    let Removal { chosen, cancel, .. } = removal;
     let view = observe_led(cluster, endpoints).await?;
     let mut leader = leader(&view)?;
     let began = Instant::now();
@@ -181,10 +200,10 @@ async fn locked(
     let others = other_endpoints(&view, chosen.id);
     let mut requested = false;
     let ended = match ahead {
-        Ok(None) => under_lock(cluster, Some(lock), &view, chosen, condition, cancel, &mut requested).await,
+        Ok(None) => under_lock(cluster, Some(lock), &view, removal, decision, &mut requested).await,
         // An alarm forbids writing the lock, and the removal may be its cure. No join gets past an alarm.
         Err(error) if matches!(error.reason, Reason::NoSpace | Reason::Corrupt) => {
-            under_lock(cluster, None, &view, chosen, condition, cancel, &mut requested).await
+            under_lock(cluster, None, &view, removal, decision, &mut requested).await
         }
         Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted()),
         Ok(Some(queue)) => {
@@ -233,11 +252,11 @@ pub(super) async fn under_lock(
     cluster: &dyn Cluster,
     lock: Option<&dyn JoinLock>,
     before: &View,
-    chosen: &Member,
-    condition: While,
-    cancel: &CancellationToken,
+    removal: Removal<'_>,
+    decision: &mut dyn Decision,
     requested: &mut bool,
 ) -> Result<(), Failure> {
+    let Removal { chosen, condition, cancel } = removal;
     let (label, began, mut answered) = (chosen.label(), Instant::now(), false);
     let refused = |text: String| Failure::new(Outcome::CheckRefused, text);
     let endpoints = other_endpoints(before, chosen.id);
@@ -249,7 +268,14 @@ pub(super) async fn under_lock(
         },
     };
     loop {
-        let view = observe_led(cluster, &endpoints).await?;
+        let mut view = observe_led(cluster, &endpoints).await?;
+        if !*requested && view.get(chosen.id).is_some() {
+            let observed_at = Instant::now();
+            decision.renew(&view).await?;
+            if observed_at.elapsed() > MAX_RENEWAL_TIME {
+                view = observe_led(cluster, &endpoints).await?;
+            }
+        }
         let Some(now) = view.get(chosen.id) else {
             let gone = Failure::new(Outcome::Overtaken, format!("{label} was removed by somebody else"));
             return if *requested { Ok(()) } else { Err(gone) };

@@ -44,6 +44,8 @@ pub(super) struct Run {
     pub(super) plan: JoinPlan,
     pub(super) workflow: Workflow,
     pub(super) services: Services,
+    /// The plugins that the policy has got since the run began.
+    pub(super) amendment: Option<Arc<dyn PolicyEngine>>,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -88,6 +90,7 @@ impl Run {
             plan,
             workflow,
             services,
+            amendment: None,
             journal,
             cancel,
             view: None,
@@ -122,7 +125,19 @@ impl Run {
 
     /// Returns the enforced plugins, and those in monitor mode if there are any.
     pub(super) fn engines(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        std::iter::once(&self.services.policy).chain(&self.services.monitors)
+        self.judges().chain(&self.services.monitors)
+    }
+
+    /// Returns the enforced plugins: those that the run began with, and those that it has got since.
+    pub(super) fn judges(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
+        std::iter::once(&self.services.policy).chain(&self.amendment)
+    }
+
+    /// Whether the policy's checks still have a say: the run has something to change, and has not changed the voters yet.
+    pub(super) fn is_judged(&self, view: &View) -> bool {
+        let state = self.journal.state();
+        let has_left = |old: &Member| state.replace_intended && old.voter() && view.get(old.id).is_none();
+        !self.checks.is_redundant && !state.promoted && !self.workflow.leaving_member().is_some_and(has_left)
     }
 
     /// Notes that an add had no answer, so that it may still take effect for some time.

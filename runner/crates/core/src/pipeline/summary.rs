@@ -7,8 +7,8 @@ use futures::stream::FuturesUnordered;
 use tokio::time::timeout;
 
 use super::run::{Interrupt, Run};
-use crate::cluster::{Cluster, MemberList};
-use crate::summary::RunSummary;
+use crate::cluster::{Cluster, Member, MemberList};
+use crate::summary::{Author, RunSummary};
 
 /// How long a cluster without a quorum may delay the end of a run.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -24,6 +24,7 @@ pub(super) async fn report(run: &mut Run, interrupt: &Interrupt) {
         let read = timeout(READ_TIMEOUT, read_members(&*run.services.cluster, cluster_id, &endpoints));
         members_after = interrupt.leave.run_until_cancelled(read).await.and_then(Result::ok).flatten();
     }
+    let policies = run.judges().flat_map(|engine| engine.summarize().policies).collect();
     run.services.sink.summarize(&RunSummary {
         change: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),
@@ -31,6 +32,11 @@ pub(super) async fn report(run: &mut Run, interrupt: &Interrupt) {
         gate: run.plan.gate,
         members_before: run.reports.members_before.take(),
         members_after,
+        leaving: run.workflow.leaving_member().map(Member::label),
+        author: Author::current(),
+        policies,
+        skipped_plugins: run.services.policy.summarize().skipped_plugins,
+        override_reason: run.services.policy.input().override_reason,
     });
 }
 

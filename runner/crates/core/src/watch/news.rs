@@ -12,8 +12,8 @@ use crate::cluster::MemberId;
 use crate::pipeline::PolicyEngine;
 use crate::{Problem, human};
 
-/// The pause before news is sent again to a notifier that has failed.
-const RETRY_DELAY: Duration = Duration::from_secs(30);
+/// The pause before news is sent again: to a notifier that has failed, or whose receiver forgets an alert when it restarts.
+pub(super) const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Loads the notifiers. They are dropped after each delivery, as a watcher may have many clusters.
 pub type LoadNotifiers = Box<dyn Fn() -> Result<Arc<dyn PolicyEngine>, Problem> + Send + Sync>;
@@ -42,13 +42,16 @@ pub(super) async fn deliver_all(mut news: UnboundedReceiver<Notice>, load: LoadN
     }
 }
 
-/// Sends the news, and keeps what some notifier has not taken.
+/// Sends the news, and keeps what some notifier has not taken, or needs again.
 async fn deliver(untold: &mut BTreeMap<MemberId, Notice>, load: &LoadNotifiers) -> Result<(), Problem> {
     let notifiers = load()?;
     notifiers.ready().await?;
 
     let mut result = Ok(());
     for (id, notice) in std::mem::take(untold) {
+        if matches!(notice, Notice::VoterLost(_)) && notifiers.summarize().repeats_alerts {
+            untold.insert(id, notice.clone());
+        }
         for answer in notifiers.send_notice(&[], &notice).await {
             if let Err(fault) = answer.result {
                 result = Err(Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)));

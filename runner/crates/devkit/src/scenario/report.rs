@@ -53,7 +53,9 @@ impl Difference {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mark = if self.passed { "pass" } else { "FAIL" };
-        write!(f, "{mark}  {}", self.name)?;
+        // A line break in a scenario's text must not begin a line that looks like a result.
+        let flatten = |text: &str| text.replace(['\r', '\n'], " ");
+        write!(f, "{mark}  {}", flatten(&self.name))?;
         if self.passed {
             return Ok(());
         }
@@ -61,10 +63,10 @@ impl fmt::Display for Report {
         for Difference { what, expected, got } in &self.differences {
             write!(f, "\n      {what}")?;
             for line in expected {
-                write!(f, "\n        - expected  {line}")?;
+                write!(f, "\n        - expected  {}", flatten(line))?;
             }
             for line in got {
-                write!(f, "\n        + got       {line}")?;
+                write!(f, "\n        + got       {}", flatten(line))?;
             }
         }
         for line in &self.log {

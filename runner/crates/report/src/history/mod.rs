@@ -22,6 +22,9 @@ mod recovery;
 /// The size of the largest file that is read. A record usually has 10 KiB.
 const MAX_FILE_SIZE: u64 = 16 << 20;
 
+/// How the name of a record ends whose run was resumed or undone later. That later part has a record of its own.
+pub const EARLIER_PART_SUFFIX: &str = ".earlier.json";
+
 /// The runs of a node.
 #[derive(Debug, Default)]
 pub struct History {
@@ -92,6 +95,7 @@ impl History {
         let matches: Vec<&Run> = self.runs.iter().filter(|run| run.run.starts_with(id)).collect();
         match matches.as_slice() {
             [run] => Ok(run),
+            [first, .., last] if matches.iter().all(|run| run.run == first.run) => Ok(last),
             [] => Err(Problem::new(format!("no run's id begins with {id:?}")).hint("`runner runs` lists the ids")),
             many => Err(Problem::new(format!("the ids of {} runs begin with {id:?}", many.len()))
                 .hint("give more of the id; `runner runs` lists them")),
@@ -99,7 +103,8 @@ impl History {
     }
 
     fn read_folder(&mut self, folder: &Path) {
-        let mut warn = |path: &Path, error| self.warnings.push(format!("skipped {}: {error}", path.display()));
+        let warnings = &mut self.warnings;
+        let mut warn = |path: &Path, error| warnings.push(format!("skipped {}: {error}", path.display()));
         let files = list_folder(folder).unwrap_or_else(|error| {
             warn(folder, error);
             Vec::new()
@@ -107,6 +112,7 @@ impl History {
         let mut runs: BTreeMap<String, Run> = BTreeMap::new();
         for file in files {
             match read_file(&file) {
+                Ok(Some(run)) if file.to_string_lossy().ends_with(EARLIER_PART_SUFFIX) => self.runs.push(run),
                 Ok(Some(run)) => {
                     let run = match runs.remove(&run.run) {
                         Some(other) => other.merge(run),

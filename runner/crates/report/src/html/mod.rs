@@ -77,6 +77,10 @@ fn render_header(run: &Run, record: &StoredRecord) -> Markup {
                 @if let Some(started) = run.started { div { dt { "Started" } dd { (format_time(started)) } } }
                 @if let Some(duration) = run.duration_ms { div { dt { "Duration" } dd { (format_millis(duration)) } } }
                 @if let Some(initiator) = &record.summary.initiator { div { dt { "Begun by" } dd { (show(initiator)) } } }
+                @if let Some(author) = &record.summary.author { div { dt { "User" } dd { (show(&author.to_string())) } } }
+                @if let Some(leaving) = record.summary.leaving.as_ref().filter(|_| run.operation != "remove") {
+                    div { dt { "In the place of" } dd { (show(leaving)) } }
+                }
                 @if let Some(status) = record.exit_status.filter(|_| is_current) { div { dt { "Exit status" } dd { (status) } } }
             }
             @if !record.summary.labels.is_empty() {

@@ -55,6 +55,9 @@ pub(super) fn render_verdicts(record: &StoredRecord) -> Markup {
                         }
                     }
                 }
+                @for policy in record.summary.policies.iter().flatten() {
+                    p.digest { "The policy " (show(&policy.id.name)) " is " code { (show(&policy.id.digest)) } }
+                }
                 @for (name, plugin) in &record.plugins {
                     @if let Some(digest) = &plugin.digest { p.digest { (show(name)) " is " code { (show(digest)) } } }
                 }

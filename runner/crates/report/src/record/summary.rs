@@ -4,7 +4,8 @@ use jiff::Timestamp;
 use runner_core::change::Labels;
 use runner_core::cluster::MemberList;
 use runner_core::pipeline::Gate;
-use runner_core::summary::RunSummary;
+use runner_core::requirement::AppliedPolicy;
+use runner_core::summary::{Author, RunSummary};
 use serde::{Deserialize, Serialize};
 
 /// How many samples of the lag are kept: about one for every other pixel of the chart.
@@ -26,6 +27,18 @@ pub(crate) struct Summary {
     pub(crate) members_before: Option<Vec<Member>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) members_after: Option<Vec<Member>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) leaving: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) author: Option<Author>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) policies: Option<Vec<AppliedPolicy>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) passed_plugins: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) skipped_plugins: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) override_reason: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -60,6 +73,12 @@ impl From<&RunSummary> for Summary {
             gate: Some(summary.gate.into()),
             members_before: summary.members_before.as_ref().map(convert_members),
             members_after: summary.members_after.as_ref().map(convert_members),
+            leaving: summary.leaving.clone(),
+            author: Some(summary.author.clone()),
+            policies: Some(summary.policies.clone()),
+            passed_plugins: Vec::new(),
+            skipped_plugins: summary.skipped_plugins.clone(),
+            override_reason: summary.override_reason.clone(),
         }
     }
 }

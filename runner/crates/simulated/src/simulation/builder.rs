@@ -256,6 +256,12 @@ impl Builder {
 
     /// Builds the simulation. Its time starts now, by the clock of the tokio runtime that this is called in.
     pub fn build(self) -> Simulation {
-        Simulation { shared: Arc::new(Shared { state: Mutex::new(State::new(self.0)), crashes: Mutex::new(Vec::new()) }) }
+        Simulation {
+            shared: Arc::new(Shared {
+                state: Mutex::new(State::new(self.0)),
+                crashes: Mutex::new(Vec::new()),
+                requirement: Mutex::default(),
+            }),
+        }
     }
 }

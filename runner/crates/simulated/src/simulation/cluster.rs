@@ -84,6 +84,10 @@ impl Cluster for SimulatedCluster {
         self.caller.call(Op::MemberList, endpoint, None, answer).await
     }
 
+    async fn read_requirement(&self, _endpoint: &str) -> Result<Option<runner_core::requirement::Requirement>> {
+        Ok(self.caller.shared.requirement.lock().unwrap().clone())
+    }
+
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
         self.caller.call(Op::MemberList, endpoint, None, |s, _| Attempt::Done(Ok(s.list()))).await
     }

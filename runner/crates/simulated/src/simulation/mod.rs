@@ -74,6 +74,7 @@ pub struct Simulation {
 struct Shared {
     state: Mutex<State>,
     crashes: Mutex<Vec<Point>>,
+    requirement: Mutex<Option<runner_core::requirement::Requirement>>,
 }
 
 /// A call in which the runner dies or is suspended.
@@ -152,6 +153,11 @@ pub enum By {
 }
 
 impl Simulation {
+    /// Makes the cluster require a policy.
+    pub fn require(&self, requirement: runner_core::requirement::Requirement) {
+        *self.shared.requirement.lock().unwrap() = Some(requirement);
+    }
+
     /// Returns a builder for a simulated world.
     pub fn builder() -> Builder {
         Builder::default()

@@ -103,6 +103,20 @@ fn it_is_made_again_if_it_became_too_old_in_the_queue() {
     assert!(made.len() == 2 && added - made[1] < Duration::from_secs(60), "{made:?}, {added:?}");
 }
 
+#[test]
+fn it_is_made_again_if_it_became_too_old_during_the_wait_for_an_approval() {
+    let mut world = World::of(VERSIONS[3], 3, Faults::none());
+    world.plan_mut().timeouts.approval = Duration::from_secs(7200);
+    let kept = careful(&mut world, Duration::from_secs(30));
+    let wait = Verdict::Wait { reason: "the ticket is open".to_owned(), retry_after: Some(Duration::from_secs(3600)) };
+    world.verdicts().promotion.lock().unwrap().push(wait);
+
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
+
+    let (made, promoted) = (kept.made.lock().unwrap().clone(), world.simulation.mutations()[1].at);
+    assert!(made.len() == 2 && promoted - made[1] < Duration::from_secs(10), "{made:?}, {promoted:?}");
+}
+
 /// A command that is run again on a node that votes already changes nothing, and needs no backup.
 #[test]
 fn none_is_needed_where_nothing_changes() {

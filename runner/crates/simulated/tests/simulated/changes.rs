@@ -73,7 +73,7 @@ fn replacement_names_who_leaves_and_the_voters_afterwards_with_their_labels() {
         let world = replacing(VERSIONS[1], 3, is_down, Faults::none());
         let mut input = world.verdicts().input.lock().unwrap();
         input.nodes = Some(Arc::new(Nodes));
-        input.labels = make_labels(&[("zone", "given")]);
+        input.labels = make_labels(&[("ticket", "given"), ("rack", "1")]);
         drop(input);
 
         let change = run_and_read_change(&world, Outcome::Joined);
@@ -83,9 +83,27 @@ fn replacement_names_who_leaves_and_the_voters_afterwards_with_their_labels() {
         assert_eq!(list_voters_after(&change), [NODE, "node-1", "node-2"]);
         assert_eq!(change.leaving.unwrap().labels["zone"], "node-3");
         let joining = change.joining.unwrap();
-        assert_eq!(joining.labels, make_labels(&[("zone", "given"), ("rack", "1")]));
+        assert_eq!(joining.labels, make_labels(&[("ticket", "given"), ("zone", NODE), ("rack", "1")]));
         assert_eq!(change.member_labels[&joining.id.unwrap().to_string()], joining.labels);
     }
+}
+
+#[test]
+fn label_that_contradicts_the_node_is_refused() {
+    let world = World::of(VERSIONS[3], 3, Faults::none());
+    let mut input = world.verdicts().input.lock().unwrap();
+    input.nodes = Some(Arc::new(Nodes));
+    input.labels = make_labels(&[("rack", "2")]);
+    drop(input);
+
+    let conclusion = virtually(world.run(Operation::Join));
+
+    assert_eq!(conclusion.outcome, Outcome::CheckRefused);
+    assert!(
+        conclusion.message.starts_with("--label rack=2 contradicts the Node newcomer, which has rack=1"),
+        "{conclusion:?}"
+    );
+    assert!(world.simulation.at_baseline());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod backups;
 mod changes;
 mod exhaustive;
+mod freezes;
 mod joins;
 mod judge;
 mod late_adds;

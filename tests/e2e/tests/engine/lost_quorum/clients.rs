@@ -179,3 +179,20 @@ async fn entries_that_etcd_discards_are_reported() {
 
     assert_refused(recover(&stage.node, &["--yes"]).await, 0, "etcd has discarded the last 1 entries");
 }
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_recovery_needs_no_policy_and_names_the_one_that_it_has_restored() {
+    let scratch = Scratch::new();
+    let [node] = found(&scratch, ["a"]).await;
+    let policy =
+        scratch.write("prod.yaml", "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: prod}\nspec: {}");
+    let mut require = node.stateless("policy");
+    require.arg("require").arg(policy).arg("--state-dir").arg(&node.state_dir);
+    run(require, &[]).await.expect_code(0);
+    let snapshot = save_snapshot(&scratch, &node, "snapshot.db").await;
+
+    let recovered = restore(&node, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    assert!(recovered.stderr.contains("the restored data requires the policy prod"), "{}", recovered.stderr);
+}

@@ -31,6 +31,9 @@ async fn an_alert_fires_while_a_voter_is_lost() {
     assert_eq!(alert["labels"], labels);
     assert!(alert["annotations"]["summary"].as_str().unwrap().contains("2 of 3 voters answer"), "{alert:#}");
 
+    let alertmanager = alertmanager.restart(&stage.cluster.scratch).await;
+    assert_eq!(alertmanager.wait_for_alerts(1).await[0]["labels"], labels);
+
     stage.cluster.restart(2).await;
     alertmanager.wait_for_alerts(0).await;
     watcher.signal(Signal::TERM);

@@ -55,4 +55,10 @@ async fn a_learner_waits_for_its_ticket_and_is_undone_or_promoted() {
     tickets.reply(describe_ticket("approved"));
     join.finish(SOON).await.expect_code(0);
     stage.assert_joined().await;
+
+    let remove = ["remove", &stage.node.name, "--yes", "--label", "ticket=CHG0012345"];
+    tickets.reply(describe_ticket("open"));
+    expect_refusal(run(&stage, &policy, &remove).await, "open-ticket");
+    tickets.reply(describe_ticket("approved"));
+    run(&stage, &policy, &remove).await.expect_code(0);
 }

@@ -12,6 +12,7 @@ use crate::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
+use crate::summary::PolicySummary;
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
 
 /// The joining member, as planned.
@@ -144,6 +145,18 @@ pub trait PolicyEngine: Send + Sync {
     /// Passes the events so far, and then the notice, to the notifiers that want it.
     async fn send_notice(&self, _events: &[Event], _notice: &Notice) -> Vec<Answer<()>> {
         Vec::new()
+    }
+
+    /// Returns which policies the plugins come from. By default none, which meets no cluster's requirement.
+    #[doc(hidden)]
+    fn summarize(&self) -> PolicySummary {
+        PolicySummary::default()
+    }
+
+    /// If the policy's files have changed since the last call, returns the plugins that they have now and this engine lacks.
+    #[doc(hidden)]
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        Ok(None)
     }
 }
 

@@ -1,11 +1,12 @@
 //! What the steps of a run remember between calls, by subject. None of it outlives the process:
 //! what must is in the journal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::time::Instant;
 
 use crate::change::Labels;
+use crate::clock::Moment;
 use crate::cluster::MemberList;
 use crate::cluster::oracle::Forecast;
 use crate::event::Event;
@@ -28,6 +29,14 @@ pub(in crate::pipeline) struct CheckState {
     pub is_for_worker: bool,
     /// The labels of the Nodes that were asked for, by name.
     pub node_labels: BTreeMap<String, Labels>,
+    /// When the policy's health checks last answered, or `None` if one has yet to be asked.
+    pub answered_at: Option<Moment>,
+    /// Whether a promotion plugin has made the run wait since the checks.
+    pub has_awaited_approval: bool,
+    /// Whether the backup's age was judged again before the change.
+    pub has_caught_up: bool,
+    /// The codes of the refusals that the operator's override has turned into warnings.
+    pub overridden_codes: BTreeSet<&'static str>,
 }
 
 /// The copy of a database with which the member begins.

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use futures::future::join_all;
 use tokio::time::Instant;
 
 use crate::event::{Event, EventKind};
@@ -23,7 +24,8 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let earlier = cancel.run_until_cancelled(waits).await.and_then(Result::ok);
     let mut events = run.reports.events.clone();
     events.push(finished.clone());
-    let (policy, monitors) = (Arc::clone(&run.services.policy), run.services.monitors.clone());
+    let policy = Arc::clone(&run.services.policy);
+    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
     // If the plugins never became ready, there is none to call. The run's outcome already says so. An override is told to
     // those that did.
     let told = async {
@@ -31,14 +33,7 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
             policy.ready().await.ok()?;
         }
         // A notifier in monitor mode is called like any other, because no notifier can influence the run.
-        let (mut told, more) = tokio::join!(policy.notify(&events), async {
-            match &monitors {
-                Some(monitors) => monitors.notify(&events).await,
-                None => Vec::new(),
-            }
-        });
-        told.extend(more);
-        Some(told)
+        Some(join_all(engines.iter().map(|engine| engine.notify(&events))).await.into_iter().flatten().collect::<Vec<_>>())
     };
     let answers = tokio::select! {
         biased;

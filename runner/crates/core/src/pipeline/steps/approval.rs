@@ -7,13 +7,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
-use crate::change::Notice;
+use super::policy;
+use crate::change::{InitiatorKind, Notice};
 use crate::cluster::{MemberId, View};
 use crate::decision::{Round, Ruling, conclude_round};
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Sample, findings, notices};
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
+
+/// The longest time for which a watcher does not ask plugins that name no time themselves.
+const MAX_WATCHER_PAUSE: Duration = Duration::from_secs(5);
 
 /// The wait for the plugins' approval.
 #[derive(Default)]
@@ -43,23 +47,12 @@ impl Approval {
         if view.get(id).is_none() {
             return Err(removed_by_other(id));
         }
-        describe_change(run, view).await?;
-        let window: Arc<[Sample]> = run.member.window.to_vec().into();
-        findings::tell_monitored(run, Duration::ZERO).await;
-        let grace = match &run.services.monitors {
-            Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
-            None => Duration::ZERO,
-        };
-
-        let answers = run.services.policy.clone().evaluate(view, id, &window).await;
-        let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();
-        rulings.iter().for_each(|ruling| findings::tell_ruling(run, ruling));
-        findings::tell_monitored(run, grace).await;
-        match conclude_round(&rulings) {
+        match ask_round(run, view, id).await? {
             Round::Approved => return Ok(true),
             Round::Refused(failure) => return Err(failure),
             Round::Waiting { pause, reasons } => {
-                self.due = Some(Instant::now() + pause);
+                self.due = Some(Instant::now() + pause.max(self.choose_least_pause(run)));
+                run.checks.has_awaited_approval = true;
                 self.reasons = reasons;
             }
         }
@@ -69,12 +62,42 @@ impl Approval {
         Ok(false)
     }
 
+    /// A watcher may wait for months, and every question is recorded.
+    fn choose_least_pause(&self, run: &Run) -> Duration {
+        match (run.workflow.initiator_kind(), self.opened) {
+            (InitiatorKind::Watcher, Some(opened)) => MAX_WATCHER_PAUSE.min(opened.elapsed() / 10),
+            _ => Duration::ZERO,
+        }
+    }
+
     /// Returns how long the run still waits for the approval. Fails if that time is over.
     fn require_time_left(&self, run: &Run) -> Result<Duration, Failure> {
         let waited = self.opened.map(|opened| opened.elapsed()).unwrap_or_default();
         let left = run.plan.timeouts.approval.saturating_sub(waited);
         if left.is_zero() { Err(not_approved(run, &self.reasons)) } else { Ok(left) }
     }
+}
+
+/// Asks every promotion plugin once, and reports the answers.
+pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> Result<Round, Failure> {
+    // A file that is being edited must not end a wait of hours. The last check before the promotion refuses it.
+    let is_usable = run.is_judged(view) && policy::reload(run, view).await.is_ok();
+    describe_change(run, view).await?;
+    let window: Arc<[Sample]> = run.member.window.to_vec().into();
+    findings::tell_monitored(run, Duration::ZERO).await;
+    let grace = match &run.services.monitors {
+        Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
+        None => Duration::ZERO,
+    };
+
+    let mut answers = run.services.policy.clone().evaluate(view, id, &window).await;
+    if let Some(amendment) = run.amendment.clone().filter(|_| is_usable) {
+        answers.extend(amendment.evaluate(view, id, &window).await);
+    }
+    let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();
+    rulings.iter().for_each(|ruling| findings::tell_ruling(run, ruling));
+    findings::tell_monitored(run, grace).await;
+    Ok(conclude_round(&rulings))
 }
 
 fn not_approved(run: &Run, reasons: &[String]) -> Failure {

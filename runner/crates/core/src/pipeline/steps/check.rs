@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use super::plugin_checks;
+use super::{plugin_checks, policy};
 use crate::change::Notice;
 use crate::cluster::View;
 use crate::decision::find_refusal;
@@ -65,8 +65,9 @@ impl Action for Check {
         run.checks.is_redundant = is_redundant;
         let newcomer = run.plan.newcomer(version);
         let cancel = run.cancel.clone();
+        policy::admit(run, &whole).await?;
         describe_change(run, &whole).await?;
-        let asked = plugin_checks::ask(run, &view, &newcomer);
+        let asked = plugin_checks::ask(run, &whole);
         let platform = run.services.platform.clone();
         let of_platform = async {
             match platform {

@@ -8,8 +8,8 @@ use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
 use super::look::look_again;
-use super::{Sync, check, lock};
-use crate::cluster::{Member, MemberId, Reason, Result as ClusterResult};
+use super::{Sync, check, lock, policy};
+use crate::cluster::{Member, MemberId, Reason};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings;
@@ -17,7 +17,7 @@ use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
 use crate::pipeline::plan::workflow::Role;
-use crate::pipeline::proof::{self, Candidate, Proof, VoterChange};
+use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::terms::{Outcome, Step};
@@ -50,6 +50,7 @@ impl Action for Promote {
 /// entry is written, and the learner must be seen to apply it. The lock and the journal come before the proof, and
 /// nothing that can wait comes after it.
 async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Failure> {
+    policy::catch_up(run).await?;
     // After a failed proof the gate's whole window has to pass again, and once more after the next one.
     let mut backoff = Backoff::new(Step::Promote, run.plan.timeouts.promote + 3 * run.plan.gate.stability);
     let Some(id) = run.journal.state().member() else {
@@ -79,6 +80,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
         }
         if lock::ensure_held(run, Step::Promote).await? {
             approved_again(run).await?;
+            policy::catch_up(run).await?;
             backoff.renew();
             continue;
         }
@@ -98,10 +100,21 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
             backoff.wait(run, last_missing.as_ref().unwrap_or(&reason)).await?;
             continue;
         }
+        let view = match run.view.clone() {
+            Some(view) => view,
+            None => match run.observe().await {
+                Ok(view) => view,
+                Err(error) => {
+                    backoff.wait_out(run, "cannot read the cluster", &error).await?;
+                    continue;
+                }
+            },
+        };
+        policy::confirm(run, &view).await?;
         if !run.journal.state().promote_intended {
             run.record(Record::PromoteIntended)?;
         }
-        let proven = prove(run, &candidate).await;
+        let proven = prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(&candidate) }).await;
         let endpoint = match run.noted(proven) {
             Ok(Proof::Given { leader, unproved }) => {
                 if !unproved.is_empty() && !run.member.promotion_sent {
@@ -146,15 +159,6 @@ pub(super) async fn approved_again(run: &mut Run) -> Result<(), Failure> {
     check::again(run).await?;
     run.member.window = Window::default();
     Sync(Role::Voter).run(run).await.map(drop)
-}
-
-/// Proves that the cluster works with our member as a voter.
-async fn prove(run: &mut Run, candidate: &Candidate) -> ClusterResult<Proof> {
-    let view = match run.view.clone() {
-        Some(view) => view,
-        None => run.observe().await?,
-    };
-    proof::prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(candidate) }).await
 }
 
 fn warn_unproved(run: &mut Run, voters: &[String]) {

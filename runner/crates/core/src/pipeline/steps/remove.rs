@@ -2,18 +2,18 @@
 
 use async_trait::async_trait;
 
-use super::plugin_checks;
+use super::{plugin_checks, policy};
 use crate::change::Notice;
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::RemovalCondition;
-use crate::pipeline::removal::remove_down;
+use crate::pipeline::removal::{Removal, While, locked};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Interrupt, Newcomer, backup, notices, removable, remove, remove_absent};
+use crate::pipeline::{Failure, Interrupt, Services, backup, notices, removable};
 use crate::terms::{Outcome, Step};
 
 /// Checks that this member can leave, and asks the health checks that a policy names for removals.
@@ -50,9 +50,9 @@ impl Action for CheckRemoval<'_> {
 
         backup::preflight(run, &view).await?;
 
+        policy::admit(run, &view).await?;
         describe_change(run, &view).await?;
-        let nobody = Newcomer { name: String::new(), peer_urls: Vec::new(), client_urls: Vec::new(), version: None };
-        let asked = plugin_checks::ask(run, &view, &nobody);
+        let asked = plugin_checks::ask(run, &view);
         let answers = run.unless_interrupted(asked).await?;
         let answers = plugin_checks::require_usable(run, answers)?;
         plugin_checks::conclude(run, &view, answers, None, &mut Counts::default()).await?;
@@ -69,16 +69,15 @@ impl Action for Remove<'_> {
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
         let Self { member, condition, interrupt } = *self;
-        let cluster = &*run.services.cluster;
-        let lock = &*run.services.lock;
-        let endpoints = &run.plan.endpoints;
-        let removal = async {
-            match condition {
-                RemovalCondition::Always => remove(cluster, lock, endpoints, member, &interrupt.undo).await,
-                RemovalCondition::StillDown => remove_down(cluster, lock, endpoints, member, &interrupt.undo).await,
-                RemovalCondition::StillAbsent => remove_absent(cluster, lock, endpoints, member, &interrupt.undo).await,
-            }
+        let Services { cluster, lock, .. } = run.services.clone();
+        let endpoints = run.plan.endpoints.clone();
+        let condition = match condition {
+            RemovalCondition::Always => While::Chosen,
+            RemovalCondition::StillDown => While::Down { successor: None },
+            RemovalCondition::StillAbsent => While::Absent,
         };
+        let removal =
+            locked(&*cluster, &*lock, &endpoints, Removal { chosen: member, condition, cancel: &interrupt.undo }, run);
 
         let Some(ended) = interrupt.leave.run_until_cancelled(removal).await else {
             let text = "interrupted; the member may have been removed: look at `runner status`";

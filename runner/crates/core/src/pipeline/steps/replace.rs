@@ -13,18 +13,18 @@ use async_trait::async_trait;
 
 use super::promote::approved_again;
 use super::verify::Verify;
-use super::{check, lock};
+use super::{check, lock, policy};
 use crate::cluster::{Member, View};
-use crate::pipeline::Failure;
 use crate::pipeline::absent::{Returns, listens};
 use crate::pipeline::backoff::observed;
 use crate::pipeline::checks::replacement::{describe_missing_member, describe_promoted_learner, find_taken_slot};
 use crate::pipeline::journal::Record;
 use crate::pipeline::liveness::{surely_takes_part, takes_part};
 use crate::pipeline::plan::workflow::{Initiator, Replacement};
-use crate::pipeline::removal::{While, makes_way, under_lock};
+use crate::pipeline::removal::{Removal, While, makes_way, under_lock};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
+use crate::pipeline::{Failure, Services};
 use crate::terms::{Outcome, Step};
 
 /// Removes a member that is down, right before the new one is added. There is no undo: a removed
@@ -56,6 +56,7 @@ impl Action for ReplaceBeforeAdd {
         if lock::ensure_held(run, self.name()).await? {
             check::again(run).await?;
         }
+        policy::catch_up(run).await?;
 
         let view = observed(run, self.name()).await?;
         let Some(seen) = view.get(old.id) else { return explain_absence(run, &old) };
@@ -123,6 +124,7 @@ impl Action for ReplaceBeforePromotion {
         if lock::ensure_held(run, self.name()).await? {
             approved_again(run).await?;
         }
+        policy::catch_up(run).await?;
         check::no_objection(run).await?;
 
         let view = observed(run, self.name()).await?;
@@ -186,10 +188,11 @@ async fn remove_member(run: &mut Run, old: &Member, condition: While) -> Result<
         return Ok(summarize(old));
     }
 
-    let cluster = &*run.services.cluster;
-    let lock = &*run.services.lock;
+    let Services { cluster, lock, .. } = run.services.clone();
+    let cancel = run.cancel.clone();
     let mut requested = false;
-    let ended = under_lock(cluster, Some(lock), &view, old, condition, &run.cancel, &mut requested).await;
+    let removal = Removal { chosen: old, condition, cancel: &cancel };
+    let ended = under_lock(&*cluster, Some(&*lock), &view, removal, run, &mut requested).await;
     run.view = None;
     match ended {
         Err(mut failure) if failure.outcome != Outcome::Overtaken => {

@@ -1,7 +1,7 @@
 //! One workflow for each operation: its steps in order, what follows a failure, and its last
 //! message.
 
-pub use check::{check_for_worker, check_only};
+pub use check::{check_for_worker, check_only, dry_run};
 pub(super) use ending::{Ending, describe_end};
 
 pub(super) mod join;

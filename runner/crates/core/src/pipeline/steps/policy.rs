@@ -1,0 +1,140 @@
+//! Keeps the policy's decision fresh until the run's first change of the voters.
+//!
+//! After that change nothing here refuses any more: a replacement that stopped halfway would leave two or four voters.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::{check, plugin_checks};
+use crate::Problem;
+use crate::change::InitiatorKind;
+use crate::cluster::{Reason, View};
+use crate::pipeline::backoff::{Backoff, observed};
+use crate::pipeline::describe::{describe_change, publish};
+use crate::pipeline::findings::{self, Counts};
+use crate::pipeline::removal::Decision;
+use crate::pipeline::run::Run;
+use crate::pipeline::{Failure, Finding, backup};
+use crate::requirement::Requirement;
+use crate::terms::{Outcome, Severity, Step};
+
+/// How long the health checks' answers count as fresh.
+const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
+
+/// Repeats what a wait may have outdated, apart from the policy's checks. A second call does nothing unless the run has waited
+/// for an approval again, so that a long backup cannot keep a run from its change.
+pub(super) async fn catch_up(run: &mut Run) -> Result<(), Failure> {
+    let is_first_call = !std::mem::replace(&mut run.checks.has_caught_up, true);
+    if std::mem::take(&mut run.checks.has_awaited_approval) && !run.journal.state().replace_intended {
+        run.checks.node_labels.clear();
+        check::again(run).await
+    } else if is_first_call {
+        backup::refresh(run).await
+    } else {
+        Ok(())
+    }
+}
+
+/// Fails unless today's policy allows the change now. Call it right before the proof.
+pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<(), Failure> {
+    if !run.is_judged(view) {
+        return Ok(());
+    }
+    admit(run, view).await?;
+
+    let kind = run.workflow.change_kind();
+    let is_fresh = run.checks.answered_at.is_some_and(|at| at.elapsed() <= MAX_ANSWER_AGE);
+    if is_fresh || !run.judges().any(|engine| engine.is_asked_about(kind)) {
+        return Ok(());
+    }
+    describe_change(run, view).await?;
+    plugin_checks::repeat(run, view).await
+}
+
+/// Reads the policy's files again, and fails unless the cluster accepts the run's policy.
+pub(super) async fn admit(run: &mut Run, view: &View) -> Result<(), Failure> {
+    if !run.is_judged(view) || run.checks.is_for_worker {
+        return Ok(());
+    }
+    if let Err(problem) = reload(run, view).await {
+        let message = format!("the policy has changed since the run began, and cannot be used: {}", problem.message);
+        refuse(run, "policy-unusable", Problem { message, ..problem })?;
+    }
+
+    let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
+    let objection = match read_requirement(run, view).await {
+        Ok(requirement) => requirement.and_then(|requirement| requirement.find_objection(&applied)),
+        Err(failure) if failure.outcome == Outcome::CheckRefused || is_overridden(run) => Some(failure.problem),
+        Err(failure) => return Err(failure),
+    };
+    objection.map_or(Ok(()), |problem| refuse(run, "policy-required", problem))
+}
+
+/// Takes on what the policy's files say now, beside what the run began with. Fails if they cannot be used.
+pub(super) async fn reload(run: &mut Run, view: &View) -> Result<(), Problem> {
+    if let Some(amendment) = run.services.policy.reload()? {
+        (run.amendment, run.checks.answered_at) = (Some(amendment), None);
+        publish(run, Some(view));
+        findings::warn(
+            run,
+            "policy-changed",
+            "the policy has changed since the run began: its old and its new rules both apply",
+        );
+    }
+    match &run.amendment {
+        Some(amendment) if amendment.is_asked_about(run.workflow.change_kind()) => amendment.ready().await,
+        _ => Ok(()),
+    }
+}
+
+async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requirement>, Failure> {
+    let doing = "cannot read which policy the cluster requires";
+    let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
+    let mut endpoints = view.endpoints();
+    loop {
+        let endpoint = endpoints.first().or(run.endpoints.first()).cloned().unwrap_or_default();
+        match run.services.cluster.read_requirement(&endpoint).await {
+            Ok(requirement) => return Ok(requirement),
+            Err(error) if matches!(error.reason, Reason::Other | Reason::PermissionDenied) => {
+                return Err(Failure::new(Outcome::CheckRefused, format!("{doing}: {error}")));
+            }
+            Err(error) => backoff.wait_out(run, doing, &error).await?,
+        }
+        endpoints = observed(run, Step::Check).await?.endpoints();
+    }
+}
+
+fn is_overridden(run: &Run) -> bool {
+    run.services.policy.input().override_reason.is_some()
+}
+
+/// Reports the problem, and fails unless the operator overrides the policy.
+fn refuse(run: &mut Run, code: &'static str, mut problem: Problem) -> Result<(), Failure> {
+    if is_overridden(run) {
+        if run.checks.overridden_codes.insert(code) {
+            findings::warn(run, code, &problem.message);
+        }
+        return Ok(());
+    }
+
+    let (message, remedy) = (problem.message.clone(), problem.hints.first().cloned());
+    let finding = Finding { severity: Severity::Error, code: code.to_owned(), message, remedy, member: None };
+    findings::tell_all(run, &[finding], &mut Counts::default());
+    if run.workflow.initiator_kind() == InitiatorKind::Operator {
+        problem.hints.push("in an emergency, give the reason with --override-policy".to_owned());
+    }
+    Err(problem.ends(Outcome::CheckRefused))
+}
+
+#[async_trait]
+impl Decision for Run {
+    async fn renew(&mut self, view: &View) -> Result<(), Failure> {
+        if self.is_judged(view) {
+            self.view = Some(Arc::new(view.clone()));
+            catch_up(self).await?;
+        }
+        confirm(self, view).await
+    }
+}

@@ -1,0 +1,147 @@
+//! The policies that a cluster requires, and whether a run has one of them.
+//!
+//! etcd holds only names and digests. Nothing that runs, and no grant, comes from there.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::summary::Author;
+use crate::text::one_line;
+use crate::{Problem, clock};
+
+/// How much of a digest a message shows: `sha256:` and twelve digits.
+const SHORT_DIGEST_CHARS: usize = 19;
+
+/// The longest name of a policy. Anybody who can write to etcd can store a longer one.
+const MAX_NAME_CHARS: usize = 80;
+
+/// A policy, by its name and the digest of all that it is made of.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PolicyId {
+    /// The name in its metadata.
+    pub name: String,
+    /// `sha256:…`.
+    pub digest: String,
+}
+
+/// A policy that a run has read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct AppliedPolicy {
+    /// Which policy it is.
+    #[serde(flatten)]
+    pub id: PolicyId,
+    /// Where it was read.
+    pub file: PathBuf,
+    /// The flag that changes what the policy decides. Such a policy meets no requirement.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub altered_by: Option<String>,
+}
+
+/// What a cluster requires of every change of its members.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Requirement {
+    /// The accepted policies, of which one must apply.
+    pub policies: Vec<PolicyId>,
+    /// When it was stored.
+    #[serde(default)]
+    pub set_at: Option<Timestamp>,
+    /// Who stored it.
+    #[serde(default)]
+    pub set_by: Option<Author>,
+}
+
+impl PolicyId {
+    /// Creates the id of the policy with this name and digest.
+    pub fn new(name: String, digest: String) -> Self {
+        Self { name, digest }
+    }
+}
+
+impl AppliedPolicy {
+    /// Describes a policy that applies as it is written.
+    pub fn new(id: PolicyId, file: PathBuf) -> Self {
+        Self { id, file, altered_by: None }
+    }
+}
+
+impl Requirement {
+    /// The key in etcd.
+    pub const KEY: &str = "/runner.dev/required-policy";
+
+    /// Creates a requirement that this user stores now.
+    pub fn new(policies: impl IntoIterator<Item = PolicyId>) -> Self {
+        let mut distinct = Vec::new();
+        for policy in policies {
+            if !distinct.contains(&policy) {
+                distinct.push(policy);
+            }
+        }
+        Self { policies: distinct, set_at: Some(clock::now()), set_by: Some(Author::current()) }
+    }
+
+    /// Returns why a change under these policies is refused, or `None` if one of them is accepted.
+    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Problem> {
+        let accepted = || applied.iter().filter(|policy| self.policies.iter().any(|it| it.digest == policy.id.digest));
+        if accepted().any(|policy| policy.altered_by.is_none()) {
+            return None;
+        }
+        if let Some(flag) = accepted().find_map(|policy| policy.altered_by.as_ref()) {
+            let message = format!("the cluster requires {self}, and {flag} alters it");
+            return Some(Problem::new(message).hint(format!("omit {flag}")));
+        }
+
+        let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
+        let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
+        Some(Problem::new(format!("the cluster requires {self}, and this node has {own}")).hint(
+            "copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
+             --policy; `runner policy check FILE` prints a file's digest",
+        ))
+    }
+}
+
+impl fmt::Display for PolicyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let digest: String = one_line(&self.digest, MAX_NAME_CHARS).chars().take(SHORT_DIGEST_CHARS).collect();
+        write!(f, "{} ({digest})", one_line(&self.name, MAX_NAME_CHARS))
+    }
+}
+
+impl fmt::Display for Requirement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let policies: Vec<_> = self.policies.iter().map(ToString::to_string).collect();
+        write!(f, "the policy {}", policies.join(" or "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn apply(digest: &str) -> AppliedPolicy {
+        AppliedPolicy::new(PolicyId::new("prod".to_owned(), digest.to_owned()), "policy.yaml".into())
+    }
+
+    #[test]
+    fn one_unaltered_policy_with_an_accepted_digest_is_enough() {
+        let requirement = Requirement::new([apply("old").id, apply("new").id, apply("old").id]);
+        let altered = AppliedPolicy { altered_by: Some("--max-lag".to_owned()), ..apply("old") };
+        let object = |applied: &[AppliedPolicy]| requirement.find_objection(applied).map(|problem| problem.message);
+
+        assert_eq!(object(&[apply("other"), apply("new")]), None);
+        assert_eq!(object(&[altered.clone(), apply("new")]), None);
+        assert!(object(&[altered]).unwrap().ends_with("--max-lag alters it"));
+        assert!(object(&[apply("other")]).unwrap().ends_with("has prod (other) from policy.yaml"));
+        assert_eq!(
+            object(&[]).unwrap(),
+            "the cluster requires the policy prod (old) or prod (new), and this node has no policy"
+        );
+    }
+}

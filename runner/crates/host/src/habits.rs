@@ -1,0 +1,87 @@
+//! What the host knows about the reference plugins that the contract cannot say.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::builtin::Builtin;
+use super::component_names::ComponentNames;
+use super::interface::ComponentInterface;
+use super::load::PluginConfig;
+use super::role::Role;
+use super::source;
+
+const DISK_CHECK: &str = "data-dir-fsync";
+const DIRECTORY_SETTING: &str = "directory";
+
+/// The default is right for any other plugin.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Habits {
+    /// The questions for which its settings have no rule. Its consent to those means nothing.
+    pub(crate) idle_roles: Vec<Role>,
+    /// Whether it measures a disk, which the new member keeps busy after the first question.
+    pub(crate) is_asked_once: bool,
+    /// Whether it posts to Alertmanager, which forgets its alerts when it restarts.
+    pub(crate) repeats_alerts: bool,
+}
+
+impl Habits {
+    pub(crate) fn of(config: &PluginConfig) -> Self {
+        let settings = &config.settings;
+        let lacks_list = |key: &str| settings[key].as_array().is_none_or(Vec::is_empty);
+        let lacks_words = |words: &[&str]| !words.iter().any(|word| settings.to_string().contains(word));
+        let name = config.find_builtin();
+        let (lacks_checks, lacks_promotion) = match name {
+            Some("cel-rules") => (lacks_list("checks"), lacks_list("promotion")),
+            Some("rego") => (lacks_words(&["deny", "violation", "warn"]), lacks_words(&["reject", "wait"])),
+            _ => (false, false),
+        };
+        let idle_roles = [lacks_checks.then_some(Role::HealthCheck), lacks_promotion.then_some(Role::Promotion)];
+        Self {
+            idle_roles: idle_roles.into_iter().flatten().collect(),
+            is_asked_once: name == Some(DISK_CHECK),
+            // A copy of the component in a file needs it as well.
+            repeats_alerts: settings["format"] == "alertmanager",
+        }
+    }
+}
+
+impl PluginConfig {
+    /// Returns the questions that the plugin has rules for, or `None` if its component cannot be read. Compiles nothing.
+    #[doc(hidden)]
+    pub fn list_active_roles(&self) -> Option<Vec<Role>> {
+        let component = self.embedded.map_or_else(|| source::read(&self.path), source::Embedded::read).ok()?;
+        let names = ComponentNames::of(&self.name, &component.bytes).ok()?;
+        let mut roles = ComponentInterface::of_names(names.imports, names.exports).roles;
+        let idle_roles = Habits::of(self).idle_roles;
+        roles.retain(|role| !idle_roles.contains(role));
+        Some(roles)
+    }
+
+    /// Whether this is the built-in check of the disk.
+    #[doc(hidden)]
+    pub fn is_disk_check(&self) -> bool {
+        self.find_builtin() == Some(DISK_CHECK)
+    }
+
+    /// Returns the folder that the settings tell the check of the disk to measure.
+    #[doc(hidden)]
+    pub fn find_measured_folder(&self) -> Option<&Path> {
+        self.settings[DIRECTORY_SETTING].as_str().map(Path::new)
+    }
+
+    /// Lets the check of the disk measure this folder. A check that may measure no folder at all gets no grant.
+    #[doc(hidden)]
+    pub fn measure_folder(&mut self, folder: &Path) {
+        if let Some(probes) = self.grants.probes.as_mut().filter(|probes| !probes.fsync.is_empty()) {
+            probes.fsync.push(folder.to_owned());
+        }
+        if let Value::Object(settings) = &mut self.settings {
+            settings.insert(DIRECTORY_SETTING.to_owned(), folder.to_string_lossy().into());
+        }
+    }
+
+    fn find_builtin(&self) -> Option<&'static str> {
+        Builtin::find(&self.path).filter(|_| self.embedded.is_none()).map(|builtin| builtin.name)
+    }
+}

@@ -1,0 +1,275 @@
+//! Every way to change the members, in every way in which a freeze can meet it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use runner_core::change::ChangeKind;
+use runner_core::pipeline::{Finding, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::terms::{OnApprovalTimeout, Outcome};
+use runner_core::watch::WatchSettings;
+use runner_core::workflow::{RemovalCondition, plan_removal};
+use runner_simulated::watch::watch_until_promotion;
+use runner_simulated::world::{VERSIONS, Verdicts, World, closed, virtually};
+use runner_simulated::{Faults, Incident, MutationKind, Simulation};
+use tokio::time::sleep;
+
+use crate::replace::replacing;
+use crate::watch::{standing_by, wanted};
+
+const GRACE_PERIOD: Duration = Duration::from_secs(600);
+
+/// `kubeadm-join` runs a join, a replacement or a resume, and `leave` runs a removal.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Way {
+    Join,
+    ReplaceRunning,
+    ReplaceDown,
+    Promote,
+    PromoteInPlace,
+    Remove,
+    Resume,
+    WatcherPromotes,
+    WatcherReplaces,
+    WatcherEvicts,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Freeze {
+    FromTheStart,
+    Begins(Wait),
+    AddedToTheFile(Wait),
+    MissingOnThisNode,
+    RequiredMeanwhile(Wait),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Wait {
+    Lock,
+    Approval,
+    Gate,
+}
+
+impl Way {
+    const ALL: [Self; 10] = [
+        Self::Join,
+        Self::ReplaceRunning,
+        Self::ReplaceDown,
+        Self::Promote,
+        Self::PromoteInPlace,
+        Self::Remove,
+        Self::Resume,
+        Self::WatcherPromotes,
+        Self::WatcherReplaces,
+        Self::WatcherEvicts,
+    ];
+
+    fn is_watcher(self) -> bool {
+        matches!(self, Self::WatcherPromotes | Self::WatcherReplaces | Self::WatcherEvicts)
+    }
+
+    /// Whether this wait can come before its first change of the voters.
+    fn has(self, wait: Wait) -> bool {
+        wait == Wait::Lock || !matches!(self, Self::ReplaceDown | Self::Remove | Self::WatcherEvicts)
+    }
+
+    fn set_up(self) -> World {
+        let version = VERSIONS[3];
+        let mut world = match self {
+            Self::ReplaceRunning | Self::ReplaceDown => replacing(version, 3, self == Self::ReplaceDown, Faults::none()),
+            Self::Promote | Self::PromoteInPlace | Self::WatcherPromotes | Self::WatcherReplaces => standing_by(version),
+            Self::Join | Self::Remove | Self::Resume | Self::WatcherEvicts => World::of(version, 3, Faults::none()),
+        };
+        let name = world.simulation.voter(3);
+        let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).unwrap();
+        if matches!(self, Self::PromoteInPlace | Self::WatcherReplaces) {
+            world.simulation.incident(Incident::Crash(name));
+            world.wait(Duration::from_secs(10));
+        }
+        match self {
+            Self::PromoteInPlace => world.plan_mut().replaces = Some(Replaced { member, first: true }),
+            Self::Remove => *world.plan_mut() = plan_removal(world.plan().clone(), member, RemovalCondition::Always),
+            Self::Resume => {
+                let usual = world.plan().clone();
+                (world.plan_mut().timeouts.approval, world.plan_mut().on_approval_timeout) =
+                    (Duration::ZERO, OnApprovalTimeout::Leave);
+                delay_approval(&world, 1);
+                assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
+                *world.plan_mut() = usual;
+                world.wait(Duration::from_secs(60));
+            }
+            Self::WatcherEvicts => {
+                let leader = world.simulation.endpoints()[0].clone();
+                virtually(world.cluster().add_learner(&leader, &["http://10.9.9.9:2380".to_owned()])).unwrap();
+            }
+            _ => {}
+        }
+        if self != Self::Resume {
+            world.forget_the_run();
+        }
+        judge_everything(world.verdicts());
+        // A run has begun once it has described its change.
+        world.verdicts().change.lock().unwrap().run.clear();
+        world
+    }
+
+    async fn run(self, world: &mut World) -> Vec<Outcome> {
+        let (voters, replace_lost) = if self == Self::WatcherReplaces { (3, Some(GRACE_PERIOD)) } else { (4, None) };
+        let settings = WatchSettings { wanted: wanted(voters), remove_unstarted: Some(GRACE_PERIOD), replace_lost };
+        match self {
+            _ if self.is_watcher() => {
+                let log = watch_until_promotion(world, settings, None, GRACE_PERIOD + Duration::from_secs(120)).await;
+                log.runs.iter().map(|run| run.outcome).collect()
+            }
+            Self::Resume => vec![world.run(Operation::Resume).await.outcome],
+            _ => vec![world.run(Operation::Join).await.outcome],
+        }
+    }
+}
+
+impl Freeze {
+    fn wait(self) -> Option<Wait> {
+        match self {
+            Self::Begins(wait) | Self::AddedToTheFile(wait) | Self::RequiredMeanwhile(wait) => Some(wait),
+            Self::FromTheStart | Self::MissingOnThisNode => None,
+        }
+    }
+
+    /// `plugins` are the enforced ones, or under an override the monitored ones.
+    fn begin(self, plugins: &Arc<Verdicts>, simulation: &Simulation, is_overridden: bool) {
+        match self {
+            Self::FromTheStart | Self::Begins(_) => plugins.findings.lock().unwrap().push(closed()),
+            Self::AddedToTheFile(_) => {
+                let findings: Vec<Finding> = Vec::from_iter((!is_overridden).then(closed));
+                let amendment = Verdicts { findings: findings.into(), ..Verdicts::default() };
+                judge_everything(&amendment);
+                *plugins.amendment.lock().unwrap() = Some(Arc::new(amendment));
+            }
+            Self::MissingOnThisNode | Self::RequiredMeanwhile(_) => {
+                simulation.require(Requirement::new([name_policy("freeze")]))
+            }
+        }
+    }
+}
+
+fn name_policy(name: &str) -> PolicyId {
+    PolicyId::new(name.to_owned(), format!("sha256:{name}"))
+}
+
+fn judge_everything(plugins: &Verdicts) {
+    let all = vec![ChangeKind::Join, ChangeKind::Replace, ChangeKind::Promote, ChangeKind::Remove];
+    plugins.triggers.lock().unwrap().operations = Some(all);
+}
+
+fn delay_approval(world: &World, seconds: u64) {
+    let wait = Verdict::Wait { reason: "the ticket is open".to_owned(), retry_after: Some(Duration::from_secs(seconds)) };
+    world.verdicts().promotion.lock().unwrap().push(wait);
+}
+
+/// Returns how the runs have ended, and whether they have promoted or removed a member that was there before, or is a voter now.
+fn play(way: Way, freeze: Option<Freeze>, is_overridden: bool) -> (Vec<Outcome>, bool, World) {
+    let mut world = way.set_up();
+    let (simulation, enforced) = (world.simulation.clone(), world.share_verdicts());
+    let mut frozen = Arc::clone(&enforced);
+    if is_overridden {
+        enforced.input.lock().unwrap().override_reason = Some("INC-1".to_owned());
+        if !matches!(freeze, Some(Freeze::AddedToTheFile(_))) {
+            frozen = world.share_monitors();
+            judge_everything(&frozen);
+        }
+    }
+    let wait = freeze.and_then(Freeze::wait);
+    match wait {
+        Some(Wait::Approval) => delay_approval(&world, 20),
+        Some(Wait::Gate) => world.plan_mut().gate.stability = Duration::from_secs(20),
+        Some(Wait::Lock) => {}
+        None => freeze.iter().for_each(|freeze| freeze.begin(&frozen, &simulation, is_overridden)),
+    }
+    let (members, earlier_changes) = (simulation.members(), simulation.mutations().len());
+
+    let meddle = async {
+        let Some((freeze, wait)) = freeze.zip(wait) else { return };
+        let (other, endpoint) = (simulation.lock("another run", "node-9"), simulation.endpoints()[0].clone());
+        if wait == Wait::Lock {
+            other.try_acquire(&endpoint).await.unwrap();
+        }
+        while enforced.change.lock().unwrap().run.is_empty() {
+            sleep(Duration::from_secs(1)).await;
+            other.held(&endpoint).await.unwrap();
+        }
+        for second in 0..15 {
+            sleep(Duration::from_secs(1)).await;
+            other.held(&endpoint).await.unwrap();
+            if second == 10 {
+                freeze.begin(&frozen, &simulation, is_overridden);
+            }
+        }
+        other.release(&endpoint).await.unwrap();
+    };
+    let outcomes = virtually(async {
+        tokio::select! {
+            biased;
+            never = async { meddle.await; std::future::pending().await } => never,
+            outcomes = way.run(&mut world) => outcomes,
+        }
+    });
+
+    let is_own_learner = |id| way == Way::Resume && members.learners().any(|learner| learner.id == id);
+    let is_changed = simulation.mutations()[earlier_changes..].iter().any(|change| match change.kind {
+        MutationKind::Promoted => true,
+        MutationKind::Removed => members.get(change.id).is_some() && !is_own_learner(change.id),
+        MutationKind::Added => false,
+    });
+    (outcomes, is_changed, world)
+}
+
+#[test]
+fn no_run_changes_the_voters_in_a_freeze_unless_it_is_overridden() {
+    let waits = [Wait::Lock, Wait::Approval, Wait::Gate];
+    let later = waits
+        .into_iter()
+        .flat_map(|wait| [Freeze::Begins(wait), Freeze::AddedToTheFile(wait), Freeze::RequiredMeanwhile(wait)]);
+    let freezes: Vec<_> = [Freeze::FromTheStart, Freeze::MissingOnThisNode].into_iter().chain(later).collect();
+    let mut wrong = Vec::new();
+    for way in Way::ALL {
+        assert!(play(way, None, false).1, "{way:?} changes nothing even without a freeze");
+        for freeze in freezes.iter().copied().filter(|freeze| freeze.wait().is_none_or(|wait| way.has(wait))) {
+            let is_required = matches!(freeze, Freeze::MissingOnThisNode | Freeze::RequiredMeanwhile(_));
+            let refusal = if is_required { Outcome::CheckRefused } else { Outcome::PluginRefused };
+            let (outcomes, is_changed, _) = play(way, Some(freeze), false);
+            if is_changed || outcomes.first() != Some(&refusal) {
+                wrong.push(format!("{way:?}, {freeze:?}: {outcomes:?}"));
+            }
+            if !way.is_watcher() && !play(way, Some(freeze), true).1 {
+                wrong.push(format!("{way:?}, {freeze:?}: the override does not pass"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_replacement_that_has_removed_its_voter_finishes() {
+    for freeze in [Freeze::Begins, Freeze::AddedToTheFile, Freeze::RequiredMeanwhile].map(|freeze| freeze(Wait::Approval)) {
+        let (outcomes, _, world) = play(Way::ReplaceDown, Some(freeze), false);
+        assert_eq!((outcomes, world.simulation.members().voters().count()), (vec![Outcome::Joined], 3), "{}", world.story());
+    }
+}
+
+#[test]
+fn one_of_the_accepted_policies_is_enough() {
+    let world = Way::Join.set_up();
+    world.simulation.require(Requirement::new([name_policy("old"), name_policy("new")]));
+    world.verdicts().summary.lock().unwrap().policies = vec![AppliedPolicy::new(name_policy("new"), "new.yaml".into())];
+
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
+}
+
+#[test]
+fn an_undo_does_not_depend_on_the_requirement() {
+    let world = Way::Resume.set_up();
+    world.simulation.require(Requirement::new([name_policy("freeze")]));
+
+    assert_eq!(virtually(world.run(Operation::Rollback)).outcome, Outcome::RolledBackOnRequest);
+    assert!(world.simulation.at_baseline());
+}

@@ -1,0 +1,86 @@
+//! A cluster that requires its policy.
+
+use etcd_client::AlarmType;
+use runner_harness::{Stage, Tls, newest};
+use serde_json::Value;
+
+use super::{FREEZE, SUMMARY, assert_says, run, show, write_policy};
+
+const RULE: &str =
+    "\n  - {name: rule, source: 'builtin:cel-rules', settings: {checks: [{expression: 'true'}]}}\n  gate: {maxLag: 20}";
+
+#[tokio::test]
+async fn only_a_node_with_an_accepted_policy_changes_the_members() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let (old, new) = (write_policy(scratch, "old", RULE), write_policy(scratch, "new", SUMMARY));
+    let freeze = write_policy(scratch, "freeze", FREEZE);
+    assert_says(&run(&stage, None, &["check"]).await.expect_code(0), "no policy applies");
+    run(&stage, None, &["policy", "require", show(&old)]).await.expect_code(0);
+
+    assert_says(&run(&stage, None, &["join"]).await.expect_code(10), "this node has no policy");
+    assert_says(&run(&stage, Some(&new), &["join"]).await.expect_code(10), "requires the policy old (sha256:");
+    for flag in ["--plugin-settings=rule={}", "--plugin-failure=rule=ignore", "--max-lag=21"] {
+        assert_says(&run(&stage, Some(&old), &["check", flag]).await.expect_code(10), "alters it");
+    }
+    assert_eq!(stage.list().await.len(), 1);
+    for (policy, is_met) in [(None, false), (Some(&*old), true)] {
+        let status: Value =
+            serde_json::from_str(&run(&stage, policy, &["status", "--check"]).await.expect_code(0).stdout).unwrap();
+        assert_eq!(status["policyRequirement"]["isMet"], is_met, "{status:#}");
+    }
+
+    let saved_elsewhere = format!("\u{feff}# a copy\r\n{}", std::fs::read_to_string(&old).unwrap().replace('\n', "\r\n"));
+    run(&stage, Some(&scratch.write("windows/copy.yaml", saved_elsewhere)), &["check"]).await.expect_code(0);
+    run(&stage, None, &["check", "--policy", show(&old), "--policy", show(&freeze)]).await.expect_code(11);
+    run(&stage, None, &["policy", "require", "--add", show(&new)]).await.expect_code(0);
+    run(&stage, Some(&old), &["check"]).await.expect_code(0);
+    run(&stage, None, &["policy", "require", show(&new)]).await.expect_code(0);
+    run(&stage, Some(&old), &["check"]).await.expect_code(10);
+
+    run(&stage, None, &["join", "--policy", show(&new), "--policy", show(&old)]).await.expect_code(0);
+    let record = stage.node.records().into_iter().find(|record| record["outcome"] == "joined").unwrap();
+    assert_eq!((&record["gate"]["maxLag"], &record["passedPlugins"][0]), (&20.into(), &"rule".into()), "{record:#}");
+    assert!(record["policies"][1]["digest"].is_string() && record["author"]["host"].is_string(), "{record:#}");
+}
+
+#[tokio::test]
+async fn a_requirement_locks_nobody_out() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let policy = write_policy(&stage.cluster.scratch, "prod", SUMMARY);
+    let (_learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    stage.cluster.client().await.put("/runner.dev/required-policy", "damaged", None).await.unwrap();
+    assert_says(&run(&stage, Some(&policy), &["remove", &id, "--yes"]).await.expect_code(10), "is damaged");
+    run(&stage, None, &["status"]).await.expect_code(0);
+    run(&stage, None, &["policy", "require", show(&policy)]).await.expect_code(0);
+
+    stage.cluster.raise_alarm(0, AlarmType::Nospace).await;
+    run(&stage, None, &["remove", &id, "--yes"]).await.expect_code(10);
+    let removed = run(&stage, None, &["remove", &id, "--yes", "--override-policy", "INC-1"]).await.expect_code(0);
+    assert_says(&removed, "policy-required");
+    run(&stage, None, &["policy", "require", "--lift"]).await.expect_code(0);
+    assert_says(&run(&stage, None, &["policy", "require"]).await.expect_code(0), r#""requirement": null"#);
+}
+
+#[tokio::test]
+async fn the_digest_covers_a_component_and_no_secret() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let install = |name: &str| {
+        let builtin = runner::plugins::Builtin::find(format!("builtin:{name}").as_ref()).unwrap();
+        scratch.write("own.wasm", builtin.component.0);
+    };
+    let policy = write_policy(scratch, "prod", "\n  - {source: own.wasm, grants: {secrets: {token: {env: TOKEN}}}}");
+    let read_digest = async |token: &str| {
+        let mut check = stage.node.stateless("policy");
+        check.args(["check", show(&policy), "--output=json"]).env("TOKEN", token);
+        let checked = runner_harness::Spawned::start(check).finish(runner_harness::SOON).await.expect_code(0);
+        serde_json::from_str::<Value>(&checked.stdout).unwrap()["digest"].clone()
+    };
+
+    install("run-summary");
+    let first = read_digest("one token").await;
+    assert_eq!(read_digest("another token").await, first);
+    install("steady-sync");
+    assert_ne!(read_digest("one token").await, first);
+}
