@@ -44,6 +44,9 @@ pub(super) struct ChosenPlugin {
     /// The digest that a reference plugin had in the program that began the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) builtin_digest: Option<String>,
+    /// The digest that a file had when it was chosen. It pins nothing, but tells the plugin from a later one at the same path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) file_digest: Option<String>,
 }
 
 impl ChosenPlugin {
@@ -64,6 +67,7 @@ impl ChosenPlugin {
             mandatory: None,
             embedded: None,
             builtin_digest: None,
+            file_digest: None,
         }
     }
 
@@ -73,7 +77,8 @@ impl ChosenPlugin {
         let plain = Self::new(resolved.path);
         match resolved.entry {
             Some(entry) => Self { name: entry.name, digest: Some(entry.digest.to_string()), ..plain },
-            None => Self { builtin_digest: Builtin::is_source(&plain.path).then(|| resolved.digest.to_string()), ..plain },
+            None if Builtin::is_source(&plain.path) => Self { builtin_digest: Some(resolved.digest.to_string()), ..plain },
+            None => Self { file_digest: Some(resolved.digest.to_string()), ..plain },
         }
     }
 
@@ -103,6 +108,14 @@ impl ChosenPlugin {
         if self.mandatory.is_none() {
             self.mode = Mode::Monitor;
         }
+    }
+
+    /// Whether a run that has this plugin need not ask the other one. A resumed run may have the copy of an earlier version of a
+    /// built-in plugin.
+    pub(super) fn stands_for(&self, other: &Self) -> bool {
+        let is_copy = self.builtin_digest.is_some() && other.builtin_digest.is_some() && !Builtin::is_source(&self.path);
+        let path = if is_copy { other.path.clone() } else { self.path.clone() };
+        Self { path, builtin_digest: other.builtin_digest.clone(), ..self.clone() } == *other
     }
 
     /// Whether the plugin has rules for this question. A component that cannot be read may have them.

@@ -243,7 +243,8 @@ pub(super) fn run_config(
         profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),
         copy_rate: None,
-        backup: chosen.spec.backup,
+        backup: chosen.backups.first().cloned(),
+        more_backups: chosen.backups.into_iter().skip(1).collect(),
         certificates: None,
     }
 }

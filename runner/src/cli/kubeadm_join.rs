@@ -288,12 +288,12 @@ impl NodeJoin<'_> {
         self.purpose.continues(journal.state())?;
         if journal.state().unfinished() {
             self.context.printer.say("an earlier join of this member is unfinished: resuming it");
-            let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
+            let (plan, mut run_config) = RunConfig::of_journal(&journal)?;
             let given = GivenPolicy {
                 files: prepared.run_config.policies.iter().map(|policy| policy.file.clone()).collect(),
                 override_reason: prepared.run_config.plugin_input.override_reason.clone(),
             };
-            resumed_policy::apply(given, &mut plan, &mut run_config, journal.state(), &self.context.defaults)?;
+            resumed_policy::apply(given, &mut run_config, journal.state(), &self.context.defaults)?;
             let ended = execute_run(Operation::Resume, plan, &run_config, journal, &prepared.state, &self.context).await?;
             if ended != Outcome::StandingBy || self.purpose.standby {
                 return Ok(ended);

@@ -80,9 +80,9 @@ pub(super) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let has_endpoints = args.cluster.endpoints.iter().any(|url| !url.trim().is_empty());
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     if member.config.has_policy() && !cluster.has_policy() && !args.after_recovery {
-        context
-            .printer
-            .print_warning("this member joined under a policy; its backup and its notifiers apply here only with --plugins");
+        context.printer.print_warning(
+            "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
+        );
     }
     let removed = match args.after_recovery {
         true => member.check_superseded(cluster, has_endpoints, &held.journal, context).await,

@@ -12,7 +12,7 @@ use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
 use super::run_plugins::PluginInput;
 use super::store_args::StoreArgs;
-use crate::config::policy::{PolicyFile, Spec};
+use crate::config::policy::{Backup, PolicyFile, Spec};
 use crate::pipeline::{Failure, FailurePolicy};
 use crate::plugins;
 use crate::supply;
@@ -53,8 +53,9 @@ pub(super) struct Chosen {
     pub(super) policies: Vec<PolicyFile>,
     /// The name and digest of each of those.
     pub(super) applied: Vec<AppliedPolicy>,
-    /// What they say together, apart from their plugins.
+    /// What they say together, apart from their plugins and backups.
     pub(super) spec: Spec,
+    pub(super) backups: Vec<Backup>,
     pub(super) source: PolicySource,
     /// A sentence for each value of the command line that overrides the policy.
     pub(super) overrides: Vec<String>,
@@ -100,7 +101,7 @@ impl PluginArgs {
             chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
         }
         let input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
-        Ok(Chosen { source, input, ..chosen })
+        Ok(Chosen { source: source.following(&chosen.plugins), input, ..chosen })
     }
 
     /// Combines the profile's plugins, those of the policies in `files`, and those at `paths`.
@@ -147,13 +148,11 @@ impl PluginArgs {
         let mut specs = policies.iter().map(|file| &file.policy.spec);
         let first = specs.next().cloned().unwrap_or_default();
         let spec = specs.fold(first, |all, spec| all.combine(spec, defaults.gate));
-        for (file, policy) in policies.iter().zip(&mut applied) {
-            if file.policy.spec.backup.as_ref().is_some_and(|own| Some(own) != spec.backup.as_ref()) {
-                overrides.push(format!("an earlier policy's backup is made in place of that of {}", file.path.display()));
-                policy.altered_by.get_or_insert("the earlier --policy".to_owned());
-            }
+        let mut backups: Vec<Backup> = Vec::new();
+        for backup in policies.iter().filter_map(|file| file.policy.spec.backup.clone()) {
+            backups.extend((!backups.contains(&backup)).then_some(backup));
         }
-        Ok(Chosen { plugins, policies, applied, spec, overrides, ..Chosen::default() })
+        Ok(Chosen { plugins, policies, applied, spec, backups, overrides, ..Chosen::default() })
     }
 
     /// Returns the flag that makes one of a policy's plugins decide otherwise.
@@ -223,10 +222,10 @@ impl PluginArgs {
 pub(super) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin>, policy: &str) -> Vec<ChosenPlugin> {
     let earlier = all.len();
     for plugin in &mut own {
-        while all[..earlier].iter().any(|other| other.name == plugin.name && other != plugin) {
+        while all[..earlier].iter().any(|other| other.name == plugin.name && !other.stands_for(plugin)) {
             plugin.name = format!("{policy}.{}", plugin.name);
         }
-        if !all[..earlier].contains(plugin) {
+        if !all[..earlier].iter().any(|other| other.stands_for(plugin)) {
             all.push(plugin.clone());
         }
     }

@@ -86,7 +86,7 @@ impl PolicyArgs {
             overrides.push(format!("{} is used in place of this node's policy, {}", first.display(), of_node.display()));
         }
         let node_policy = defaults.node_policy.clone().filter(|_| files.is_empty());
-        let source = PolicySource { files, node_policy, store: store.to_absolute(), stamp: None };
+        let source = PolicySource { files, node_policy, store: store.to_absolute(), ..PolicySource::default() };
         PolicySource { stamp: Some(source.take_stamp()), ..source }
     }
 
@@ -141,7 +141,7 @@ fn parse_reason(text: &str) -> Result<String, String> {
     if text.trim().is_empty() {
         return Err("say why, for example \"INC-4711: cp-2 has burnt down\"".to_owned());
     }
-    check_text(text.trim_matches(char::is_control))
+    check_text(text.trim_matches(['\r', '\n', '\t']))
 }
 
 fn check_text(text: &str) -> Result<String, String> {

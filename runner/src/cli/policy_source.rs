@@ -1,11 +1,14 @@
 //! Where a run's policies come from, so that it can read them again after a wait, or when it is resumed.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use runner_core::user_file;
 use serde::{Deserialize, Serialize};
 
+use super::chosen_plugin::ChosenPlugin;
 use super::defaults::{Defaults, find_policy};
+use super::paths::is_same_file;
 use super::plugin_args::{Chosen, PluginArgs};
 use super::store_args::StoreArgs;
 use crate::config::policy::MAX_SIZE;
@@ -20,13 +23,24 @@ pub(super) struct PolicySource {
     /// Where the node's policy is or would be, unless other files take its place.
     pub(super) node_policy: Option<PathBuf>,
     pub(super) store: StoreArgs,
-    /// What the files held when this process read them.
+    /// The name of a cluster of a list, whose backups have a folder of their own.
+    #[serde(skip)]
+    pub(super) backup_subfolder: Option<String>,
+    /// The components that the files named when this process read them.
+    #[serde(skip)]
+    pub(super) components: Vec<PathBuf>,
+    /// What was there then.
     #[serde(skip)]
     pub(super) stamp: Option<Stamp>,
 }
 
-/// Differs whenever a file appears, changes or goes.
-pub(super) type Stamp = Vec<(PathBuf, Option<Digest>)>;
+/// Differs whenever a policy or one of its components appears, changes or goes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Stamp {
+    files: Vec<(PathBuf, Option<Digest>)>,
+    /// The inode, the size and the time of the last change of each component, and of its folder.
+    components: Vec<Option<(u64, u64, i64, i64)>>,
+}
 
 impl PolicySource {
     /// Returns the files to read now. A pipe cannot be read twice, and a tool may have deleted its temporary file: the run then
@@ -37,16 +51,34 @@ impl PolicySource {
             Err(error) => error.kind() == std::io::ErrorKind::NotFound,
         };
         let given = self.files.iter().filter(|path| !path.starts_with("/dev") || path.starts_with("/dev/shm"));
-        given.filter(|path| !is_gone(path)).cloned().chain(self.node_policy.as_deref().and_then(find_policy)).collect()
+        let mut files: Vec<_> = given.filter(|path| !is_gone(path)).cloned().collect();
+        let of_node = self.node_policy.as_deref().and_then(find_policy);
+        files.extend(of_node.filter(|of_node| !self.files.iter().any(|file| is_same_file(file, of_node))));
+        files
     }
 
     pub(super) fn take_stamp(&self) -> Stamp {
         let read = |path: &Path| path.is_file().then(|| user_file::read(path, MAX_SIZE).ok()).flatten();
-        self.list_files().into_iter().map(|path| (path.clone(), read(&path).map(|bytes| Digest::of(&bytes)))).collect()
+        let files = self.list_files().into_iter().map(|path| (path.clone(), read(&path).map(|bytes| Digest::of(&bytes))));
+        let describe = |path: &Path| path.metadata().ok().map(|it| (it.ino(), it.size(), it.ctime(), it.ctime_nsec()));
+        let components = self.components.iter().flat_map(|path| path.ancestors().take(2)).map(describe);
+        Stamp { files: files.collect(), components: components.collect() }
+    }
+
+    /// Returns the source with a stamp that also covers these plugins.
+    pub(super) fn following(mut self, plugins: &[ChosenPlugin]) -> Self {
+        self.components = plugins.iter().map(|plugin| plugin.path.clone()).filter(|path| path.is_absolute()).collect();
+        // The policies may have changed since they were read.
+        let components = self.take_stamp().components;
+        self.stamp = self.stamp.map(|stamp| Stamp { components, ..stamp });
+        self
     }
 
     /// Reads the policies as they are now, with the profile's plugins.
     pub(super) fn read(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
-        PluginArgs::with_store(self.store.clone()).read(&self.list_files(), Vec::new(), Vec::new(), defaults)
+        let mut today =
+            PluginArgs::with_store(self.store.clone()).read(&self.list_files(), Vec::new(), Vec::new(), defaults)?;
+        today.backups.iter_mut().for_each(|backup| backup.folder.extend(&self.backup_subfolder));
+        Ok(today)
     }
 }

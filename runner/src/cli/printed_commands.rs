@@ -91,7 +91,8 @@ impl PrintedCommands {
         Self { node_policy, ..self }
     }
 
-    /// Returns the flag for the node's policy if the other flags would displace it.
+    /// Returns the flag for the node's policy if the other flags would displace it. It must come last: the first plugin of a
+    /// name keeps that name, which `--plugin-settings` may use.
     fn find_displaced_policy(&self) -> Option<Flag> {
         let of_node = self.node_policy.as_ref()?;
         let policies = self.flags.iter().filter(|flag| flag.0 == "policy" || is_policy_among_plugins(flag));
@@ -169,7 +170,7 @@ impl PrintedCommands {
             let words: Vec<&str> = text[start..end].split([' ', '=']).collect();
             let Some(accepted) = self.accepted.get(words[1]) else { continue };
             let is_wanted = |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
-            insertions.push((end, render(self.find_displaced_policy().iter().chain(&self.flags).filter(is_wanted))));
+            insertions.push((end, render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))));
         }
         let changes = ETCDCTL_CHANGES.iter().flat_map(|command| text.match_indices(command));
         let removals = text.match_indices(ETCDCTL_REMOVAL).map(|(start, command)| {

@@ -90,9 +90,7 @@ impl PromotionArgs {
         let run_config = join::run_config(defaults, trust.clone(), launcher, chosen, kubernetes.clone());
         let run_config = RunConfig { kubernetes: None, ..run_config };
         if self.cluster.own.as_ref().is_some_and(|own| own.has_policy) && !run_config.has_policy() {
-            context
-                .printer
-                .print_warning("this node's member joined under a policy, which applies here only with --plugins");
+            context.printer.print_warning("this node's member joined under a policy, which applies here only with --policy");
         }
         let state = self.state.resolve(defaults)?.promotions(None);
         let (cluster, endpoints) = (self.cluster.clone(), Vec::new());
@@ -123,7 +121,12 @@ impl PromotionArgs {
             return Err(Failure::bad_input(text));
         }
         promotions.state = self.state.resolve(&context.defaults)?.promotions(Some(&entry.name.0));
-        if let Some(backup) = &mut promotions.run_config.backup {
+        promotions
+            .run_config
+            .policy_source
+            .iter_mut()
+            .for_each(|source| source.backup_subfolder = Some(entry.name.0.clone()));
+        for backup in promotions.run_config.backup.iter_mut().chain(&mut promotions.run_config.more_backups) {
             if !backup.folder.is_dir() {
                 let text = format!("there is no folder {} for backups", backup.folder.display());
                 return Err(Failure::bad_input(text).hint("create it: each cluster of the list gets a folder in it"));

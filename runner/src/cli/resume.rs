@@ -117,7 +117,7 @@ async fn run(args: Args, policy: Option<GivenPolicy>, context: &Context) -> Comm
         return Ok(close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await?.into());
     }
     match policy {
-        Some(policy) => resumed_policy::apply(policy, &mut plan, &mut run_config, journal.state(), &context.defaults)?,
+        Some(policy) => resumed_policy::apply(policy, &mut run_config, journal.state(), &context.defaults)?,
         None => run_config = run_config.without_absent(&context.defaults.distribution, context.printer),
     }
     Ok(execute_run(operation, plan, &run_config, journal, &state, context).await?.into())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::requirement::AppliedPolicy;
-use runner_core::workflow::Workflow;
+use runner_core::workflow::{Workflow, chain_backups};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
@@ -77,6 +77,9 @@ pub(super) struct RunConfig {
     /// The backups that are made before the members change.
     #[serde(default)]
     pub(super) backup: Option<Backup>,
+    /// Those of further policies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) more_backups: Vec<Backup>,
     /// The settings for Kubernetes, or `None` if the API is not used.
     #[serde(default)]
     pub(super) kubernetes: Option<KubernetesSettings>,
@@ -136,6 +139,7 @@ impl RunConfig {
             lock_prefix: None,
             copy_rate: None,
             backup: None,
+            more_backups: Vec::new(),
             kubernetes: None,
             notes: Vec::new(),
             certificates: None,
@@ -239,11 +243,7 @@ impl RunConfig {
         let launcher = self.launcher.build(version_file, announce);
         let platform = session.map(KubernetesSession::platform);
         let seeder = self.seeder(&cluster, &*launcher);
-        let backups = self.backup.clone().map(|backup| {
-            let keep = backup.keep.map_or(BACKUPS, usize::from);
-            let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
-            Arc::new(BackupFolder::new(Arc::clone(&cluster), backup.folder, keep, max_age)) as Arc<dyn Backups>
-        });
+        let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
         Ok(Services { cluster, launcher, seeder, backups, lock, policy, monitors, platform, sink })
     }
 
@@ -292,6 +292,18 @@ impl RunConfig {
         });
         self
     }
+}
+
+/// Returns the folders for these backups, or `None` if there are none. Touches no file.
+pub(super) fn open_backups<'a>(
+    backups: impl Iterator<Item = &'a Backup>,
+    cluster: &Arc<EtcdCluster>,
+) -> Option<Arc<dyn Backups>> {
+    chain_backups(backups.map(|backup| {
+        let keep = backup.keep.map_or(BACKUPS, usize::from);
+        let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
+        Arc::new(BackupFolder::new(Arc::clone(cluster), backup.folder.clone(), keep, max_age)) as Arc<dyn Backups>
+    }))
 }
 
 fn tell(sink: &dyn EventSink, finding: &Finding) {

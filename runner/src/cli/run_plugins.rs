@@ -1,6 +1,7 @@
 //! Loads the plugins of a run, with what they are to know about it.
 
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use runner_core::change::{ChangeKind, Labels, Occasion, PolicyInput};
 use serde::{Deserialize, Serialize};
@@ -8,13 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
 use super::plugin_args::{Chosen, add_plugins};
-use super::run_config::RunConfig;
+use super::run_config::{RunConfig, open_backups};
 use crate::capabilities::{HostContext, SystemProvider};
 use crate::cluster::etcd::EtcdCluster;
+use crate::config::policy::Backup;
 use crate::distribution::Distribution;
 use crate::event::EventSink;
 use crate::kubernetes::NodeReader;
-use crate::pipeline::{Failure, Mode, NodeSource};
+use crate::pipeline::{Failure, Gate, Mode, NodeSource};
 use crate::plugins::{Plugins, Recorder, Role, RunSettings, Told};
 
 /// What the command line tells a run's plugins. The journal keeps it.
@@ -63,10 +65,8 @@ impl RunConfig {
                 let today = source.read(&defaults).map_err(|failure| failure.problem)?;
                 let ids: Vec<_> = today.applied.iter().map(|policy| policy.id.clone()).collect();
                 let is_changed = !ids.iter().all(|id| last_ids.contains(id));
-                let amendment = is_changed.then(|| config.amend(today, &defaults.distribution));
-                let load =
-                    |amendment: Self| amendment.load_plugins(place.clone(), &defaults.distribution, RunSettings::default());
-                let plugins = amendment.map(load).transpose().map_err(|failure| failure.problem)?;
+                let plugins = is_changed.then(|| config.load_amendment(today, place.clone(), &defaults));
+                let plugins = plugins.transpose().map_err(|failure| failure.problem)?;
                 (*last_stamp, *last_ids) = (stamp, ids);
                 Ok(plugins)
             }));
@@ -74,8 +74,9 @@ impl RunConfig {
         self.load_plugins(place, &defaults.distribution, settings)
     }
 
-    /// Returns the configuration of the plugins that today's policy has and this one lacks, without those that are only monitored.
-    fn amend(&self, mut today: Chosen, program: &Distribution) -> Self {
+    /// Starts to load the plugins that today's policy has and this one lacks, without those that are only monitored.
+    fn load_amendment(&self, mut today: Chosen, place: PluginPlace, defaults: &Defaults) -> Result<Plugins, Failure> {
+        let program = &defaults.distribution;
         if self.plugin_input.override_reason.is_some() {
             today.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
         }
@@ -85,12 +86,14 @@ impl RunConfig {
         // A flag that alters the policy has not touched today's plugins, but still sets the gate.
         let altered_by = self.policies.iter().find_map(|policy| policy.altered_by.clone());
         today.applied.iter_mut().for_each(|policy| policy.altered_by = policy.altered_by.take().or(altered_by.clone()));
-        Self { plugins: all.split_off(self.plugins.len()), policies: today.applied, ..self.clone() }
-    }
 
-    /// Whether the run has each of these plugins, with the same settings.
-    pub(super) fn has_all(&self, plugins: &[ChosenPlugin]) -> bool {
-        plugins.iter().all(|plugin| self.plugins.contains(plugin))
+        let mut settings = RunSettings::default();
+        let loosest = Gate { max_lag: u64::MAX, stability: Duration::ZERO, interval: Duration::MAX };
+        settings.summary.added_gate = Some(today.spec.gate.over(loosest));
+        let is_added = |backup: &&Backup| !self.backup.iter().chain(&self.more_backups).any(|known| known == *backup);
+        settings.summary.added_backups = open_backups(today.backups.iter().filter(is_added), &place.cluster);
+        let amendment = Self { plugins: all.split_off(self.plugins.len()), policies: today.applied, ..self.clone() };
+        amendment.load_plugins(place, program, settings)
     }
 
     /// Starts to load the plugins, and adds to `settings` what this configuration says.

@@ -35,6 +35,7 @@ pub mod workflow {
     pub use crate::pipeline::plan::workflow::{
         Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal, plan_standby,
     };
+    pub use crate::pipeline::ports::backups::chain_backups;
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
     pub use crate::pipeline::workflows::dry_run;
 }

@@ -1,10 +1,12 @@
 //! What the record of a run holds besides its events.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
-use crate::pipeline::Gate;
+use crate::pipeline::{Backups, Gate};
 use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
@@ -36,7 +38,7 @@ pub struct RunSummary {
 }
 
 /// What a run needs to know about its plugins as a whole.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct PolicySummary {
     /// The policies that they come from.
@@ -45,6 +47,10 @@ pub struct PolicySummary {
     pub skipped_plugins: Vec<String>,
     /// Whether a notifier needs an alert again and again for as long as it fires.
     pub repeats_alerts: bool,
+    /// The gate of a policy that has changed during the run.
+    pub added_gate: Option<Gate>,
+    /// The backups that such a policy asks for, and the run does not make yet.
+    pub added_backups: Option<Arc<dyn Backups>>,
 }
 
 /// The user of this process, and its machine.

@@ -326,7 +326,10 @@ impl PolicyEngine for Plugins {
         };
         let mut answers = self.ask(Role::HealthCheck, is_chosen, |exports| exports.health_check.clone(), question).await;
         let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::HealthCheck));
-        answers.retain(|answer| !(answer.result.as_ref().is_ok_and(Vec::is_empty) && is_idle(&answer.plugin)));
+        answers.retain(|answer| {
+            !(answer.result.as_ref().is_ok_and(|findings| findings.iter().all(|it| it.code == "promotion-not-asked"))
+                && is_idle(&answer.plugin))
+        });
         answers
     }
 

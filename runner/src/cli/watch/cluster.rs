@@ -29,6 +29,9 @@ use crate::tls::pem;
 /// How often the policy's files are looked at, and the cluster's requirement.
 const POLICY_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
+/// After how many looks a policy that blocks the watcher is read anew, although its files look the same.
+const ROUNDS_BETWEEN_READS: usize = 5;
+
 /// The usual number of voters.
 const VOTERS: u16 = 3;
 
@@ -176,7 +179,8 @@ impl Watched {
         loop {
             round = round.wrapping_add(1);
             sleep(POLICY_POLL_INTERVAL).await;
-            let refreshed = Box::pin(self.policy.refresh(&self.context, |text| self.say(text))).await;
+            let is_forced = round.is_multiple_of(ROUNDS_BETWEEN_READS) && trouble.borrow().is_some();
+            let refreshed = Box::pin(self.policy.refresh(is_forced, &self.context, |text| self.say(text))).await;
             let wanted = self.policy.current().1.clone();
             if !is_same(&settings.borrow(), &wanted) {
                 settings.send_replace(wanted);
@@ -282,7 +286,7 @@ impl Host<'_> {
     /// Returns today's policy for the run with this plan. Fails if it cannot be used, or if it names other members than the loop's.
     async fn read_policy(&self, plan: &mut JoinPlan) -> Result<Arc<(Promotions, WatchSettings)>, Failure> {
         let Watched { policy, context, .. } = self.watched;
-        policy.refresh(context, |text| self.watched.say(text)).await?;
+        policy.refresh(true, context, |text| self.watched.say(text)).await?;
         let current = policy.current();
         if !is_same(&current.1, &self.settings) {
             return Err(Failure::new(Outcome::CheckRefused, "the policy has just changed, so the watcher looks again"));
@@ -324,12 +328,23 @@ impl WatchHost for Host<'_> {
 
     async fn promote(&mut self, promotion: WatchedPromotion) -> Outcome {
         let WatchedPromotion { mut plan, learner_version, consent, interrupt } = promotion;
+        let undo = interrupt.undo.clone();
         let begins = |services: &mut Services| {
             services.platform = Some(consent);
             interrupt
         };
         let run = async {
-            self.read_policy(&mut plan).await?.0.promote(plan, learner_version, begins, &self.watched.context).await
+            let current = self.read_policy(&mut plan).await?;
+            // A run also obeys the rules that it began with, and may wait for a deleted one for hours.
+            let end_when_changed = async {
+                self.watched.policy.wait_for_change(&current.0).await;
+                undo.cancel();
+                pending().await
+            };
+            tokio::select! {
+                ended = current.0.promote(plan, learner_version, begins, &self.watched.context) => ended,
+                never = end_when_changed => never,
+            }
         };
         self.watched.await_run(RunKind::Promote, run).await
     }

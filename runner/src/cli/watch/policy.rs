@@ -17,6 +17,8 @@ use crate::pipeline::Failure;
 /// How soon a policy that could not be used is tried again although its text is the same. A plugin or a secret may be there now.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 
+const CHANGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Reads the arguments' files. Sends no request.
 pub(super) type Prepare = Box<dyn Fn() -> Result<(Promotions, WatchSettings), Failure> + Send + Sync>;
 
@@ -57,13 +59,18 @@ impl WatchedPolicy {
     }
 
     /// Takes on the policy if its files have changed, and tells `say` so. Fails for as long as they cannot be used.
-    pub(super) async fn refresh(&self, context: &Context, say: impl Fn(&str)) -> Result<(), Failure> {
+    /// `is_forced` reads them even if they look the same: a plugin in the store may have been updated.
+    pub(super) async fn refresh(&self, is_forced: bool, context: &Context, say: impl Fn(&str)) -> Result<(), Failure> {
         let mut reading = self.reading.lock().await;
         let before = self.current();
         let stamp = before.0.take_policy_stamp();
         let is_due = reading.failure.as_ref().is_some_and(|(_, at)| at.elapsed() >= RETRY_DELAY);
-        if is_due || stamp != reading.stamp {
-            reading.failure = self.read(&before.0, context).await.err().map(|failure| (failure, Instant::now()));
+        if is_forced || is_due || stamp != reading.stamp {
+            reading.failure = self
+                .read(&before.0, reading.failure.is_some(), context)
+                .await
+                .err()
+                .map(|failure| (failure, Instant::now()));
             reading.stamp = stamp;
             let now = self.current();
             if now.0.policies() != before.0.policies() {
@@ -74,12 +81,19 @@ impl WatchedPolicy {
         reading.failure.as_ref().map_or(Ok(()), |(failure, _)| Err(failure.clone()))
     }
 
+    /// Returns when the policy is no longer that of these promotions.
+    pub(super) async fn wait_for_change(&self, promotions: &Promotions) {
+        while self.current().0.policies() == promotions.policies() {
+            tokio::time::sleep(CHANGE_POLL_INTERVAL).await;
+        }
+    }
+
     /// Returns why this requirement refuses the watcher's changes.
     pub(super) fn find_objection(&self, requirement: &Requirement) -> Option<Problem> {
         requirement.find_objection(self.current().0.policies())
     }
 
-    async fn read(&self, before: &Promotions, context: &Context) -> Result<(), Failure> {
+    async fn read(&self, before: &Promotions, has_failed: bool, context: &Context) -> Result<(), Failure> {
         let read = async {
             let (promotions, settings) = (self.prepare)()?;
             // An editor or a deployment may have moved the file away for a moment.
@@ -88,7 +102,9 @@ impl WatchedPolicy {
                     .hint("put it back; or restart the watcher, which then runs without a policy"));
             }
             let promotions = promotions.succeeding(before);
-            promotions.try_plugins(&context.defaults.distribution).await?;
+            if has_failed || promotions.policies() != before.policies() {
+                promotions.try_plugins(&context.defaults.distribution).await?;
+            }
             self.set_current(promotions, settings);
             Ok(())
         };

@@ -128,7 +128,7 @@ async fn watcher_tells_an_unchanged_refusal_once() {
 async fn plugin_that_may_ask_a_server_is_not_asked_with_every_sample_while_another_waits() {
     let stage = Stage::set(1, &newest(), Tls::On).await;
     let plugins = "
-  - {name: ticket, source: 'builtin:cel-rules', grants: {http: [{hosts: [tickets.invalid]}]}}
+  - {name: ticket, source: 'builtin:cel-rules', settings: {promotion: [{expression: 'true'}]}, grants: {http: [{hosts: [tickets.invalid]}]}}
   - {name: never, source: 'builtin:cel-rules', settings: {promotion: [{expression: 'false'}]}}";
     let policy = write_policy(&stage, "two", plugins).display().to_string();
 

@@ -8,12 +8,12 @@ use super::quantity::HumanDuration;
 use super::watch::Watch;
 
 impl Spec {
-    /// Returns what two policies say together, without their plugins. The stricter gate and the longer timeout count, and
+    /// Returns what two policies say together, without their plugins and backups. The stricter gate and the longer timeout count, and
     /// otherwise the first policy that says anything. `usual` is the gate of a policy that sets none.
     #[doc(hidden)]
     #[must_use]
     pub fn combine(self, other: &Self, usual: pipeline::Gate) -> Self {
-        let gate = tighten_gate(self.gate.over(usual), other.gate.over(usual));
+        let gate = self.gate.over(usual).tighten(other.gate.over(usual));
         let on_approval_timeout = [self.on_approval_timeout, other.on_approval_timeout].into_iter().flatten();
         let except = [self.watch.except.as_slice(), &other.watch.except].concat();
         let watch = if self.watch == Watch::default() { other.watch.clone() } else { self.watch };
@@ -29,19 +29,9 @@ impl Spec {
             stale_learner: self.stale_learner.or(other.stale_learner),
             silent_learner: self.silent_learner.or(other.silent_learner),
             seed: self.seed.or(other.seed),
-            backup: self.backup.or_else(|| other.backup.clone()),
+            backup: None,
             watch: Watch { except, ..watch },
         }
-    }
-}
-
-/// Returns the gate that opens only if both would.
-#[doc(hidden)]
-pub fn tighten_gate(one: pipeline::Gate, other: pipeline::Gate) -> pipeline::Gate {
-    pipeline::Gate {
-        max_lag: one.max_lag.min(other.max_lag),
-        stability: one.stability.max(other.stability),
-        interval: one.interval.min(other.interval),
     }
 }
 

@@ -5,7 +5,6 @@
 //! is suggested.
 
 pub use backup::Backup;
-pub use combination::tighten_gate;
 pub use model::{
     ApiVersion, Digest, Gate, JoinPolicy, Limits, Metadata, Plugin, PluginName, Reason, Source, Spec, Timeouts, Until,
     Waiver,

@@ -58,7 +58,7 @@ pub(super) async fn preflight(run: &Run, view: &View) -> Result<(), Failure> {
 /// Makes another backup if a wait has made this run's last one too old.
 pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
     let is_old = run.backed_up.is_some_and(|at| at.elapsed() > SHORT_WAIT);
-    if is_old && is_due(run) {
+    if (is_old || run.checks.owes_backup) && is_due(run) {
         take(run).await?;
     }
     Ok(())
@@ -97,7 +97,7 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
         let message = format!("the policy asks for a backup before the members change: {}", problem.message);
         crate::Problem { message, ..problem }.ends(Outcome::CheckRefused)
     })?;
-    run.backed_up = Some(Instant::now());
+    (run.backed_up, run.checks.owes_backup) = (Some(Instant::now()), false);
     let (size, file) = (human::bytes(made.bytes), made.file.display());
     Ok(match made.age {
         Some(age) => format!("{file} ({size}) is only {} old", human::duration(age)),

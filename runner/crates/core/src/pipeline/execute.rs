@@ -46,6 +46,7 @@ pub async fn execute(
     let mut run = Run::new(plan, workflow.clone(), services, journal, interrupt.undo.clone());
     // An earlier process of this run may have left its place in the lock's queue.
     run.queued = operation != Operation::Join;
+    run.is_resumed = operation == Operation::Resume;
     let kind = match (operation, &workflow) {
         (Operation::Join, Workflow::Join { .. }) => RunKind::Join,
         (Operation::Join, Workflow::Promote { .. }) => RunKind::Promote,

@@ -60,7 +60,7 @@ mod notices;
 mod outcome;
 mod own_status;
 mod peer_ports;
-mod ports;
+pub(crate) mod ports;
 mod proof;
 mod quiet;
 mod redundant;

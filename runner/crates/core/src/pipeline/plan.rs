@@ -140,6 +140,19 @@ impl JoinPlan {
     }
 }
 
+impl Gate {
+    /// Returns the gate that opens only if both would.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tighten(self, other: Self) -> Self {
+        Self {
+            max_lag: self.max_lag.min(other.max_lag),
+            stability: self.stability.max(other.stability),
+            interval: self.interval.min(other.interval),
+        }
+    }
+}
+
 impl Default for Gate {
     /// At most 50 entries behind over half a second, sampled every 50 ms. A busy cluster writes several thousand
     /// entries a second, so 50 entries correspond to about ten milliseconds. Half a second is a few heartbeats (100 ms

@@ -58,6 +58,8 @@ pub(super) struct Run {
     pub(super) view: Option<Arc<View>>,
     /// Whether this run may have a place in the queue for the join lock.
     pub(super) queued: bool,
+    /// Whether this process continues the run of an earlier one.
+    pub(super) is_resumed: bool,
     /// When this process last made the backup that the policy asks for.
     pub(super) backed_up: Option<Instant>,
     pub(super) checks: CheckState,
@@ -95,6 +97,7 @@ impl Run {
             cancel,
             view: None,
             queued: false,
+            is_resumed: false,
             backed_up: None,
             checks: CheckState::default(),
             seed: SeedState::default(),

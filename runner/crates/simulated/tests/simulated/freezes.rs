@@ -257,6 +257,25 @@ fn a_replacement_that_has_removed_its_voter_finishes() {
 }
 
 #[test]
+fn a_promotion_rule_that_came_before_the_removal_is_asked_after_it() {
+    let world = Way::ReplaceDown.set_up();
+    let amendment = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
+    *world.verdicts().amendment.lock().unwrap() = Some(Arc::new(amendment));
+
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::PluginRefused);
+}
+
+#[test]
+fn a_resumed_join_that_the_cluster_refuses_stays_for_an_override() {
+    let world = Way::Resume.set_up();
+    world.simulation.require(Requirement::new([name_policy("freeze")]));
+    assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::CheckRefused);
+
+    world.verdicts().input.lock().unwrap().override_reason = Some("INC-1".to_owned());
+    assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::Joined);
+}
+
+#[test]
 fn one_of_the_accepted_policies_is_enough() {
     let world = Way::Join.set_up();
     world.simulation.require(Requirement::new([name_policy("old"), name_policy("new")]));

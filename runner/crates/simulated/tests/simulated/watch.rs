@@ -375,7 +375,7 @@ fn an_interruption_costs_no_vote() {
 fn a_lost_voter_stays_if_it_came_back_for_a_moment() {
     let world = in_place_of_a_lost_one(VERSIONS[3], 3, 1);
     let (simulation, voter) = (world.simulation.clone(), world.simulation.voter(3));
-    let thinks = std::iter::repeat_n(Verdict::Wait { reason: "later".to_owned(), retry_after: None }, 600);
+    let thinks = std::iter::repeat_n(Verdict::Wait { reason: "later".to_owned(), retry_after: None }, 80);
     world.verdicts().promotion.lock().unwrap().extend(thinks);
     let reboots = async {
         sleep(Duration::from_secs(10)).await;

@@ -39,7 +39,7 @@ fn find_removal_time(world: &World) -> Option<Duration> {
 /// Lets the plugins think for about this many seconds in all, and then approve.
 fn delay_approval(world: &World, seconds: usize) {
     *world.verdicts().takes.lock().unwrap() = Duration::from_secs(1);
-    let later = Verdict::Wait { reason: "later".to_owned(), retry_after: None };
+    let later = Verdict::Wait { reason: "later".to_owned(), retry_after: Some(Duration::from_millis(1)) };
     world.verdicts().promotion.lock().unwrap().extend(std::iter::repeat_n(later, seconds));
 }
 

@@ -31,6 +31,9 @@ async fn a_zone_is_free_only_for_the_successor_of_its_voter() {
     put_node(&api, "new", "c");
     run_in_zone(&["check"], None).await.expect_code(0);
 
+    let contradicted = run_in_zone(&["check"], Some("d")).await.expect_code(10);
+    assert!(contradicted.stdout.contains("contradicts the Node new"), "{}", contradicted.stdout);
+
     api.stop().await;
     expect_refusal(run_in_zone(&["check"], Some("c")).await, "zone-unknown");
     api.come_back().await;

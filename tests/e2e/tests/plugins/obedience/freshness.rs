@@ -64,8 +64,13 @@ async fn a_freeze_that_begins_or_is_written_during_the_wait_for_a_ticket_stops_t
     write_policy(scratch, "ticket", &ask_server(&office));
     let mut join = start(&stage, Some(&policy), &["join"]);
     wait_for_ticket(&mut join).await;
+    let backups = scratch.join("backups");
+    let stricter = format!("\n  backup: {{folder: {}}}\n  gate: {{maxLag: 7}}", backups.display());
+    write_policy(scratch, "ticket", &(ask_server(&office) + &stricter));
     office.reply(answer(true, false));
     join.finish(SOON).await.expect_code(0);
+    assert_eq!(std::fs::read_dir(backups).unwrap().count(), 1);
+    assert!(stage.node.records().iter().any(|record| record["gate"]["maxLag"] == 7));
 }
 
 #[tokio::test]
@@ -73,13 +78,10 @@ async fn a_resumed_run_obeys_its_old_policy_and_todays_unless_it_is_overridden()
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;
     let office = MockServer::start(scratch.path(), answer(false, false)).await;
-    let leave_learner = async || {
-        let rest = "\n  onApprovalTimeout: Leave\n  timeouts: {approval: 100ms}";
-        let policy = write_policy(scratch, "ticket", &(ask_server(&office) + rest));
-        run(&stage, Some(&policy), &["join"]).await.expect_code(16);
-    };
+    let rest = "\n  onApprovalTimeout: Leave\n  timeouts: {approval: 100ms}";
+    let policy = write_policy(scratch, "ticket", &(ask_server(&office) + rest));
+    run(&stage, Some(&policy), &["join"]).await.expect_code(16);
 
-    leave_learner().await;
     write_policy(scratch, "ticket", " []");
     run(&stage, None, &["resume"]).await.expect_code(16);
     write_policy(scratch, "ticket", " [[");
@@ -87,15 +89,11 @@ async fn a_resumed_run_obeys_its_old_policy_and_todays_unless_it_is_overridden()
     write_policy(scratch, "ticket", FREEZE);
     office.reply(answer(true, false));
     assert_says(&run(&stage, None, &["resume"]).await.expect_code(11), "the members are frozen");
-    stage.assert_baseline().await;
 
-    office.reply(answer(false, false));
-    leave_learner().await;
-    write_policy(scratch, "ticket", FREEZE);
     let reason = " INC-1: `runner status` said so ";
     run(&stage, None, &["resume", "--override-policy", reason]).await.expect_code(0);
     let records = stage.node.records();
     let overridden = records.iter().find(|record| record["overrideReason"] == reason).unwrap();
     assert!(overridden["findings"].to_string().contains(reason), "{overridden:#}");
-    assert_eq!(records.iter().filter(|record| record["run"] == overridden["run"]).count(), 2, "the join keeps its record");
+    assert_eq!(records.iter().filter(|record| record["run"] == overridden["run"]).count(), 4, "each part keeps its record");
 }

@@ -59,6 +59,36 @@ async fn it_reads_its_policy_again_and_alerts_while_it_cannot_obey() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
+async fn it_notices_another_component_and_a_deleted_rule() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let install = |name: &str| {
+        scratch.write("own.wasm", runner::plugins::Builtin::find(format!("builtin:{name}").as_ref()).unwrap().component.0);
+    };
+    let own = "\n  - {source: own.wasm}";
+    let hold = "\n  - {source: 'builtin:cel-rules', settings: {promotion: [{expression: 'false'}]}}";
+    install("run-summary");
+    let policy = write_policy(scratch, "prod", &format!("{own}{hold}"));
+    run(&stage, None, &["policy", "require", show(&policy)]).await.expect_code(0);
+    let mut watcher = start(&stage, Some(&policy), &["watch", "--all"]);
+    wait_for_words(&watcher, "watching for").await;
+
+    install("version-window");
+    wait_for_words(&watcher, "the watcher changes nothing: the cluster requires").await;
+    install("run-summary");
+    wait_for_words(&watcher, "can be used again").await;
+
+    run(&stage, None, &["policy", "require", "--lift"]).await.expect_code(0);
+    let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    learner.start();
+    watcher.event_that("the wait", SOON, |event| event["verdict"] == "wait").await;
+    write_policy(scratch, "prod", own);
+    watcher.event_that("the promotion", SOON, |event| event["outcome"] == "joined").await;
+    assert!(watcher.events().iter().all(|event| event["outcome"] != "timed-out"));
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn its_printed_command_keeps_the_nodes_policy() {
     let mut stage = Stage::set(3, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;

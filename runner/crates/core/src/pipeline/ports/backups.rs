@@ -1,6 +1,7 @@
 //! Backups of the cluster's database, from before its members change.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -24,6 +25,26 @@ pub trait Backups: Send + Sync {
     ///
     /// Fails if the member, the network or the disk fails. Then no new backup is left, and earlier ones stay.
     async fn make(&self, cluster: u64, source: &Source, tell: Tell<'_>) -> Result<Backup, Problem>;
+}
+
+/// Returns backups that go to each of these places, or `None` if there is none.
+pub fn chain_backups(places: impl IntoIterator<Item = Arc<dyn Backups>>) -> Option<Arc<dyn Backups>> {
+    places.into_iter().reduce(|first, second| Arc::new(Both(first, second)))
+}
+
+struct Both(Arc<dyn Backups>, Arc<dyn Backups>);
+
+#[async_trait]
+impl Backups for Both {
+    async fn preflight(&self, cluster: u64, source: &Source) -> Result<(), Problem> {
+        self.0.preflight(cluster, source).await?;
+        self.1.preflight(cluster, source).await
+    }
+
+    async fn make(&self, cluster: u64, source: &Source, tell: Tell<'_>) -> Result<Backup, Problem> {
+        self.0.make(cluster, source, tell).await?;
+        self.1.make(cluster, source, tell).await
+    }
 }
 
 /// A complete backup.

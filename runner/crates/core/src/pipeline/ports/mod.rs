@@ -1,6 +1,6 @@
 //! The traits through which a run uses the node, the plugins and the platform.
 
-pub(super) mod backups;
+pub(crate) mod backups;
 pub(super) mod launcher;
 pub(super) mod lock;
 pub(super) mod platform;

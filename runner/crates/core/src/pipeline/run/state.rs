@@ -35,8 +35,12 @@ pub(in crate::pipeline) struct CheckState {
     pub has_awaited_approval: bool,
     /// Whether the backup's age was judged again before the change.
     pub has_caught_up: bool,
-    /// The codes of the refusals that the operator's override has turned into warnings.
-    pub overridden_codes: BTreeSet<&'static str>,
+    /// Whether the policy has got a backup that this run has yet to make.
+    pub owes_backup: bool,
+    /// Whether the cluster's requirement, or a policy that can no longer be used, has refused the run.
+    pub is_unadmitted: bool,
+    /// The codes of the warnings about the policy that were given.
+    pub warned_codes: BTreeSet<&'static str>,
 }
 
 /// The copy of a database with which the member begins.

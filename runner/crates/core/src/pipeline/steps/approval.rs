@@ -17,7 +17,7 @@ use crate::pipeline::{Failure, Sample, findings, notices};
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
 
 /// The longest time for which a watcher does not ask plugins that name no time themselves.
-const MAX_WATCHER_PAUSE: Duration = Duration::from_secs(5);
+const MAX_WATCHER_PAUSE: Duration = Duration::from_secs(1);
 
 /// The wait for the plugins' approval.
 #[derive(Default)]
@@ -47,11 +47,15 @@ impl Approval {
         if view.get(id).is_none() {
             return Err(removed_by_other(id));
         }
+        // The gate may be stricter now.
+        if policy::follow_files(run, view).await {
+            return Ok(false);
+        }
         match ask_round(run, view, id).await? {
             Round::Approved => return Ok(true),
             Round::Refused(failure) => return Err(failure),
             Round::Waiting { pause, reasons } => {
-                self.due = Some(Instant::now() + pause.max(self.choose_least_pause(run)));
+                self.due = Some(Instant::now() + if pause.is_zero() { self.choose_pause(run) } else { pause });
                 run.checks.has_awaited_approval = true;
                 self.reasons = reasons;
             }
@@ -63,7 +67,7 @@ impl Approval {
     }
 
     /// A watcher may wait for months, and every question is recorded.
-    fn choose_least_pause(&self, run: &Run) -> Duration {
+    fn choose_pause(&self, run: &Run) -> Duration {
         match (run.workflow.initiator_kind(), self.opened) {
             (InitiatorKind::Watcher, Some(opened)) => MAX_WATCHER_PAUSE.min(opened.elapsed() / 10),
             _ => Duration::ZERO,
@@ -80,8 +84,6 @@ impl Approval {
 
 /// Asks every promotion plugin once, and reports the answers.
 pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> Result<Round, Failure> {
-    // A file that is being edited must not end a wait of hours. The last check before the promotion refuses it.
-    let is_usable = run.is_judged(view) && policy::reload(run, view).await.is_ok();
     describe_change(run, view).await?;
     let window: Arc<[Sample]> = run.member.window.to_vec().into();
     findings::tell_monitored(run, Duration::ZERO).await;
@@ -91,7 +93,9 @@ pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> 
     };
 
     let mut answers = run.services.policy.clone().evaluate(view, id, &window).await;
-    if let Some(amendment) = run.amendment.clone().filter(|_| is_usable) {
+    if let Some(amendment) = run.amendment.clone()
+        && amendment.ready().await.is_ok()
+    {
         answers.extend(amendment.evaluate(view, id, &window).await);
     }
     let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();

@@ -14,10 +14,12 @@ use crate::cluster::{Reason, View};
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::describe::{describe_change, publish};
 use crate::pipeline::findings::{self, Counts};
+use crate::pipeline::ports::backups::chain_backups;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Finding, backup};
 use crate::requirement::Requirement;
+use crate::summary::PolicySummary;
 use crate::terms::{Outcome, Severity, Step};
 
 /// How long the health checks' answers count as fresh.
@@ -26,42 +28,48 @@ const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
 /// Repeats what a wait may have outdated, apart from the policy's checks. A second call does nothing unless the run has waited
 /// for an approval again, so that a long backup cannot keep a run from its change.
 pub(super) async fn catch_up(run: &mut Run) -> Result<(), Failure> {
+    if run.journal.state().replace_intended {
+        return Ok(());
+    }
+    // The confirmation refuses a file that cannot be used.
+    let _ = reload(run).await;
     let is_first_call = !std::mem::replace(&mut run.checks.has_caught_up, true);
-    if std::mem::take(&mut run.checks.has_awaited_approval) && !run.journal.state().replace_intended {
+    if std::mem::take(&mut run.checks.has_awaited_approval) {
         run.checks.node_labels.clear();
         check::again(run).await
-    } else if is_first_call {
+    } else if is_first_call || run.checks.owes_backup {
         backup::refresh(run).await
     } else {
         Ok(())
     }
 }
 
-/// Fails unless today's policy allows the change now. Call it right before the proof.
-pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<(), Failure> {
+/// Fails unless today's policy allows the change now. Call it right before the proof. Returns whether the policy has only just
+/// changed, so that its gate, its promotion rules and its backup are still to come.
+pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure> {
     if !run.is_judged(view) {
-        return Ok(());
+        return Ok(false);
     }
-    admit(run, view).await?;
+    let is_amended = admit(run, view).await?;
 
     let kind = run.workflow.change_kind();
     let is_fresh = run.checks.answered_at.is_some_and(|at| at.elapsed() <= MAX_ANSWER_AGE);
-    if is_fresh || !run.judges().any(|engine| engine.is_asked_about(kind)) {
-        return Ok(());
+    if !is_fresh && run.judges().any(|engine| engine.is_asked_about(kind)) {
+        describe_change(run, view).await?;
+        plugin_checks::repeat(run, view).await?;
     }
-    describe_change(run, view).await?;
-    plugin_checks::repeat(run, view).await
+    Ok(is_amended)
 }
 
-/// Reads the policy's files again, and fails unless the cluster accepts the run's policy.
-pub(super) async fn admit(run: &mut Run, view: &View) -> Result<(), Failure> {
+/// Reads the policy's files again, and fails unless the cluster accepts the run's policy. Returns whether the policy has changed.
+pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     if !run.is_judged(view) || run.checks.is_for_worker {
-        return Ok(());
+        return Ok(false);
     }
-    if let Err(problem) = reload(run, view).await {
-        let message = format!("the policy has changed since the run began, and cannot be used: {}", problem.message);
-        refuse(run, "policy-unusable", Problem { message, ..problem })?;
-    }
+    let is_amended = match reload(run).await {
+        Ok(is_amended) => is_amended,
+        Err(problem) => refuse(run, "policy-unusable", problem).map(|()| false)?,
+    };
 
     let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
     let objection = match read_requirement(run, view).await {
@@ -69,24 +77,44 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<(), Failure> {
         Err(failure) if failure.outcome == Outcome::CheckRefused || is_overridden(run) => Some(failure.problem),
         Err(failure) => return Err(failure),
     };
-    objection.map_or(Ok(()), |problem| refuse(run, "policy-required", problem))
+    objection.map_or(Ok(()), |problem| refuse(run, "policy-required", problem))?;
+    Ok(is_amended)
 }
 
-/// Takes on what the policy's files say now, beside what the run began with. Fails if they cannot be used.
-pub(super) async fn reload(run: &mut Run, view: &View) -> Result<(), Problem> {
-    if let Some(amendment) = run.services.policy.reload()? {
+/// Does the same during a wait for an approval, which a file that is being edited must not end.
+pub(super) async fn follow_files(run: &mut Run, view: &View) -> bool {
+    let reloaded = if run.is_judged(view) { reload(run).await } else { Ok(false) };
+    reloaded.unwrap_or_else(|problem| {
+        let text = format!("{}; mend it before the approval, or the change is refused", problem.message);
+        warn_once(run, "policy-unusable", &text);
+        false
+    })
+}
+
+/// Takes on what the policy's files say now, beside what the run began with. Returns whether that is news.
+async fn reload(run: &mut Run) -> Result<bool, Problem> {
+    let explain = |problem: Problem| Problem {
+        message: format!("the policy has changed since the run began, and cannot be used: {}", problem.message),
+        ..problem
+    };
+    let amendment = run.services.policy.reload().map_err(explain)?;
+    if let Some(amendment) = amendment.clone() {
+        let PolicySummary { added_gate, added_backups, .. } = amendment.summarize();
+        run.plan.gate = added_gate.map_or(run.plan.gate, |gate| gate.tighten(run.plan.gate));
+        run.checks.owes_backup |= added_backups.is_some();
+        run.services.backups = chain_backups(run.services.backups.take().into_iter().chain(added_backups));
         (run.amendment, run.checks.answered_at) = (Some(amendment), None);
-        publish(run, Some(view));
+        publish(run, run.view.as_deref());
         findings::warn(
             run,
             "policy-changed",
-            "the policy has changed since the run began: its old and its new rules both apply",
+            "the policy may have changed since the run began: its old and its new rules both apply",
         );
     }
-    match &run.amendment {
-        Some(amendment) if amendment.is_asked_about(run.workflow.change_kind()) => amendment.ready().await,
-        _ => Ok(()),
+    if let Some(amendment) = run.amendment.as_ref().filter(|it| it.is_asked_about(run.workflow.change_kind())) {
+        amendment.ready().await.map_err(explain)?;
     }
+    Ok(amendment.is_some())
 }
 
 async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requirement>, Failure> {
@@ -110,14 +138,19 @@ fn is_overridden(run: &Run) -> bool {
     run.services.policy.input().override_reason.is_some()
 }
 
+fn warn_once(run: &mut Run, code: &'static str, message: &str) {
+    if run.checks.warned_codes.insert(code) {
+        findings::warn(run, code, message);
+    }
+}
+
 /// Reports the problem, and fails unless the operator overrides the policy.
 fn refuse(run: &mut Run, code: &'static str, mut problem: Problem) -> Result<(), Failure> {
     if is_overridden(run) {
-        if run.checks.overridden_codes.insert(code) {
-            findings::warn(run, code, &problem.message);
-        }
+        warn_once(run, code, &problem.message);
         return Ok(());
     }
+    run.checks.is_unadmitted = true;
 
     let (message, remedy) = (problem.message.clone(), problem.hints.first().cloned());
     let finding = Finding { severity: Severity::Error, code: code.to_owned(), message, remedy, member: None };
@@ -135,6 +168,9 @@ impl Decision for Run {
             self.view = Some(Arc::new(view.clone()));
             catch_up(self).await?;
         }
-        confirm(self, view).await
+        if confirm(self, view).await? {
+            catch_up(self).await?;
+        }
+        Ok(())
     }
 }

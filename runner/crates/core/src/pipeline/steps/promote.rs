@@ -51,8 +51,7 @@ impl Action for Promote {
 /// nothing that can wait comes after it.
 async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Failure> {
     policy::catch_up(run).await?;
-    // After a failed proof the gate's whole window has to pass again, and once more after the next one.
-    let mut backoff = Backoff::new(Step::Promote, run.plan.timeouts.promote + 3 * run.plan.gate.stability);
+    let mut backoff = begin_backoff(run);
     let Some(id) = run.journal.state().member() else {
         return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
     };
@@ -110,7 +109,12 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
                 }
             },
         };
-        policy::confirm(run, &view).await?;
+        if policy::confirm(run, &view).await? {
+            Sync(Role::Voter).run(run).await?;
+            policy::catch_up(run).await?;
+            backoff = begin_backoff(run);
+            continue;
+        }
         if !run.journal.state().promote_intended {
             run.record(Record::PromoteIntended)?;
         }
@@ -151,6 +155,11 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
             Err(error) => backoff.wait_out(run, "cannot promote the member", &error).await?,
         }
     }
+}
+
+fn begin_backoff(run: &Run) -> Backoff {
+    // After a failed proof the gate's whole window has to pass again, and once more after the next one.
+    Backoff::new(Step::Promote, run.plan.timeouts.promote + 3 * run.plan.gate.stability)
 }
 
 /// Repeats the checks, the gate's window and the questions to the plugins after a wait in the queue, as if the run had

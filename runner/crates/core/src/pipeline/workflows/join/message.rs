@@ -76,6 +76,14 @@ async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) 
 async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
     let loss = describe_loss(run).await;
     let state = run.journal.state();
+    if super::is_held_by_todays_policy(run, &failure) {
+        failure.message.push_str("; the run stays as it is");
+        failure.hints.push(
+            "`runner resume` asks again, and takes --policy and --override-policy; `runner rollback` undoes the join"
+                .to_owned(),
+        );
+        return Ending { conclusion: failure.conclude(), is_changed: false, stays_open: true };
+    }
 
     failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
     failure.hints.extend(offer_removal(run));

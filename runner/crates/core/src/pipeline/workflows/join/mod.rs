@@ -37,6 +37,13 @@ pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt:
     end.describe(run, message::Process::Later { resumes_undo: false }).await
 }
 
+/// Whether a resumed join is refused by something that it did not begin with. It then stays as it is, so that the operator can
+/// resume it with the right policy or an override.
+fn is_held_by_todays_policy(run: &Run, failure: &Failure) -> bool {
+    let is_by_plugin = run.amendment.is_some() && matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
+    run.is_resumed && !run.member.promotion_sent && (run.checks.is_unadmitted || is_by_plugin)
+}
+
 /// A join whose member is not a voter, as far as is known.
 struct Unpromoted<'a> {
     run: &'a mut Run,
@@ -80,7 +87,8 @@ impl Unpromoted<'_> {
 
     /// Undoes the join, unless the failed step has left the decision to the operator.
     async fn fail(self, failure: Failure) -> JoinEnd {
-        if failure.outcome == Outcome::Stuck { self.leave(failure).await } else { self.undo(failure).await }
+        let is_left = failure.outcome == Outcome::Stuck || is_held_by_todays_policy(self.run, &failure);
+        if is_left { self.leave(failure).await } else { self.undo(failure).await }
     }
 
     /// Finishes the join of a member that is known to be a voter.
