@@ -115,7 +115,9 @@ async fn grow_to_three(etcd: &EtcdBinary, tls: Tls) {
         let joined = done(with_plugins(node.join(&endpoints), &references())).await;
         assert_straight(&node, &joined);
         let events = joined.events();
-        assert_eq!(verdicts(&events, "version-window"), ["pass"]);
+        // The checks are repeated if steady-sync has made the run wait.
+        let rounds = 1 + usize::from(verdicts(&events, "steady-sync").contains(&"wait"));
+        assert_eq!(verdicts(&events, "version-window"), ["pass"].repeat(rounds));
         assert_eq!(verdicts(&events, "steady-sync").last(), Some(&"approve"));
         assert_eq!(verdicts(&events, "run-summary"), ["told"]);
         let summary = joined.events_of("plugin-log").iter().any(|e| {

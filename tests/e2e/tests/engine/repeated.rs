@@ -40,7 +40,7 @@ async fn a_repeated_join_asks_and_tells_nobody_even_if_the_cluster_is_unwell() {
     // The vote is still a change.
     stage.joined_with(&[&freeze]).await.expect_code(11);
     let promoted = run_on(&stage.node, "promote", &["new"]).await.expect_code(0);
-    assert!(is_changed(&promoted) && promoted.stderr.contains("only with --plugins"), "{}", promoted.stderr);
+    assert!(is_changed(&promoted) && promoted.stderr.contains("only with --policy"), "{}", promoted.stderr);
     assert_idle(run_on(&stage.node, "promote", &["new", &freeze]).await);
 
     let flags = ["--etcd-arg=--snapshot-count=5000", "--etcd-arg=--quota-backend-bytes=8589934592", &freeze];
