@@ -8,19 +8,46 @@ use serde_json::{Map, Value};
 
 use policy::{Policy, RuleKind};
 
+mod functions;
+mod mistakes;
 mod objection;
 mod policy;
 mod syntax;
-mod time;
 
 /// The rules.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Rego {
-    modules: Vec<String>,
+    modules: Vec<Module>,
     package: Option<String>,
     rego_version: RegoVersion,
     data: Map<String, Value>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "the text of a module")]
+enum Module {
+    Text(String),
+    /// What runner makes of a file that the policy names.
+    File {
+        name: String,
+        text: String,
+    },
+}
+
+impl Module {
+    /// Returns what messages call the module at this place in the list.
+    fn name(&self, index: usize) -> String {
+        match self {
+            Self::Text(_) => format!("modules[{index}]"),
+            Self::File { name, .. } => name.clone(),
+        }
+    }
+
+    fn text(&self) -> &str {
+        let (Self::Text(text) | Self::File { text, .. }) = self;
+        text
+    }
 }
 
 /// The syntax of the modules.
@@ -34,7 +61,8 @@ enum RegoVersion {
 
 impl Plugin for Rego {
     fn validate(&self) -> Vec<Problem> {
-        Policy::load(self).and_then(Policy::check).err().into_iter().collect()
+        let mistakes = Policy::load(self).and_then(|mut policy| policy.check().map(|()| policy.find_mistakes(self)));
+        mistakes.unwrap_or_else(|problem| vec![problem])
     }
 }
 

@@ -9,7 +9,13 @@ use runner_plugin::prelude::*;
 use serde_json::Value;
 
 use crate::objection::Objection;
-use crate::{Rego, RegoVersion, syntax, time};
+use crate::{Rego, RegoVersion, functions, mistakes, syntax};
+
+// The interpreter loses results without `regorus.patch`, which `cargo xtask builtins` applies.
+const _: () = regorus::PATCHED_FOR_RUNNER;
+
+/// How the message of a problem begins with which a run still loads the plugin. The host looks for it.
+const MISTAKE_PREFIX: &str = "a mistake: ";
 
 /// What a rule's name says about its results.
 #[derive(Clone, Copy, Debug)]
@@ -44,8 +50,19 @@ impl RuleKind {
 
     /// Whether the rule is of this kind. As in conftest, `deny_zones` is a `deny`.
     fn includes(self, rule: &str) -> bool {
-        let allows_suffix = matches!(self, Self::Deny | Self::Violation | Self::Warn);
-        rule.strip_prefix(self.name()).is_some_and(|rest| rest.is_empty() || (allows_suffix && rest.starts_with('_')))
+        rule.strip_prefix(self.name()).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
+    }
+
+    pub(crate) fn of(rule: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.includes(rule))
+    }
+
+    pub(crate) fn is_for_promotion(self) -> bool {
+        matches!(self, Self::Wait | Self::Reject)
+    }
+
+    pub(crate) fn describe_all() -> String {
+        format!("{}, also with a suffix as in deny_zones", Self::ALL.map(Self::name).join(", "))
     }
 }
 
@@ -55,15 +72,21 @@ impl Policy {
         let mut engine = Engine::new();
         engine.set_rego_v0(settings.rego_version == RegoVersion::V0);
         engine.set_gather_prints(true);
-        time::add_functions(&mut engine).map_err(|error| locate("", &error))?;
+        functions::add_all(&mut engine).map_err(|error| locate("", &error))?;
         engine.add_data(Value::Object(settings.data.clone()).into()).map_err(|error| locate("data", &error))?;
         let mut packages = Vec::new();
-        for (index, text) in settings.modules.iter().enumerate() {
-            let path = format!("modules[{index}]");
-            let package = engine.add_policy(path.clone(), text.clone()).map_err(|error| {
+        for (index, module) in settings.modules.iter().enumerate() {
+            let (path, text) = (module.name(index), module.text());
+            let package = engine.add_policy(path.clone(), text.to_owned()).map_err(|error| {
                 let mut problem = locate(&path, &error);
                 if settings.rego_version == RegoVersion::V1 && is_valid_v0(text) {
                     problem.message.push_str("; for the syntax before OPA 1.0, set `regoVersion: v0`");
+                } else if text.contains("$\"")
+                    || text.contains("$`")
+                    || problem.message.contains("`or`")
+                    || problem.message.contains("keyword")
+                {
+                    problem.message.push_str("; the syntax is that of OPA 1.2, without template strings, `and` and `or`");
                 }
                 problem
             })?;
@@ -78,18 +101,24 @@ impl Policy {
         for (index, (module, name)) in engine.get_modules().iter().zip(&packages).enumerate() {
             // The interpreter would take the data, and never ask the rule.
             if let Some(rule) = syntax::list_rules(module).find(|rule| has_data(settings, name, rule)) {
-                return Err(Problem::new(format!("data.{name}.{rule}"), format!("is also a rule of modules[{index}]")));
+                return Err(Problem::new(
+                    format!("data.{name}.{rule}"),
+                    format!("is also a rule of {}", settings.modules[index].name(index)),
+                ));
             }
-            let found = syntax::list_rules(module).filter(|rule| RuleKind::ALL.iter().any(|kind| kind.includes(rule)));
-            let found: Vec<String> = found.collect();
+            let found: Vec<String> = syntax::list_rules(module).filter(|rule| RuleKind::of(rule).is_some()).collect();
+            let has_verdicts = found.iter().any(|rule| !has_promotion_prefix(rule));
             if *name == package {
                 rules.extend(found);
-            } else if settings.package.is_none() && !found.is_empty() {
+            } else if settings.package.is_none() && has_verdicts {
                 let message =
                     format!("its package `{name}` has rules, but only `{package}` is asked; choose with `package`");
-                return Err(Problem::new(format!("modules[{index}]"), message));
+                return Err(Problem::new(settings.modules[index].name(index), message));
             }
         }
+        // One that another rule reads is a helper, such as `wait_seconds`.
+        let used = mistakes::list_used_names(engine.get_modules());
+        rules.retain(|rule| !(has_promotion_prefix(rule) && used.contains(rule.as_str())));
         if rules.is_empty() {
             let names = RuleKind::ALL.map(RuleKind::name).join(", ");
             return Err(Problem::new("modules", format!("the package `{package}` has none of the rules {names}")));
@@ -98,13 +127,20 @@ impl Policy {
     }
 
     /// Finds what is wrong beyond the syntax: unknown functions and unsafe variables.
-    pub(crate) fn check(mut self) -> Result<(), Problem> {
+    pub(crate) fn check(&mut self) -> Result<(), Problem> {
         syntax::check_calls(self.engine.get_modules()).map_err(|error| locate("modules", &error))?;
         for rule in &self.rules {
             let path = format!("data.{}.{rule}", self.package);
             self.engine.compile_with_entrypoint(&path.into()).map_err(|error| locate("modules", &error))?;
         }
         Ok(())
+    }
+
+    /// Finds the rules that are valid, and cannot do what their author means.
+    pub(crate) fn find_mistakes(&mut self, settings: &Rego) -> Vec<Problem> {
+        let mistakes = mistakes::find_all(self.engine.get_modules(), &self.package, &settings.data);
+        let mark = |Problem { path, message }| Problem::new(path, format!("{MISTAKE_PREFIX}{message}"));
+        mistakes.iter().map(|mistake| mark(locate("modules", mistake))).collect()
     }
 
     pub(crate) fn set_input(&mut self, facts: &Facts) -> Result<()> {
@@ -128,6 +164,10 @@ impl Policy {
         }
         Ok(objections)
     }
+}
+
+fn has_promotion_prefix(rule: &str) -> bool {
+    rule.starts_with("wait_") || rule.starts_with("reject_")
 }
 
 fn has_data(settings: &Rego, package: &str, rule: &str) -> bool {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use regorus::unstable::{BUILTINS, Expr, Literal, Module, Query, Ref, Rule, RuleHead};
+use regorus::unstable::{Expr, Literal, Module, Query, Ref, Rule, RuleHead};
 
-use crate::time;
+use crate::functions::count_arguments;
 
 /// Lists the names of a module's rules, without its functions.
 pub(crate) fn list_rules(module: &Module) -> impl Iterator<Item = String> {
@@ -23,7 +23,7 @@ pub(crate) fn check_calls(modules: &[Ref<Module>]) -> anyhow::Result<()> {
         if let Expr::Call { fcn, span, .. } = expression.as_ref() {
             let path = read_path(fcn);
             let name = path.join(".");
-            let is_built_in = name == "print" || BUILTINS.contains_key(name.as_str()) || time::is_function(&name);
+            let is_built_in = name == "print" || count_arguments(&name).is_some();
             if !is_built_in && !path.last().is_some_and(|last| defined.contains(last)) {
                 return Err(span.error(&format!("there is no function `{name}`")));
             }
@@ -34,7 +34,7 @@ pub(crate) fn check_calls(modules: &[Ref<Module>]) -> anyhow::Result<()> {
 }
 
 /// Returns a rule's path, and whether it is a function.
-fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
+pub(crate) fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
     match rule {
         Rule::Spec { head: RuleHead::Func { refr, .. }, .. } => (read_path(refr), true),
         Rule::Spec { head: RuleHead::Compr { refr, .. } | RuleHead::Set { refr, .. }, .. } => (read_path(refr), false),
@@ -43,7 +43,7 @@ fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
 }
 
 /// Returns the parts of `a.b["c"]`, without an index that is not a text.
-fn read_path(expression: &Expr) -> Vec<&str> {
+pub(crate) fn read_path(expression: &Expr) -> Vec<&str> {
     match expression {
         Expr::Var { span, .. } => vec![span.text()],
         Expr::RefDot { refr, field, .. } => [read_path(refr), vec![field.0.text()]].concat(),
@@ -55,19 +55,23 @@ fn read_path(expression: &Expr) -> Vec<&str> {
     }
 }
 
-fn list_rule_parts(rule: &Rule) -> Vec<&Ref<Expr>> {
+pub(crate) fn list_rule_parts(rule: &Rule) -> Vec<&Ref<Expr>> {
     let Rule::Spec { head, bodies, .. } = rule else { return Vec::new() };
-    let mut parts: Vec<&Ref<Expr>> = match head {
-        RuleHead::Set { refr, key, .. } => key.iter().chain([refr]).collect(),
-        RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {
-            assign.iter().map(|assign| &assign.value).chain([refr]).collect()
-        }
-    };
+    let mut parts = list_head_parts(head);
     for body in bodies {
         parts.extend(body.assign.iter().map(|assign| &assign.value));
         parts.extend(list_query_parts(&body.query));
     }
     parts
+}
+
+pub(crate) fn list_head_parts(head: &RuleHead) -> Vec<&Ref<Expr>> {
+    match head {
+        RuleHead::Set { refr, key, .. } => key.iter().chain([refr]).collect(),
+        RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {
+            assign.iter().map(|assign| &assign.value).chain([refr]).collect()
+        }
+    }
 }
 
 fn list_query_parts(query: &Query) -> Vec<&Ref<Expr>> {
@@ -83,7 +87,7 @@ fn list_query_parts(query: &Query) -> Vec<&Ref<Expr>> {
     parts.collect()
 }
 
-fn list_parts(expression: &Expr) -> Vec<&Ref<Expr>> {
+pub(crate) fn list_parts(expression: &Expr) -> Vec<&Ref<Expr>> {
     match expression {
         Expr::Array { items, .. } | Expr::Set { items, .. } | Expr::Call { params: items, .. } => items.iter().collect(),
         Expr::Object { fields, .. } => fields.iter().flat_map(|(_, key, value)| [key, value]).collect(),

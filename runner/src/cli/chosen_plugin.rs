@@ -47,6 +47,9 @@ pub(super) struct ChosenPlugin {
     /// The digest that a file had when it was chosen. It pins nothing, but tells the plugin from a later one at the same path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) file_digest: Option<String>,
+    /// The files whose rules and data are in the settings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) rule_files: Vec<PathBuf>,
 }
 
 impl ChosenPlugin {
@@ -68,6 +71,7 @@ impl ChosenPlugin {
             embedded: None,
             builtin_digest: None,
             file_digest: None,
+            rule_files: Vec::new(),
         }
     }
 

@@ -76,6 +76,7 @@ mod requirement_status;
 mod reset;
 mod resume;
 mod resumed_policy;
+mod rule_files;
 mod run_config;
 mod run_plugins;
 mod runs;

@@ -20,7 +20,7 @@ use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
 use crate::distribution::Distribution;
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
-use crate::plugins::{Plugins, Role};
+use crate::plugins::{MISTAKE_CODE, Plugins, Role};
 use crate::report::Buffer;
 use crate::supply::Store;
 use crate::terms::Word as _;
@@ -116,6 +116,7 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
     let provider = Arc::new(OfflineProvider::default());
     let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
     loaded.ready().await.map_err(Failure::bad_input)?;
+    refuse_mistakes(&told)?;
     let events = told.events();
     let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
@@ -127,6 +128,16 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
         passed_over: file.passed_over.iter().map(other).collect(),
         file: file.path,
     })
+}
+
+/// Fails if the plugins have reported a mistake in a rule while they were loaded.
+fn refuse_mistakes(told: &Buffer) -> Result<(), Failure> {
+    let mut mistakes = told.events().into_iter().filter_map(|event| match event.kind {
+        EventKind::Finding { code, message, .. } if code == MISTAKE_CODE => Some(message),
+        _ => None,
+    });
+    let Some(first) = mistakes.next() else { return Ok(()) };
+    Err(mistakes.fold(Failure::bad_input(first), |failure, other| failure.hint(format!("also, {other}"))))
 }
 
 /// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.

@@ -67,7 +67,12 @@ impl PolicySource {
 
     /// Returns the source with a stamp that also covers these plugins.
     pub(super) fn following(mut self, plugins: &[ChosenPlugin]) -> Self {
-        self.components = plugins.iter().map(|plugin| plugin.path.clone()).filter(|path| path.is_absolute()).collect();
+        self.components = plugins
+            .iter()
+            .flat_map(|plugin| plugin.rule_files.iter().chain([&plugin.path]))
+            .filter(|path| path.is_absolute())
+            .cloned()
+            .collect();
         // The policies may have changed since they were read.
         let components = self.take_stamp().components;
         self.stamp = self.stamp.map(|stamp| Stamp { components, ..stamp });

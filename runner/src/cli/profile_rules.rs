@@ -7,7 +7,7 @@ use runner_core::requirement::PolicyId;
 
 use super::chosen_plugin::ChosenPlugin;
 use super::defaults::Defaults;
-use super::plugin_entries;
+use super::{plugin_entries, rule_files};
 use crate::config::policy::{self, Diagnostic, HumanDuration, PolicyFile};
 use crate::config::profile::{Profile, ProfileFile};
 use crate::grants::Grants;
@@ -70,10 +70,18 @@ impl Mandatory {
         for (i, plugin) in file.policy.spec.plugins.iter().enumerate() {
             let at = |key: &str, what: String| file.plugin_diagnostic(i, key, what);
             for resolved in plugin_entries::components(file.folder(), plugin, store, &at).map_err(Failure::bad_input)? {
-                let (digest, one) = (
+                let (digest, mut one) = (
                     resolved.digest.to_string(),
                     plugin_entries::applied(file.folder(), plugin, ChosenPlugin::resolved(resolved)),
                 );
+                if let serde_json::Value::Object(settings) = &mut one.settings {
+                    let files = rule_files::inline(&one.path, settings, file.folder());
+                    one.rule_files = files.map_err(|what| Failure::bad_input(at("settings", what)))?;
+                }
+                if !one.rule_files.is_empty() {
+                    one.settings.sort_all_objects();
+                    content.push_str(&format!("\n{i} {}", one.settings));
+                }
                 // A built-in plugin counts by its name, so that the policy is the same after an upgrade of runner.
                 if !plugins::Builtin::is_source(&one.path) {
                     content.push_str(&format!("\n{i} {} {digest}", one.name));

@@ -30,6 +30,7 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
             setup::require_guest_target(context)?;
             // With the guests' profile, whose macros are compiled already.
             let mut cargo = context.cargo(&["clippy", "--package", "rego", "--no-deps", "--profile", "plugin"]);
+            cargo.args(crate::guests::patched::prepare(context)?);
             process::stream(cargo.args(["--target", setup::wasm_target::GUEST, "--", "-D", "warnings"]))
         }),
         ("lock files name no host", lock_files),

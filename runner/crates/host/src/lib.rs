@@ -9,7 +9,7 @@ pub use builtin::Builtin;
 pub use component_names::ComponentNames;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use limits::{Limits, MAX_SIZE};
-pub use load::PluginConfig;
+pub use load::{MISTAKE_CODE, PluginConfig};
 pub use policy_engine::{Plugins, Reload, RunSettings};
 pub use record::{Answered, CallRecord, Exchange, Identity, Question, Recorder, Secrets, ToldEvent};
 pub use role::Role;

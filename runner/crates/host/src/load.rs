@@ -29,7 +29,17 @@ use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, Waiver};
+use runner_core::terms::Severity;
 use runner_core::text::one_line;
+
+use super::setting_problem::SettingProblem;
+
+/// How the message of a problem begins that is only a warning in a run.
+const MISTAKE_PREFIX: &str = "a mistake: ";
+
+/// The code of that warning.
+#[doc(hidden)]
+pub const MISTAKE_CODE: &str = "rule-mistake";
 
 /// The configuration of one plugin.
 #[derive(Clone, Debug)]
@@ -244,7 +254,9 @@ pub(super) async fn load(
         plugin.callee.redactor.learn(&name, &secret);
     }
     if let Some(configuration) = plugin.exports.configuration.clone() {
-        check_settings(&plugin.callee, configuration).await.map_err(refuse)?;
+        for mistake in check_settings(&plugin.callee, configuration).await.map_err(refuse)? {
+            sink.emit(Event::now(describe_mistake(&config.name, &mistake)));
+        }
     }
     let not_kept = compiled.not_kept.as_ref().or(cache.as_ref().as_ref().err());
     sink.emit(Event::now(EventKind::PluginLoaded {
@@ -298,10 +310,24 @@ async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     })
 }
 
-async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -> Result<(), LoadError> {
+fn describe_mistake(plugin: &str, mistake: &SettingProblem) -> EventKind {
+    EventKind::Finding {
+        source: "runner".to_owned(),
+        severity: Severity::Warning,
+        code: MISTAKE_CODE.to_owned(),
+        message: format!("a rule of {plugin} may never apply: {}: {}", mistake.path, mistake.message),
+        remedy: Some("correct the rule".to_owned()),
+        member: None,
+        waived: None,
+        monitored: false,
+    }
+}
+
+/// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a removal.
+async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -> Result<Vec<SettingProblem>, LoadError> {
     let called = callee.put(Question::Settings, None, |guest| Box::pin(configuration_role::validate(guest, indices))).await;
     match called.result {
-        Ok(problems) if problems.is_empty() => Ok(()),
+        Ok(problems) if problems.iter().all(|problem| problem.message.starts_with(MISTAKE_PREFIX)) => Ok(problems),
         Ok(problems) => Err(LoadError::BadSettings(problems)),
         Err(fault) => Err(LoadError::SettingsNotChecked(fault)),
     }

@@ -17,7 +17,7 @@ use crate::plugins::Role;
 pub(in crate::cli) struct Args {
     /// The plugin's name, in lowercase letters, digits and dashes; also the folder's name, unless --dir is given
     name: String,
-    /// The language that it is written in; `cel` writes rules instead of a program
+    /// The language that it is written in; `cel` and `rego` write rules instead of a program
     #[arg(long, value_enum)]
     lang: Written,
     /// A role that it plays; may be given several times
@@ -38,13 +38,24 @@ enum Written {
     In(Language),
     /// As rules for the reference plugin `cel-rules`.
     Rules,
+    /// As rules for the reference plugin `rego`.
+    Rego,
 }
 
 impl ValueEnum for Written {
     fn value_variants<'a>() -> &'a [Self] {
-        const ALL: [Written; 7] = {
+        const ALL: [Written; 8] = {
             let [a, b, c, d, e, f] = Language::ALL;
-            [Written::In(a), Written::In(b), Written::In(c), Written::In(d), Written::In(e), Written::In(f), Written::Rules]
+            [
+                Written::In(a),
+                Written::In(b),
+                Written::In(c),
+                Written::In(d),
+                Written::In(e),
+                Written::In(f),
+                Written::Rules,
+                Written::Rego,
+            ]
         };
         &ALL
     }
@@ -53,6 +64,9 @@ impl ValueEnum for Written {
         match self {
             Self::In(language) => language.to_possible_value(),
             Self::Rules => Some(PossibleValue::new("cel").help("CEL, Kubernetes' expression language; needs no compiler")),
+            Self::Rego => {
+                Some(PossibleValue::new("rego").help("Rego, the language of Open Policy Agent; needs no compiler"))
+            }
         }
     }
 }
@@ -74,6 +88,10 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
                 "--capability: rules in CEL take `requests` and `objects` in their settings instead",
             ));
         }
+        Written::Rego if !capabilities.is_empty() => {
+            return Err(Failure::bad_input("--capability: rules in Rego see only the facts and their data"));
+        }
+        Written::Rego => (runner_devkit::authoring::create_rego_rules(&args.name, &dir, &roles), "runner plugin test ."),
         Written::Rules => (authoring::create_rules(&args.name, &dir, &roles), "runner plugin test ."),
     };
     let files = files.map_err(Failure::bad_input)?;

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use crate::authoring::{self, Project};
 use crate::cli::context::{CommandResult, Context};
 use crate::cli::exit_status::ExitStatus;
+use crate::cli::rule_files;
 use crate::cli::scenario_args::{ScenarioArgs, show_report};
 use crate::config::policy::{self, PolicyFile};
 use crate::pipeline::Failure;
@@ -61,15 +62,17 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 impl Args {
-    /// A project in CEL has nothing to build: it is a policy for the built-in plugin.
+    /// A project in CEL or Rego has nothing to build: it is a policy for the built-in plugin.
     fn resolve_rules(mut self) -> Self {
         let policy = self.plugin.join("policy.yaml");
         if policy.is_file() && !self.plugin.join("runner-plugin.toml").exists() {
             if self.scenarios.is_empty() {
                 self.scenarios.push(self.folder());
             }
+            let is_rego = |entry: &policy::Plugin| entry.source.0 == "builtin:rego";
+            let has_rego = PolicyFile::read(&policy).is_ok_and(|file| file.policy.spec.plugins.first().is_some_and(is_rego));
             self.policy.get_or_insert(policy);
-            self.plugin = "builtin:cel-rules".into();
+            self.plugin = if has_rego { "builtin:rego" } else { "builtin:cel-rules" }.into();
         }
         self
     }
@@ -109,7 +112,12 @@ impl Args {
         };
         let mut found = policy.spec.plugins.iter().filter(is_it);
         match (found.next(), found.next()) {
-            (Some(plugin), None) => Ok(Some(plugin.clone())),
+            (Some(plugin), None) => {
+                let mut plugin = plugin.clone();
+                let folder = path.parent().unwrap_or(path);
+                rule_files::inline(Path::new(&plugin.source.0), &mut plugin.settings, folder).map_err(Failure::bad_input)?;
+                Ok(Some(plugin))
+            }
             (None, _) => Err(Failure::bad_input(format!("{} has no plugin {component}", path.display()))
                 .hint("the policy names it by its file or by `name`")),
             (Some(_), Some(_)) => Err(Failure::bad_input(format!("{} has several plugins {component}", path.display()))
@@ -219,7 +227,7 @@ fn is_about(event: &notify::Event, file: Option<&Path>) -> bool {
 
 /// Whether this is a scenario, the component, or a source of the project, and not another file beside them.
 fn watched(path: &Path, root: &Path) -> bool {
-    let scenario = path.extension().is_some_and(|e| e == "yaml" || e == "yml");
+    let scenario = path.extension().is_some_and(|e| e == "yaml" || e == "yml" || e == "rego");
     path == root || path.strip_prefix(root).map_or(scenario, |inside| !built(inside))
 }
 

@@ -9,9 +9,9 @@ use crate::cli::context::{CommandResult, Context};
 use crate::cli::defaults::Defaults;
 use crate::cli::scenario_args::{ScenarioArgs, show_report};
 use crate::cli::store_args::StoreArgs;
-use crate::event::NullSink;
 use crate::pipeline::{Failure, PolicyEngine};
 use crate::plugins::{PluginConfig, Plugins, StandalonePlugin};
+use crate::report::Buffer;
 use crate::scenario::{self, PolicyPlugin, Report, Scenario, Subject};
 
 /// The flag that a scenario's `overrideReason` stands for.
@@ -70,8 +70,10 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
         chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     // What a run refuses at load is refused here in the same words: digests, grants, settings. The nodes' secrets and
     // certificates need not exist on this machine.
-    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), Arc::new(NullSink));
+    let told = Arc::new(Buffer::default());
+    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), told.clone());
     loaded.ready().await.map_err(Failure::bad_input)?;
+    super::refuse_mistakes(&told)?;
     drop(loaded);
 
     let loading = tokio::task::spawn_blocking(move || {

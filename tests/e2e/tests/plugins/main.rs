@@ -15,5 +15,6 @@ mod policy_tests;
 mod probes;
 mod recordings;
 mod reference_plugins;
+mod rego;
 mod secrets;
 mod verdicts;

@@ -4,6 +4,7 @@
 mod compiled;
 mod examples;
 mod javascript;
+pub(crate) mod patched;
 mod python;
 mod rust;
 mod stamp;

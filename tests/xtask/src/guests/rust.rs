@@ -28,7 +28,9 @@ pub(super) fn build(context: &Context, packages: &[&str]) -> Result<()> {
     let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: ")).unwrap_or_default();
     flags.push(remap(&Path::new(sysroot.trim()).join("lib/rustlib/src/rust"), &format!("/rustc/{commit}")));
     let rustflags = format!("target.{}.rustflags=[{}]", wasm_target::GUEST, flags.join(", "));
-    let mut cargo = context.cargo(&["--config", &rustflags, "build", "--profile", "plugin", "--target", wasm_target::GUEST]);
+    let mut cargo = context.cargo(&["build", "--profile", "plugin", "--target", wasm_target::GUEST]);
+    // cargo forgets a `--config` before its command if another follows it.
+    cargo.args(["--config", &rustflags]).args(super::patched::prepare(context)?);
     for package in packages {
         cargo.args(["--package", package]);
     }

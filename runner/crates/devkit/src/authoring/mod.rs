@@ -7,7 +7,7 @@
 pub use build::{Built, Job, build};
 pub use new::create;
 pub use project::{Language, PROJECT_FILE, Project};
-pub use rules::create_rules;
+pub use rules::{create_rego_rules, create_rules};
 
 pub mod contract;
 pub mod tools;

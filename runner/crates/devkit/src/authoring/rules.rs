@@ -1,4 +1,4 @@
-//! Creates rules in CEL, which need no compiler: a policy that holds them, and scenarios that try them.
+//! Creates rules in CEL or Rego, which need no compiler: a policy that holds them, and scenarios that try them.
 
 use std::path::{Path, PathBuf};
 
@@ -36,6 +36,30 @@ const PROMOTION: &str = "      promotion:
       - expression: window.size() >= 5 && window.newest(5).all(s, s.reachable && s.lag <= 100)
         message: not close for long enough
 ";
+
+const REGO_CHECKS: &str = r#"
+# One or two voters have no reserve even if all is well, and replacing a lost voter brings it back.
+deny contains {"msg": "one more loss would stop the cluster", "code": "no-reserve"} if {
+	input.cluster.faultTolerance <= 0
+	not input.change.leavingIsLost
+	some member in input.cluster.members
+	member.role == "voter"
+	not member.reachable
+}
+"#;
+
+const REGO_PROMOTION: &str = r#"
+wait contains "not close for long enough" if not is_close
+
+is_close if {
+	samples := count(input.window)
+	samples >= 5
+	every sample in array.slice(input.window, samples - 5, samples) {
+		sample.reachable
+		sample.lag <= 100
+	}
+}
+"#;
 
 const CHECK_SCENARIOS: &str = "\
 # runner plugin test .
@@ -83,22 +107,43 @@ expect: { verdict: { wait: not close for long enough } }
 /// Fails if the name is not valid for a plugin, if rules cannot play a role, or if the folder exists and is not empty.
 /// Nothing is written then.
 pub fn create_rules(name: &str, dir: &Path, roles: &[Role]) -> Result<Vec<PathBuf>, Problem> {
+    write_project(name, dir, roles, "CEL", [CHECKS, PROMOTION], |rules| vec![("policy.yaml", format!("{POLICY}{rules}"))])
+}
+
+/// Does the same for rules in Rego, which get a file of their own.
+///
+/// # Errors
+///
+/// As for [`create_rules`].
+#[doc(hidden)]
+pub fn create_rego_rules(name: &str, dir: &Path, roles: &[Role]) -> Result<Vec<PathBuf>, Problem> {
+    let policy = POLICY.replace("cel-rules", "rego") + "      files: [rules.rego]\n";
+    let lay_out = |rules| vec![("policy.yaml", policy), ("rules.rego", format!("package etcd\n{rules}"))];
+    write_project(name, dir, roles, "Rego", [REGO_CHECKS, REGO_PROMOTION], lay_out)
+}
+
+/// `lay_out` returns the files that hold the rules of the chosen roles.
+fn write_project(
+    name: &str,
+    dir: &Path,
+    roles: &[Role],
+    language: &str,
+    [checks, promotion]: [&str; 2],
+    lay_out: impl FnOnce(String) -> Vec<(&'static str, String)>,
+) -> Result<Vec<PathBuf>, Problem> {
     valid_name(name).map_err(Problem::new)?;
     if roles.contains(&Role::Notifier) {
-        return Err(Problem::new("rules in CEL judge, and cannot send notifications")
+        return Err(Problem::new(format!("rules in {language} judge, and cannot send notifications"))
             .hint("the reference plugin `webhook` sends them, or write a plugin in another language"));
     }
     is_free(dir)?;
-    let (mut policy, mut written) = (POLICY.to_owned(), Vec::new());
-    for (role, rules, scenarios) in
-        [(Role::HealthCheck, CHECKS, CHECK_SCENARIOS), (Role::Promotion, PROMOTION, PROMOTION_SCENARIOS)]
-    {
-        if roles.contains(&role) {
-            policy.push_str(rules);
-            written.push((PathBuf::from(format!("scenarios/{}.yaml", role.name())), scenarios.to_owned()));
-        }
-    }
-    written.insert(0, (PathBuf::from("policy.yaml"), policy.replace("@name@", name)));
+    let mut parts = vec![(Role::HealthCheck, checks, CHECK_SCENARIOS), (Role::Promotion, promotion, PROMOTION_SCENARIOS)];
+    parts.retain(|(role, ..)| roles.contains(role));
+    let rules = lay_out(parts.iter().map(|(_, rules, _)| *rules).collect());
+    let rules = rules.into_iter().map(|(path, text)| (PathBuf::from(path), text.replace("@name@", name)));
+    let scenarios =
+        parts.iter().map(|(role, _, text)| (format!("scenarios/{}.yaml", role.name()).into(), (*text).to_owned()));
+    let written: Vec<_> = rules.chain(scenarios).collect();
     written.iter().try_for_each(|(path, text)| files::write(&dir.join(path), text))?;
     Ok(written.into_iter().map(|(path, _)| path).collect())
 }

@@ -2,20 +2,27 @@
 
 use anyhow::{Error, Result, anyhow, bail};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Span, Timestamp, ZonedDateTime};
-use regorus::{Engine, Value};
+use jiff::{Span, Timestamp, ZonedDateTime};
+use regorus::Value;
 use runner_plugin::clock;
 
-type Function = fn(&[Value]) -> Result<Value>;
+use super::{Function, duration, layout};
 
-/// Each function's name, and the number of its arguments, which the interpreter checks.
-const FUNCTIONS: [(&str, u8, Function); 7] = [
+pub(super) const FUNCTIONS: [Function; 9] = [
     ("time.now_ns", 0, |_| Ok((i128::from(clock::now_ms()) * 1_000_000).into())),
     ("time.parse_rfc3339_ns", 1, |arguments| {
         Ok(arguments[0].as_string()?.parse::<Timestamp>().map_err(Error::msg)?.as_nanosecond().into())
     }),
     ("time.parse_duration_ns", 1, |arguments| {
-        Ok(arguments[0].as_string()?.parse::<SignedDuration>().map_err(Error::msg)?.as_nanos().into())
+        let text = arguments[0].as_string()?;
+        duration::parse(text).map(Value::from).ok_or_else(|| anyhow!("{text:?} is not a duration such as 1h30m or 7d"))
+    }),
+    ("time.parse_ns", 2, |arguments| {
+        Ok(layout::parse(arguments[0].as_string()?, arguments[1].as_string()?)?.as_nanosecond().into())
+    }),
+    ("time.format", 1, |arguments| {
+        let layout = arguments[0][2_usize].as_string().map_or(layout::DEFAULT, |layout| layout);
+        layout::format(&read_time(&arguments[0])?, layout).map(Value::from)
     }),
     ("time.date", 1, |arguments| {
         read_time(&arguments[0]).map(|time| to_array([time.year(), time.month().into(), time.day().into()]))
@@ -26,16 +33,6 @@ const FUNCTIONS: [(&str, u8, Function); 7] = [
     ("time.weekday", 1, |arguments| Ok(read_time(&arguments[0])?.strftime("%A").to_string().into())),
     ("time.add_date", 4, add_date),
 ];
-
-pub(crate) fn add_functions(engine: &mut Engine) -> Result<()> {
-    FUNCTIONS.into_iter().try_for_each(|(name, count, function)| {
-        engine.add_extension(name.to_owned(), count, Box::new(move |arguments: Vec<Value>| function(&arguments)))
-    })
-}
-
-pub(crate) fn is_function(name: &str) -> bool {
-    FUNCTIONS.iter().any(|(known, ..)| *known == name)
-}
 
 /// As in OPA, days beyond the end of a month run into the next one: a month after January 31 is in March.
 fn add_date(arguments: &[Value]) -> Result<Value> {

@@ -1,0 +1,115 @@
+//! Makes rules over runner's own facts, and clusters in which those facts are absent.
+
+use serde_json::{Value, json};
+
+/// SplitMix64, so that a seed means the same case with every version of every library.
+pub(super) struct Dice(pub(super) u64);
+
+const COLLECTIONS: [&str; 3] = ["input.cluster.members", "input.cluster.members", "input.change.votersAfter"];
+
+const TEXTS: [&str; 9] = [
+    "m.name",
+    "m.version",
+    "m.labels.zone",
+    "m.id",
+    "m.problems[0]",
+    "upper(m.labels.zone)",
+    r#"sprintf("%s (%s)", [m.name, m.version])"#,
+    r#"concat("/", [m.name, m.labels["zone"]])"#,
+    r#"object.get(m.labels, "zone", "none")"#,
+];
+
+const CONDITIONS: [&str; 14] = [
+    "m.role",
+    "m.reachable",
+    "not m.reachable",
+    "not m.started",
+    "m.labels.zone",
+    "not m.labels.zone",
+    r#"m.labels.zone == "a""#,
+    r#"m.labels.zone != "a""#,
+    r#"m.labels.zone in {"a", "b"}"#,
+    "count(m.problems) > 0",
+    "m.dbSize > 0",
+    r#"semver.compare(m.version, "3.6.0") < 0"#,
+    r#"startswith(m.problems[_], "alarm")"#,
+    r#"m.labels.zone == input.newcomer.labels.zone"#,
+];
+
+/// Each `@A` is a collection, `@T` a text and `@C` a condition.
+const MODULES: [&str; 26] = [
+    "deny contains @T if { some m in @A; @C }",
+    "deny contains @T if { some m in @A; @C; @C }\ndeny contains @T if { some m in @A; @C }",
+    "deny contains msg if { m := @A[_]; @C; msg := @T }",
+    "deny contains @T if { some i; m := @A[i]; @C }",
+    "deny contains m.problems[_] if { some m in @A; @C }",
+    "deny contains @A[_].version",
+    "sick(m) if @C\nsick(m) if @C\ndeny contains @T if { some m in @A; sick(m) }",
+    "sick(m) if @C\ndeny contains @T if { some m in @A; not sick(m) }",
+    "found contains @T if { some m in @A; @C }\ndeny contains sprintf(\"%d found\", [count(found)])",
+    "groups[@T] contains @T if { some m in @A; @C }\ndeny contains sprintf(\"%v\", [groups])",
+    "groups[@T] contains m.name if some m in @A\ndeny contains key if { some key, names in groups; count(names) > 1 }",
+    "of[m.name] := @T if { some m in @A; @C }\ndeny contains sprintf(\"%s=%s\", [key, value]) if some key, value in of",
+    "seen[@T] if { some m in @A; @C }\ndeny contains key if some key, _ in seen",
+    "f(m) := @T if @C\nelse := \"none\"\ndeny contains f(m) if some m in @A",
+    "f(m) := @T if { @C } else := @T if { @C } else := @T\ndeny contains f(m) if some m in @A",
+    "f(m) := @T if { @C } else if { @C }\ndeny contains sprintf(\"%v\", [f(m)]) if some m in @A",
+    "default f(_) := \"usual\"\nf(m) := @T if @C\ndeny contains f(m) if some m in @A",
+    "f(m) := @T\ndeny contains m.name if { some m in @A; not f(m) }",
+    "last := @T if { m := @A[count(input.change.votersAfter) - 2]; @C } else := \"none\"\ndeny contains last",
+    "default first := \"usual\"\nfirst := @T if { m := @A[0]; @C }\ndeny contains first",
+    "has_one := @T if { some m in @A; m.name == \"cp-2\" } else := \"none\"\ndeny contains has_one",
+    "deny contains sprintf(\"%v\", [[@T | some m in @A; @C]])",
+    "deny contains sprintf(\"%v\", [{m.name: @T | some m in @A; @C}])",
+    "deny contains text if some text in {@T | some m in @A; @C}",
+    "all_well if every m in @A { @C }\ndeny contains \"not all\" if not all_well",
+    "deny contains @T if { some m in @A; every other in @A { other.name != m.labels.zone }; @C }",
+];
+
+impl Dice {
+    fn roll(&mut self, sides: usize) -> usize {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        ((mixed ^ (mixed >> 31)) % sides as u64) as usize
+    }
+
+    fn choose<'a>(&mut self, from: &[&'a str]) -> &'a str {
+        from[self.roll(from.len())]
+    }
+
+    pub(super) fn make_rules(&mut self) -> String {
+        let mut parts = self.choose(&MODULES).split('@');
+        let mut rules = parts.next().unwrap().to_owned();
+        for part in parts {
+            rules += match &part[..1] {
+                "A" => self.choose(&COLLECTIONS),
+                "T" => self.choose(&TEXTS),
+                _ => self.choose(&CONDITIONS),
+            };
+            rules += &part[1..];
+        }
+        rules
+    }
+
+    /// Returns a scenario's facts. Each member may be down, unlabelled, old or alarmed, and a learner may not have started.
+    pub(super) fn make_facts(&mut self) -> Value {
+        let labels = |dice: &mut Self| [json!({}), json!({"zone": "a"}), json!({"zone": "b"})][dice.roll(3)].clone();
+        let mut members: Vec<Value> = (1..=3)
+            .map(|number| {
+                let mut member = json!({"name": format!("cp-{number}"), "labels": labels(self)});
+                match self.roll(5) {
+                    0 | 1 => member["reachable"] = false.into(),
+                    2 => member["problems"] = json!(["alarm NOSPACE"]),
+                    3 => member["version"] = "3.5.16".into(),
+                    _ => {}
+                }
+                member
+            })
+            .collect();
+        if self.roll(3) == 0 {
+            members.insert(self.roll(4), json!({"name": "", "role": "learner", "reachable": false}));
+        }
+        json!({"cluster": {"members": members}, "newcomer": {"name": "cp-4", "labels": labels(self)}})
+    }
+}

@@ -1,0 +1,157 @@
+//! Compares the built-in plugin with the real OPA (`tests/opa`). The default tier compares it with recorded answers of OPA.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use runner::plugins::StandalonePlugin;
+use runner::scenario;
+use runner_harness::{Scratch, compiled_cache, repository, target_dir};
+use serde_json::{Value, json};
+
+use super::generator::Dice;
+
+const CLUSTERS: u64 = 48;
+const RECORDED_CASES: usize = 400;
+const GENERATED_CASES: usize = 10_000;
+
+/// Calls whose results must be OPA's. A failure must be one in both.
+const CALLS: &str = include_str!("calls.txt");
+
+/// The results of `deny`, or `None` for an error.
+type Answer = Option<BTreeSet<String>>;
+
+struct Case {
+    rules: String,
+    facts: Value,
+}
+
+fn list_cases(generated: usize) -> Vec<Case> {
+    let facts = |number: u64| Dice(number % CLUSTERS).make_facts();
+    let calls = CALLS.lines().map(|call| Case { rules: format!("deny contains json.marshal({call})"), facts: facts(0) });
+    calls.chain((0..generated as u64).map(|seed| Case { rules: Dice(!seed).make_rules(), facts: facts(seed) })).collect()
+}
+
+fn load_plugin() -> StandalonePlugin {
+    // Another component shows that the cases find a fault.
+    let path = std::env::var_os("RUNNER_REGO_COMPONENT").map_or_else(|| "builtin:rego".into(), PathBuf::from);
+    StandalonePlugin::load(&path, None, Some(&compiled_cache())).unwrap()
+}
+
+/// A rule's mistake, such as a field that a participant lacks, would keep a scenario from asking. A real run asks all the same.
+fn hide_mistakes(rules: &str) -> String {
+    let alias = if rules.contains("input.") { "\nfacts := input" } else { "" };
+    format!("package etcd\n{}{alias}", rules.replace("input.", "facts."))
+}
+
+async fn ask_runner(plugin: &StandalonePlugin, case: &Case) -> Answer {
+    let mut scenario = case.facts.clone();
+    scenario["name"] = "case".into();
+    scenario["settings"] = json!({ "modules": [hide_mistakes(&case.rules)] });
+    scenario["expect"] = json!({ "findings": [] });
+    let scenario = scenario::of_bytes(Path::new("case.yaml"), scenario.to_string().as_bytes()).unwrap().remove(0);
+    let report = scenario::play(&scenario, "case.yaml", plugin).await;
+    let lines = report.differences.iter().flat_map(|difference| &difference.got);
+    lines.map(|line| Some(line.split_once("error rego: ")?.1.to_owned())).collect()
+}
+
+async fn ask_opa(plugin: &StandalonePlugin, cases: &[Case]) -> Vec<Answer> {
+    let judge = target_dir().join("tools/opa/judge");
+    let mut build = Command::new("go");
+    assert!(
+        build.arg("build").arg("-o").arg(&judge).current_dir(repository().join("tests/opa")).status().unwrap().success()
+    );
+
+    let (mut lines, mut inputs) = (String::new(), std::collections::HashMap::new());
+    for Case { rules, facts } in cases {
+        if let std::collections::hash_map::Entry::Vacant(entry) = inputs.entry(facts.to_string()) {
+            // The plugin tells which input it makes of a scenario, in pieces that fit into a finding.
+            let rules = "text := hex.encode(json.marshal(input))\n\
+                deny contains sprintf(\"%03d%s\", [i, substring(text, i * 400, 400)]) if some i in numbers.range(0, 30)";
+            let pieces = ask_runner(plugin, &Case { rules: rules.to_owned(), facts: facts.clone() }).await.unwrap();
+            let digits: String = pieces.iter().map(|piece| &piece[3..]).collect();
+            let bytes: Vec<u8> =
+                (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect();
+            entry.insert(serde_json::from_slice::<Value>(&bytes).unwrap());
+        }
+        lines += &format!("{}\n", json!({ "module": hide_mistakes(rules), "input": inputs[&facts.to_string()] }));
+    }
+    let scratch = Scratch::new();
+    let judged = Command::new(judge).stdin(fs::File::open(scratch.write("cases.jsonl", lines)).unwrap()).output().unwrap();
+    assert!(judged.status.success(), "{}", String::from_utf8_lossy(&judged.stderr));
+    read_answers(&String::from_utf8(judged.stdout).unwrap())
+}
+
+fn read_answers(lines: &str) -> Vec<Answer> {
+    lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn locate_recording() -> PathBuf {
+    repository().join("tests/opa/answers.jsonl")
+}
+
+async fn assert_same(plugin: &StandalonePlugin, cases: &[Case], answers: &[Answer]) {
+    assert_eq!(cases.len(), answers.len());
+    let mut differences = Vec::new();
+    for (case, expected) in cases.iter().zip(answers) {
+        // A finding's message has no space at its end.
+        let expected = expected.as_ref().map(|texts| texts.iter().map(|text| text.trim_end().to_owned()).collect());
+        let got = ask_runner(plugin, case).await;
+        differences.extend((got != expected).then(|| format!("{}\nOPA: {expected:?}\nrunner: {got:?}", case.rules)));
+    }
+    let refusals = answers.iter().flatten().filter(|results| !results.is_empty()).count();
+    assert!(
+        refusals > cases.len() / 3 && answers.iter().flatten().count() > cases.len() * 9 / 10,
+        "the cases test too little"
+    );
+    assert!(
+        differences.is_empty(),
+        "{} cases differ:\n{}",
+        differences.len(),
+        differences[..differences.len().min(40)].join("\n\n")
+    );
+}
+
+#[tokio::test]
+async fn it_gives_the_recorded_answers_of_opa() {
+    let answers = read_answers(&fs::read_to_string(locate_recording()).unwrap());
+    assert_same(&load_plugin(), &list_cases(RECORDED_CASES), &answers).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn it_gives_the_answers_of_the_real_opa() {
+    let (plugin, cases) = (load_plugin(), list_cases(GENERATED_CASES));
+    let answers = ask_opa(&plugin, &cases).await;
+
+    let recorded = &answers[..list_cases(RECORDED_CASES).len()];
+    if std::env::var_os("RUNNER_BLESS").is_some() {
+        fs::write(locate_recording(), recorded.iter().map(|answer| format!("{}\n", json!(answer))).collect::<String>())
+            .unwrap();
+    }
+    assert!(read_answers(&fs::read_to_string(locate_recording()).unwrap()) == recorded, "run this test with RUNNER_BLESS=1");
+    assert_same(&plugin, &cases, &answers).await;
+}
+
+#[tokio::test]
+async fn an_absent_field_erases_no_objection() {
+    let plugin = load_plugin();
+    let ask = async |rules: &str, facts: Value| {
+        Vec::from_iter(ask_runner(&plugin, &Case { rules: rules.to_owned(), facts }).await.unwrap())
+    };
+    let sick = r#"sick(m) if not m.reachable
+        sick(m) if count(m.problems) > 0
+        deny contains sprintf("%s (%s)", [m.name, m.version]) if { some m in input.cluster.members; sick(m) }"#;
+    for position in 0..3 {
+        let alarmed = json!({"name": "cp-2", "version": "3.6.5", "problems": ["alarm NOSPACE"]});
+        let mut members = vec![json!({"name": "cp-1"}), alarmed];
+        members.insert(position, json!({"name": "cp-3", "reachable": false}));
+        assert_eq!(ask(sick, json!({"cluster": {"members": members}})).await, ["cp-2 (3.6.5)"]);
+    }
+
+    let zoneless = r#"zone(v) := v.labels.zone if v.labels
+        else := "none"
+        deny contains "no zone" if { some v in input.change.votersAfter; zone(v) == "none" }"#;
+    assert_eq!(ask(zoneless, json!({})).await, ["no zone"]);
+}

@@ -1,0 +1,5 @@
+//! Tests that Rego means what it means in OPA and in conftest.
+
+mod files;
+mod generator;
+mod like_opa;
