@@ -127,7 +127,7 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
     let cache: PathBuf = cache.path().join("compiled");
     let cases = [
         ("check", "loop", Cpu, "used more than its 500ms of processor time"),
-        ("check", "memory", Memory, "of memory, more than its limit of 64 MiB"),
+        ("check", "memory", Memory, "needed more than its 64 MiB of memory"),
         ("check", "recursion", Trap, "its call stack is exhausted"),
         ("check", "panic", Trap, "it reached `unreachable`"),
         ("check", "endless-log-flood", Bytes, "moved more than its 4 MiB"),
@@ -140,7 +140,7 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
         ("evaluate", "loop", Cpu, "used more than its 500ms of processor time"),
         ("evaluate", "no-such-sample", Trap, "asked for sample 3, counted from 0, but the window has only 3"),
         ("notify", "loop", Cpu, "used more than its 500ms of processor time"),
-        ("notify", "memory", Memory, "of memory, more than its limit of 64 MiB"),
+        ("notify", "memory", Memory, "needed more than its 64 MiB of memory"),
         ("notify", "panic", Trap, "it reached `unreachable`"),
     ];
     for (role, misdeed, kind, message) in cases {
@@ -173,7 +173,7 @@ async fn a_misdeed_while_it_checks_its_settings_refuses_the_plugin() {
     let cases = [
         ("panic", "plugin `hostile` could not check its settings: it trapped: it reached `unreachable`"),
         ("loop", "plugin `hostile` could not check its settings: it used more than its 500ms of processor time"),
-        ("memory", "plugin `hostile` could not check its settings: it asked for"),
+        ("memory", "plugin `hostile` could not check its settings: it needed more than its 64 MiB of memory"),
         ("huge-log", "plugin `hostile` could not check its settings: it moved more than its 4 MiB"),
         (
             "problems",

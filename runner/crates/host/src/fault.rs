@@ -31,12 +31,10 @@ pub(super) fn classify(error: &wasmtime::Error, ctx: &Ctx, limits: &Limits) -> (
     if table_full || root.contains(HANDLES_EXCEEDED) {
         return (FaultKind::Handles, format!("kept more than its {} handles", limits.handles));
     }
-    if let Some(wanted) = ctx.memory.refused {
-        let (wanted, limit) = (text::bytes(wanted), text::bytes(limits.memory));
-        return (
-            FaultKind::Memory,
-            format!("asked for {wanted} of memory, more than its limit of {limit}; then it ended: {}", cause(error)),
-        );
+    if ctx.memory.refused.is_some() {
+        // How the guest ended is only its language's way to give up, and would distract from the limit.
+        let limit = text::bytes(limits.memory);
+        return (FaultKind::Memory, format!("needed more than its {limit} of memory; `limits.memory` sets this limit"));
     }
     if ctx.entered {
         (FaultKind::Trap, format!("trapped: {}", cause(error)))

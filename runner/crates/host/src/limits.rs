@@ -108,7 +108,7 @@ impl Limits {
     /// Describes the limit that was hit, as the end of a sentence that begins with the plugin's name.
     pub(super) fn sentence(&self, hit: Hit) -> String {
         match hit {
-            Hit::Cpu => format!("used more than its {:?} of processor time", self.cpu),
+            Hit::Cpu => format!("used more than its {:?} of processor time; `limits.cpu` sets this limit", self.cpu),
             Hit::Bytes => format!("moved more than its {} to and from the host", text::bytes(self.bytes)),
             Hit::Findings => format!("returned more than {} findings", self.findings),
             Hit::Questions => format!("made more than {MOST_QUESTIONS} capability requests"),

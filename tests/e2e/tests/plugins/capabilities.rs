@@ -306,7 +306,7 @@ async fn a_guest_that_imports_everything_is_bounded_like_any_other() {
     let hang = json!({ "asks": [{ "http": { "url": format!("http://127.0.0.1:{port}/silent") } }] });
     let cases = [
         (json!({ "ends": "loop" }), FaultKind::Cpu, "processor time"),
-        (json!({ "ends": "memory" }), FaultKind::Memory, "of memory, more than its limit of 64 MiB"),
+        (json!({ "ends": "memory" }), FaultKind::Memory, "needed more than its 64 MiB of memory"),
         (json!({ "ends": "panic" }), FaultKind::Trap, "it reached `unreachable`"),
         (json!({ "ends": "tooRandom" }), FaultKind::Bytes, "moved more than its 4 MiB"),
         (hang, FaultKind::Timeout, "did not answer within"),

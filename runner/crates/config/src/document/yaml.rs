@@ -16,6 +16,10 @@ use super::{controls, scalars};
 /// At the deepest nesting that is allowed, an unoptimised library overflows a thread's usual 2 MiB.
 const PARSER_STACK_SIZE: usize = 8 << 20;
 
+/// How many values and documents a file may have for each MiB of its largest size.
+const NODES_PER_MIB: usize = 50_000;
+const DOCUMENTS_PER_MIB: usize = 100;
+
 const INVALID_MERGE: &str = "not valid YAML: `<<` takes a mapping or a list of mappings";
 
 /// What `yes`, `no`, `on`, `off`, `y` and `n` mean.
@@ -57,7 +61,7 @@ fn parse(format: &Format, file: &Path, text: &str, dialect: Dialect) -> Result<V
     let parsed: Vec<Spanned<Parsed>> = parsed.map_err(|error| {
         let location =
             error.location().map_or(Location::START, |at| Location { line: at.line().max(1), column: at.column().max(1) });
-        let diagnostic = Diagnostic::of_file(file, what(error.without_snippet(), format.noun)).at(location);
+        let diagnostic = Diagnostic::of_file(file, what(error.without_snippet(), format)).at(location);
         let tab = indented_by_tab(text, location.line);
         if tab { diagnostic.hint("YAML does not allow tabs for indentation: use spaces") } else { diagnostic }
     })?;
@@ -120,17 +124,16 @@ fn indented_by_tab(text: &str, line: u64) -> bool {
     text.lines().take(line).skip(line.saturating_sub(2)).any(|l| l.trim_start_matches(' ').starts_with('\t'))
 }
 
-/// The parser's limits. They are tight, because these files are written by hand: 50,000 values and 100
-/// documents for each MiB that such a file may have. Expanded aliases count like values that are written out.
+/// The parser's limits. They are tight, because these files are written by hand. Expanded aliases count
+/// like values that are written out.
 fn options(format: &Format, dialect: Dialect) -> Options {
-    let mebibytes = usize::try_from(format.max_size.div_ceil(1 << 20)).unwrap_or(usize::MAX);
-    let max_nodes = mebibytes.saturating_mul(50_000);
+    let max_nodes = scale_to_size(format, NODES_PER_MIB);
     let mut budget = Budget::default();
     budget.max_events = max_nodes.saturating_mul(2);
     budget.max_aliases = 1000;
     budget.max_anchors = 1000;
     budget.max_depth = 64;
-    budget.max_documents = mebibytes.saturating_mul(100);
+    budget.max_documents = scale_to_size(format, DOCUMENTS_PER_MIB);
     budget.max_nodes = max_nodes;
     budget.enforce_alias_anchor_ratio = false;
 
@@ -149,12 +152,17 @@ fn options(format: &Format, dialect: Dialect) -> Options {
     options
 }
 
+fn scale_to_size(format: &Format, per_mebibyte: usize) -> usize {
+    usize::try_from(format.max_size.div_ceil(1 << 20)).unwrap_or(usize::MAX).saturating_mul(per_mebibyte)
+}
+
 /// Translates the parser's errors into runner's words.
-fn what(error: &serde_saphyr::Error, noun: &str) -> String {
+fn what(error: &serde_saphyr::Error, format: &Format) -> String {
     use serde_saphyr::Error;
     use serde_saphyr::budget::BudgetBreach;
+    let noun = format.noun;
     match error {
-        Error::AliasError { error, .. } => what(error, noun),
+        Error::AliasError { error, .. } => what(error, format),
         Error::AliasReplayLimitExceeded { .. } | Error::AliasReplayStackDepthExceeded { .. } => {
             format!("its aliases expand to more values than a {noun} may have")
         }
@@ -163,6 +171,12 @@ fn what(error: &serde_saphyr::Error, noun: &str) -> String {
             BudgetBreach::Depth { .. } => "it is nested more than 64 levels deep".to_owned(),
             BudgetBreach::Aliases { .. } | BudgetBreach::Anchors { .. } => {
                 format!("it has more anchors and aliases than a {noun} may have")
+            }
+            BudgetBreach::Documents { .. } => {
+                format!("it has more than {} documents, the limit for a {noun}", scale_to_size(format, DOCUMENTS_PER_MIB))
+            }
+            BudgetBreach::Nodes { .. } => {
+                format!("it has more than {} values, the limit for a {noun}", scale_to_size(format, NODES_PER_MIB))
             }
             _ => format!("it has more values than a {noun} may have"),
         },

@@ -133,6 +133,8 @@ fn ended_otherwise(then: &Result<Answered, PluginFault>, now: &Result<Answered, 
         (Ok(then), Ok(now)) => then == now,
         // How far the call came before the limit depends on the machine, and so does the message.
         (Err(then), Err(now)) if matches!(then.kind, FaultKind::Cpu | FaultKind::Timeout) => then.kind == now.kind,
+        // Releases differ in their words for this.
+        (Err(then), Err(now)) if then.kind == FaultKind::Memory => then.kind == now.kind,
         (Err(then), Err(now)) => then.kind == now.kind && then.message == now.message,
         _ => false,
     };

@@ -1,12 +1,15 @@
 //! A made-up cluster, and the view of it that a plugin gets.
 
+use std::num::IntErrorKind;
 use std::str::FromStr;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Deserialize;
 
+use super::file::At;
 use super::shorthand::{Size, Time};
+use runner_config::document::Diagnostic;
 use runner_core::change::Labels;
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, MemberStatus, MemberView, Reason, View};
 
@@ -20,6 +23,10 @@ pub(super) const RAFT_INDEX: u64 = 1_000_000;
 pub(super) const TERM: u64 = 2;
 /// The etcd version of members whose version is not given.
 pub(super) const VERSION: &str = "3.5.16";
+/// The most members of the short form, and of a list. Every member is compared with every other.
+const MAX_MEMBERS: usize = 1000;
+/// The most characters of the short form's version, of which each member gets a copy.
+const MAX_VERSION_CHARS: usize = 512;
 
 /// A cluster. The short form `3.5.16 x 3` stands for that many healthy voters of that version.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -126,12 +133,18 @@ impl FromStr for Healthy {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.split_once(" x ").and_then(|(version, count)| Some((version.trim(), count.trim().parse().ok()?)));
-        match parts {
-            Some((version, count)) if !version.is_empty() && (1..=1000).contains(&count) => {
-                Ok(Self { version: version.to_owned(), count })
-            }
-            _ => Err(format!("`{text}` is not of the form `3.5.16 x 3`: a version and how many members run it")),
+        let wrong_form = || format!("`{text}` is not of the form `3.5.16 x 3`: a version and how many members run it");
+        let (version, count) = text.split_once(" x ").ok_or_else(wrong_form)?;
+        let (version, count) = (version.trim(), count.trim());
+        if version.chars().count() > MAX_VERSION_CHARS {
+            return Err(format!("a version has at most {MAX_VERSION_CHARS} characters"));
+        }
+        let too_many = || format!("`{text}` has too many members: the limit is {MAX_MEMBERS}");
+        match count.parse::<usize>() {
+            Ok(count @ 1..=MAX_MEMBERS) if !version.is_empty() => Ok(Self { version: version.to_owned(), count }),
+            Ok(count) if count > MAX_MEMBERS => Err(too_many()),
+            Err(error) if *error.kind() == IntErrorKind::PosOverflow => Err(too_many()),
+            _ => Err(wrong_form()),
         }
     }
 }
@@ -154,6 +167,14 @@ impl ClusterFacts {
     /// Returns a cluster of three healthy voters.
     pub fn usual() -> Self {
         Self { healthy: Some(Healthy { version: VERSION.to_owned(), count: 3 }), ..Self::default() }
+    }
+
+    /// Refuses a list of members that is too long.
+    pub(super) fn check(&self, at: At<'_>) -> Result<(), Diagnostic> {
+        if self.members.len() > MAX_MEMBERS {
+            return Err(at(&["cluster", "members"], format!("the list has too many members: the limit is {MAX_MEMBERS}")));
+        }
+        Ok(())
     }
 
     /// Returns the healthy voters, and then the named members.

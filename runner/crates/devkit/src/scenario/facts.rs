@@ -3,14 +3,16 @@
 use std::fmt;
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
 use super::cluster::{RAFT_INDEX, TERM, VERSION, hex};
+use super::file::At;
 use super::shorthand::Time;
+use runner_config::document::Diagnostic;
 use runner_core::change::Labels;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Newcomer, Sample};
@@ -77,6 +79,16 @@ pub struct SampleFacts {
     pub reachable: Option<bool>,
 }
 
+/// Samples that cannot be made.
+#[derive(Debug)]
+pub(super) struct WrongSample {
+    /// The position in a list of samples, or `None` in the short form.
+    position: Option<usize>,
+    /// The key of the wrong value.
+    key: &'static str,
+    pub(super) what: String,
+}
+
 impl Default for NewcomerFacts {
     fn default() -> Self {
         Self {
@@ -129,36 +141,54 @@ impl<'de> Deserialize<'de> for SamplesFacts {
 }
 
 impl SamplesFacts {
+    /// Checks that every index and time of the window can be represented. The leaders' names are left to the cluster.
+    pub(super) fn check(&self, now: Timestamp, at: At<'_>) -> Result<(), Diagnostic> {
+        let Err(WrongSample { position, key, what }) = self.window(now, None, &|_| Some(MemberId(0))) else { return Ok(()) };
+        Err(match position {
+            Some(position) => at(&["samples", &position.to_string(), key], what),
+            None => at(&["samples", key], what),
+        })
+    }
+
     /// Returns the window. `find` returns the id of the member with a name or id.
     pub(super) fn window(
         &self,
         now: Timestamp,
         leader: Option<MemberId>,
         find: &dyn Fn(&str) -> Option<MemberId>,
-    ) -> Result<Vec<Sample>, String> {
+    ) -> Result<Vec<Sample>, WrongSample> {
         let list = match self {
-            Self::Short(LagFacts { lag, every, growth }) => {
-                let sample = |(n, lag): (usize, &u64)| SampleFacts {
-                    lag: *lag,
-                    after: Some(*every),
-                    leader_index: Some(RAFT_INDEX + growth * n as u64),
-                    ..SampleFacts::default()
-                };
-                lag.iter().enumerate().map(sample).collect()
-            }
+            Self::Short(lags) => lags.list_samples()?,
             Self::List(list) => list.clone(),
         };
+        let place = |position: usize, wrong: WrongSample| match self {
+            Self::Short(_) => WrongSample { key: "every", ..wrong },
+            Self::List(_) => WrongSample { position: Some(position), ..wrong },
+        };
         let mut window: Vec<Sample> = Vec::new();
-        for facts in &list {
+        for (position, facts) in list.iter().enumerate() {
             let last = window.last().copied();
-            window.push(facts.sample(last, now, leader, find)?);
+            window.push(facts.sample(last, now, leader, find).map_err(|wrong| place(position, wrong))?);
         }
         // If no sample says when it was taken, the last one was taken now.
         if let (false, Some(last)) = (list.iter().any(|s| s.at.is_some()), window.last().copied()) {
             let shift = now.duration_since(last.at);
-            window.iter_mut().for_each(|s| s.at += shift);
+            for (position, sample) in window.iter_mut().enumerate() {
+                sample.at = sample.at.checked_add(shift).map_err(|_| place(position, WrongSample::of_time()))?;
+            }
         }
         Ok(window)
+    }
+}
+
+impl LagFacts {
+    fn list_samples(&self) -> Result<Vec<SampleFacts>, WrongSample> {
+        let sample = |(n, lag): (u64, &u64)| {
+            let index = self.growth.checked_mul(n).and_then(|grown| grown.checked_add(RAFT_INDEX));
+            let index = index.ok_or_else(|| WrongSample::of_index("growth"))?;
+            Ok(SampleFacts { lag: *lag, after: Some(self.every), leader_index: Some(index), ..SampleFacts::default() })
+        };
+        (0..).zip(&self.lag).map(sample).collect()
     }
 }
 
@@ -169,29 +199,46 @@ impl SampleFacts {
         now: Timestamp,
         leader: Option<MemberId>,
         find: &dyn Fn(&str) -> Option<MemberId>,
-    ) -> Result<Sample, String> {
+    ) -> Result<Sample, WrongSample> {
         let first =
             Sample { at: now, leader_index: RAFT_INDEX - growth(), applied_index: 0, leader, term: TERM, reachable: true };
         let before = last.unwrap_or(first);
-        let after = self.after.unwrap_or(every()).0;
-        let leader_index = self.leader_index.unwrap_or(before.leader_index + growth());
+        let at = self.at.or_else(|| before.at.checked_add(self.after.unwrap_or(every()).0).ok());
+        let leader_index = self.leader_index.or(before.leader_index.checked_add(growth()));
+        let leader_index = leader_index.ok_or_else(|| WrongSample::of_index("leaderIndex"))?;
         let leader = match self.leader.as_deref() {
             None => before.leader,
             Some("none") => None,
             Some(named) => Some(match find(named) {
                 Some(id) => id,
                 // The leader may be a member that was removed, given by its id.
-                None => MemberId(hex("samples: leader: no such member", named)?),
+                None => {
+                    MemberId(hex("samples: leader: no such member", named).map_err(|what| WrongSample::new("leader", what))?)
+                }
             }),
         };
         Ok(Sample {
-            at: self.at.unwrap_or(before.at + SignedDuration::try_from(after).unwrap_or_default()),
+            at: at.ok_or_else(WrongSample::of_time)?,
             leader_index,
             applied_index: self.applied_index.unwrap_or(leader_index.saturating_sub(self.lag)),
             leader,
             term: self.term.unwrap_or(before.term),
             reachable: self.reachable.unwrap_or(before.reachable),
         })
+    }
+}
+
+impl WrongSample {
+    fn new(key: &'static str, what: String) -> Self {
+        Self { position: None, key, what }
+    }
+
+    fn of_time() -> Self {
+        Self::new("after", "the samples' times, counted from `now`, must stay within the years -9999 to 9999".to_owned())
+    }
+
+    fn of_index(key: &'static str) -> Self {
+        Self::new(key, format!("the leader's index would grow beyond {}, the largest raft index", u64::MAX))
     }
 }
 

@@ -108,6 +108,10 @@ impl Scenario {
     pub(super) fn check(&self, at: At<'_>) -> Result<(), Diagnostic> {
         self.check_expectation(at)?;
         self.check_host_calls(at)?;
+        self.cluster.check(at)?;
+        if let Some(samples) = &self.samples {
+            samples.check(self.now, at)?;
+        }
         let place = |Mistake { keys, what }| at(keys, what);
         if let Some(change) = &self.change {
             change.check(self, at)?;

@@ -44,7 +44,14 @@ pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> 
 }
 
 fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Scenario>, Diagnostic> {
-    let documents = FORMAT.yaml(path, bytes)?;
+    let documents = FORMAT.yaml(path, bytes).map_err(|mut diagnostic| {
+        // Each of YAML's documents is a scenario.
+        if diagnostic.what.ends_with("documents, the limit for a scenario file") {
+            diagnostic.what = diagnostic.what.replace("documents", "scenarios");
+            diagnostic.hints.push("move some of the scenarios to another file".to_owned());
+        }
+        diagnostic
+    })?;
     if documents.is_empty() {
         return Err(Diagnostic::of_file(path, "contains no scenario"));
     }
@@ -179,6 +186,54 @@ mod tests {
             assert!(said.starts_with(&format!("s.yaml:{expected}")), "{said}");
         }
         assert!(wrong("name: a\nexpect: {findings: [], code: x}\n").starts_with("s.yaml:2:30: expect.code: "));
+    }
+
+    #[test]
+    fn a_number_or_time_that_is_too_large_is_refused_with_its_place() {
+        let max = u64::MAX;
+        let (time, index) = ("the samples' times, counted from `now`, must", "the leader's index would grow beyond");
+        for (facts, place, what) in [
+            ("samples: {lag: [0, 0, 0], every: 5000y}", "2:34: samples.every", time),
+            (&format!("samples: {{lag: [0], every: {max}s}}"), "2:28: samples.every", time),
+            (&format!("samples: {{lag: [0], every: {max}s 500ms 500ms}}"), "2:28: samples.every", "too large"),
+            ("samples: {lag: [0, 0], every: 2d}\nnow: 9999-12-30T00:00:00Z", "2:31: samples.every", time),
+            ("samples: {lag: [0, 0], every: 20d}\nnow: -009999-01-03T00:00:00Z", "2:31: samples.every", time),
+            ("samples: [{}, {after: 9000y}]", "2:23: samples[1].after", time),
+            ("samples: [{at: 9999-12-30T22:00:00Z}, {after: 1s}]", "2:47: samples[1].after", time),
+            (&format!("samples: {{lag: [0, 0], growth: {max}}}"), "2:32: samples.growth", index),
+            (&format!("samples: [{{leaderIndex: {max}}}, {{}}]"), "2:48: samples[1].leaderIndex", index),
+        ] {
+            for expect in ["decision: allowed", "verdict: approve"] {
+                let said = wrong(&format!("name: a\n{facts}\nexpect: {{{expect}}}\n"));
+                assert!(said.starts_with(&format!("s.yaml:{place}: ")) && said.contains(what), "{said}");
+            }
+        }
+        let said = wrong("name: a\nnow: 9999-12-30T22:00:00Z\nexpect: {decision: allowed}\n");
+        assert!(said.starts_with(&format!("s.yaml:2:6: now: {time}")), "{said}");
+        let largest =
+            format!("name: a\nsamples: [{{leaderIndex: {max}}}, {{leaderIndex: 1}}]\nexpect: {{decision: allowed}}");
+        assert!(parse(&largest).is_ok());
+    }
+
+    #[test]
+    fn a_limit_is_named() {
+        let many =
+            |count: usize| (0..count).map(|n| format!("---\nname: s{n}\nexpect: {{told: true}}\n")).collect::<String>();
+        assert_eq!(parse(&many(400)).unwrap().len(), 400);
+        insta::assert_snapshot!(wrong(&many(401)), @r"
+        s.yaml:1201:1: it has more than 400 scenarios, the limit for a scenario file
+        hint: move some of the scenarios to another file
+        ");
+
+        let of_cluster = |cluster: &str| format!("name: a\ncluster: {cluster}\nexpect: {{findings: []}}\n");
+        let list = |count: usize| format!("{{members: [{}]}}", "{},".repeat(count));
+        assert!(parse(&of_cluster("3.6.1 x 1000")).is_ok() && parse(&of_cluster(&list(1000))).is_ok());
+        for cluster in ["3.6.1 x 1001", "3.6.1 x 99999999999999999999999", &list(1001)] {
+            let said = wrong(&of_cluster(cluster));
+            assert!(said.starts_with("s.yaml:2:") && said.ends_with("too many members: the limit is 1000"), "{said}");
+        }
+        let said = wrong(&of_cluster(&format!("{} x 1000", "v".repeat(513))));
+        assert_eq!(said, "s.yaml:2:10: cluster: a version has at most 512 characters");
     }
 
     #[test]

@@ -135,7 +135,9 @@ impl<'a> Builder<'a> {
         let default = self.scenario.expect.decision.map(|_| SamplesFacts::Short(caught_up));
         let Some(samples) = self.scenario.samples.as_ref().or(default.as_ref()) else { return Ok(Vec::new()) };
         let window = samples.window(self.scenario.now, self.view.leader, &|named| find(&self.view, named));
-        window.map_err(|what| Mistake { keys: &["samples"], what })
+        // Only the time can be wrong with the default samples.
+        let keys: &[&str] = if self.scenario.samples.is_some() { &["samples"] } else { &["now"] };
+        window.map_err(|wrong| Mistake { keys, what: wrong.what })
     }
 
     /// Returns the id of the member that joins, if it is listed when this role is asked. Adds it if it must be.

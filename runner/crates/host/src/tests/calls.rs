@@ -74,7 +74,10 @@ async fn an_endless_loop_ends_by_its_processor_time_and_others_go_on() {
     let (result, usage) = notify(&plugins).await.remove(0);
     neighbour.abort();
     let fault = result.unwrap_err();
-    assert_eq!((fault.kind, fault.message.as_str()), (FaultKind::Cpu, "used more than its 200ms of processor time"));
+    assert_eq!(
+        (fault.kind, fault.message.as_str()),
+        (FaultKind::Cpu, "used more than its 200ms of processor time; `limits.cpu` sets this limit")
+    );
     // This is the thread's processor time, which the guest spends at the same rate on any machine.
     assert!(usage.cpu >= Duration::from_millis(200) && usage.cpu < Duration::from_millis(400), "{usage:?}");
     // 200 ms are at least 40 ticks, however busy the machine is, and each of them lets the neighbour in.
@@ -131,11 +134,7 @@ async fn memory_is_limited_and_its_peak_told() {
     let (result, usage) = call(gives_up, &seen).await;
     let fault = result.unwrap_err();
     assert_eq!(fault.kind, FaultKind::Memory);
-    assert!(
-        fault.message.starts_with("asked for 10.1 MiB of memory, more than its limit of 10 MiB; then it ended:"),
-        "{}",
-        fault.message
-    );
+    assert_eq!(fault.message, "needed more than its 10 MiB of memory; `limits.memory` sets this limit");
     assert_eq!(usage.memory, 10 << 20);
 
     let goes_on = within(files.component("modest", &plain(&format!("{grow} (call $ok)"))), limits);

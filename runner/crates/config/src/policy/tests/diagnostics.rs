@@ -210,12 +210,12 @@ fn too_much() {
     }
     says!(bomb, @"policy.yaml:5:12: its aliases expand to more values than a policy may have");
     says!(spec(&format!("  plugins: {}{}\n", "[".repeat(100), "]".repeat(100))), @"policy.yaml:6:74: it is nested more than 64 levels deep");
-    says!(spec(&format!("  plugins: [{}]\n", "1,".repeat(60_000))), @"policy.yaml:6:99987: it has more values than a policy may have");
+    says!(spec(&format!("  plugins: [{}]\n", "1,".repeat(60_000))), @"policy.yaml:6:99987: it has more than 50000 values, the limit for a policy");
     says!(vec![b'#'; MAX_SIZE as usize + 1], @r"
     policy.yaml: is larger than 1 MiB, the limit for a policy
     hint: check that this is the right file
     ");
-    says!("--- {}\n".repeat(200), @"policy.yaml:101:1: it has more values than a policy may have");
+    says!("--- {}\n".repeat(200), @"policy.yaml:101:1: it has more than 100 documents, the limit for a policy");
 }
 
 #[test]
