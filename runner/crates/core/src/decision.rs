@@ -25,8 +25,8 @@ pub struct Ruling {
     pub reason: String,
     /// What a health check has found, each with the reason of the waiver that covers it.
     pub findings: Vec<(Finding, Option<String>)>,
-    /// The events about waivers that have expired.
-    expiries: Vec<EventKind>,
+    /// The events about waivers that have expired, or that cannot match.
+    waiver_events: Vec<EventKind>,
     effect: Effect,
     usage: Usage,
 }
@@ -89,7 +89,7 @@ impl Ruling {
             reason: self.reason.clone(),
             usage: self.usage,
         };
-        findings.chain(self.expiries.iter().cloned()).chain([verdict]).collect()
+        findings.chain(self.waiver_events.iter().cloned()).chain([verdict]).collect()
     }
 
     fn new<T>(answer: &Answer<T>, mode: Mode) -> Self {
@@ -99,7 +99,7 @@ impl Ruling {
             verdict: VerdictKind::Pass,
             reason: String::new(),
             findings: Vec::new(),
-            expiries: Vec::new(),
+            waiver_events: Vec::new(),
             effect: Effect::None,
             usage: answer.usage,
         }
@@ -118,8 +118,9 @@ impl Ruling {
         }
         for waiver in expired {
             let is_needed = errors.iter().any(|finding| waiver.covers(finding, list));
-            self.expiries.push(waiver.expiry(&self.plugin, is_needed));
+            self.waiver_events.push(waiver.expiry(&self.plugin, is_needed));
         }
+        self.waiver_events.extend(valid.iter().filter_map(|waiver| waiver.explain_miss(&self.plugin, &errors)));
 
         let Some(refusal) = find_refusal(Outcome::PluginRefused, &self.plugin, &errors) else { return self };
         let reason = if self.mode == Mode::Monitor { errors[0].message.clone() } else { refusal.message.clone() };

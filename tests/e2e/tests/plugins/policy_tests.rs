@@ -199,6 +199,21 @@ async fn a_profiles_plugins_are_asked_and_cannot_be_overridden() {
 }
 
 #[tokio::test]
+async fn a_waiver_for_a_member_says_that_the_finding_names_none() {
+    let scratch = Scratch::new();
+    scratch.write("a.yaml", "name: a\nnow: 2026-12-24T12:00:00Z\nexpect: {decision: allowed}\n");
+    let freeze = "source: 'builtin:maintenance-window', settings: {freezes: [{from: 2026-12-20, to: 2027-01-06}]}";
+    let said = "it is for the member cp-1, but the finding names no member";
+    for (waiver, code, is_said) in
+        [("change-freeze, member: cp-1", 3, true), ("another, member: cp-1", 3, false), ("change-freeze", 0, false)]
+    {
+        scratch.write("policy.yaml", format!("{HEADER}  - {{{freeze}, waivers: [{{code: {waiver}, reason: r}}]}}\n"));
+        let tested = run_in(&scratch, &["policy", "test", "policy.yaml", "a.yaml"]).await.expect_code(code);
+        assert_eq!(tested.stdout.contains(said), is_said, "{waiver}: {}", tested.stdout);
+    }
+}
+
+#[tokio::test]
 async fn a_test_that_proves_nothing_is_an_error() {
     let scratch = Scratch::new();
     scratch.write("policy.yaml", format!("{HEADER}  - source: builtin:steady-sync\n"));
@@ -206,7 +221,9 @@ async fn a_test_that_proves_nothing_is_an_error() {
     scratch.write("nothing.yaml", "name: a\nexpect: {}\n");
     scratch.write("verdict.yaml", "name: a\nexpect: {verdict: approve}\n");
     scratch.write("decision.yaml", "name: a\nexpect: {decision: refused}\n");
+    scratch.write("long.yaml", "name: a\nsamples: {lag: [0, 0, 0], every: 5000y}\nexpect: {verdict: approve}\n");
     for (line, said) in [
+        ("plugin test builtin:steady-sync long.yaml", "long.yaml:2:34: samples.every: the samples' times"),
         ("policy test policy.yaml", "there are no scenarios"),
         ("policy test policy.yaml nothing.yaml", "nothing.yaml:2:9: expect: a policy's scenario must expect a `decision`"),
         ("policy test policy.yaml verdict.yaml", "verdict.yaml:2:9: expect: a policy's scenario must expect a `decision`"),

@@ -58,6 +58,24 @@ impl Waiver {
             monitored: false,
         }
     }
+
+    /// Returns a warning if the waiver misses one of these errors only because that error names no member.
+    pub(crate) fn explain_miss(&self, plugin: &str, errors: &[Finding]) -> Option<EventKind> {
+        let member = self.member.as_ref()?;
+        errors.iter().any(|error| error.code == self.code && error.member.is_none()).then(|| EventKind::Finding {
+            source: "runner".to_owned(),
+            severity: Severity::Warning,
+            code: "waiver-unmatched".to_owned(),
+            message: format!(
+                "the waiver for {plugin}'s {} does not apply: it is for the member {member}, but the finding names no member",
+                self.code
+            ),
+            remedy: Some("remove `member` from the waiver to waive every finding with this code".to_owned()),
+            member: None,
+            waived: None,
+            monitored: false,
+        })
+    }
 }
 
 #[cfg(test)]

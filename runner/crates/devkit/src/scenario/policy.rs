@@ -11,6 +11,7 @@ use super::run::Heard;
 use super::situation::{Mistake, Situation};
 use runner_core::change::Triggers;
 use runner_core::decision::{Round, Ruling, conclude_checks, conclude_round};
+use runner_core::event::EventKind;
 use runner_core::pipeline::{Answer, FailurePolicy, Mode, Outcome, Severity};
 use runner_core::terms::VerdictKind;
 use runner_host::{Answered, CallContext, PluginConfig, Question, Role, StandalonePlugin};
@@ -176,11 +177,27 @@ fn compare(expect: &Expect, decision: Decision, rulings: &[Ruling]) -> Option<Di
     };
     let describe = |decision: Decision| format!("decision: {decision}");
     let unasked = rulings.is_empty().then(|| "no plugin is asked about this change".to_owned());
+    let waivers = rulings.iter().flat_map(Ruling::list_events).filter_map(describe_idle_waiver);
     Some(Difference {
         what: what.to_owned(),
         expected: expect.decision.map(describe).into_iter().chain(named).collect(),
-        got: [describe(decision)].into_iter().chain(unasked).chain(remarks.iter().map(Remark::describe)).collect(),
+        got: [describe(decision)]
+            .into_iter()
+            .chain(unasked)
+            .chain(remarks.iter().map(Remark::describe))
+            .chain(waivers)
+            .collect(),
     })
+}
+
+/// Returns what a run would say about a waiver that does not apply, if the event is about one.
+fn describe_idle_waiver(event: EventKind) -> Option<String> {
+    match event {
+        EventKind::Finding { source, code, message, .. } if source == "runner" && code.starts_with("waiver-") => {
+            Some(message)
+        }
+        _ => None,
+    }
 }
 
 fn list_remarks<'a>(ruling: &'a Ruling) -> Vec<Remark<'a>> {
