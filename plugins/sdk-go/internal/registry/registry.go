@@ -5,7 +5,9 @@ package registry
 
 import (
 	"fmt"
+	"runtime"
 	"runtime/debug"
+	"strings"
 
 	witruntime "runner.dev/plugin/internal/runtime"
 	"runner.dev/plugin/internal/types"
@@ -33,6 +35,7 @@ func Call[T any](f func() (T, error), drops ...func()) (result types.Result[T, s
 	defer func() {
 		if thrown := recover(); thrown != nil {
 			logging.Log(logging.LevelError, string(debug.Stack()))
+			logAuthorsFrame()
 			result = types.Err[T](fmt.Sprintf("panic: %v", thrown))
 		}
 		for _, drop := range drops {
@@ -44,4 +47,20 @@ func Call[T any](f func() (T, error), drops ...func()) (result types.Result[T, s
 		return types.Err[T](err.Error())
 	}
 	return types.Ok[T, string](value)
+}
+
+// logAuthorsFrame logs the innermost frame of the author's package. runner shows a failed plugin's last lines, and the
+// stack ends with the SDK's frames.
+func logAuthorsFrame() {
+	var callers [64]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if strings.HasPrefix(frame.Function, "main.") {
+			file := frame.File[strings.LastIndexByte(frame.File, '/')+1:]
+			logging.Log(logging.LevelError, fmt.Sprintf("the panic came from %s (%s:%d)", frame.Function, file, frame.Line))
+			return
+		}
+	}
 }

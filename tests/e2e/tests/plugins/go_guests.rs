@@ -193,6 +193,8 @@ async fn every_way_to_die_is_told() {
 
     let (panic, _) = fault("panic", limits()).await;
     assert_eq!((panic.kind, panic.message.as_str()), (FaultKind::Error, "panic: assignment to entry in nil map"));
+    let last = panic.log.last().unwrap();
+    assert!(last.starts_with("the panic came from main.") && last.ends_with("(main.go:196)"), "{:?}", panic.log);
 
     let cases = [("panic in a goroutine", "panic: far away"), ("deadlock", "all goroutines are asleep - deadlock!")];
     for (mode, word) in cases {
@@ -204,7 +206,10 @@ async fn every_way_to_die_is_told() {
     assert_eq!(fault("deep", limits()).await.0.kind, FaultKind::Trap);
 
     let (cpu, _) = fault("loop", Limits { cpu: Duration::from_secs(1), ..limits() }).await;
-    assert_eq!((cpu.kind, cpu.message.as_str()), (FaultKind::Cpu, "used more than its 1s of processor time"));
+    assert_eq!(
+        (cpu.kind, cpu.message.as_str()),
+        (FaultKind::Cpu, "used more than its 1s of processor time; `limits.cpu` sets this limit")
+    );
 
     let (memory, said) = fault("memory", Limits { memory: 64 << 20, ..limits() }).await;
     assert_eq!(memory.kind, FaultKind::Memory, "{memory:?}");
