@@ -61,6 +61,36 @@ declare module 'runner-plugin/http' {
   export function request(method: string, url: string | { href: string }, options?: Options): Response;
 }
 
+/** For unit tests, which `npm test` runs in Node.js. Each fake holds until the test file calls it again. */
+declare module 'runner-plugin/testing' {
+  import type { Cluster, Labels, Member, Newcomer, Samples } from 'runner-plugin';
+
+  /** The values that the methods are to return. */
+  export type Facts<T> = { [K in Exclude<keyof T, 'label'>]?: T[K] extends () => infer Value ? Value : never };
+  /** The names of headers are in lower case. */
+  export interface SentRequest { method: string; url: string; headers: Record<string, string>; body: string; timeoutMs: number | null }
+  export interface Reply {
+    /** Default: 200. */
+    status?: number;
+    headers?: Record<string, string>;
+    json?: unknown;
+    body?: string | Uint8Array;
+    /** Makes the request throw, for example with the kind `timeout`. */
+    refused?: { kind: string; message: string };
+  }
+  /** Answers every request with this function. Returns a list that gets the requests. */
+  export function fakeHttp(answer: (request: SentRequest) => Reply): SentRequest[];
+  export function fakeSecrets(granted: Record<string, string>): void;
+  /** Returns a list that gets the lines of `log`, such as `info: hello`. */
+  export function fakeLog(): string[];
+  /** By default, three healthy voters named `cp-1` to `cp-3`. */
+  export function fakeCluster(facts?: Omit<Facts<Cluster>, 'members'> & { members?: Facts<Member>[]; labels?: Labels }): Cluster;
+  export function fakeMember(facts?: Facts<Member>): Member;
+  export function fakeNewcomer(facts?: Facts<Newcomer> & { labels?: Labels }): Newcomer;
+  /** One sample for each lag, oldest first. They are 100 ms apart by default. */
+  export function fakeSamples(lags: number[], everyMs?: number): Samples;
+}
+
 declare module 'runner:plugin/secrets@0.1.2' {
   export interface Secret { reveal(): string }
   export function get(name: string): Secret;

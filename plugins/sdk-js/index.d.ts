@@ -1,53 +1,58 @@
 // The types of the SDK: what an author's function is given and what it returns. The contract itself is wit/plugin.wit.
 
+/** A fact is a method without arguments. uncalled.d.ts makes it an error to forget the call. */
+export interface Method<T> {
+  (): T;
+}
+
 /** One member of the etcd cluster. */
 export interface Member {
   /** etcd's member id in lower-case hex. */
-  id(): string;
-  name(): string;
+  id: Method<string>;
+  name: Method<string>;
   /** `voter` or `learner`; treat any other text as neither. */
-  role(): string;
-  started(): boolean;
-  leader(): boolean;
+  role: Method<string>;
+  started: Method<boolean>;
+  leader: Method<boolean>;
   /** Whether it answered its status request in this observation. */
-  reachable(): boolean;
-  peerUrls(): string[];
-  clientUrls(): string[];
-  version(): string | null;
+  reachable: Method<boolean>;
+  peerUrls: Method<string[]>;
+  clientUrls: Method<string[]>;
+  version: Method<string | null>;
   /** Bytes. */
-  dbSize(): number | null;
-  dbSizeInUse(): number | null;
-  raftIndex(): number | null;
-  raftAppliedIndex(): number | null;
-  raftTerm(): number | null;
-  roundTripUs(): number | null;
+  dbSize: Method<number | null>;
+  dbSizeInUse: Method<number | null>;
+  raftIndex: Method<number | null>;
+  raftAppliedIndex: Method<number | null>;
+  raftTerm: Method<number | null>;
+  roundTripUs: Method<number | null>;
   /** Errors that it reports about itself, and alarms raised for it. */
-  problems(): string[];
+  problems: Method<string[]>;
   /** A label of its Node. */
   label(key: string): string | null;
   /** All labels of its Node. */
-  labels(): Labels;
+  labels: Method<Labels>;
 }
 
 /** The cluster that is being joined. */
 export interface Cluster {
-  id(): string;
-  members(): Member[];
-  leader(): Member | null;
-  quorum(): number;
+  id: Method<string>;
+  members: Method<Member[]>;
+  leader: Method<Member | null>;
+  quorum: Method<number>;
   /** How many more voters may be lost before the cluster stops. */
-  faultTolerance(): number;
-  observedAtMs(): number;
+  faultTolerance: Method<number>;
+  observedAtMs: Method<number>;
   /** A label of the run, from `--label`. */
   label(key: string): string | null;
 }
 
 /** The member that wants to join, as it is planned. */
 export interface Newcomer {
-  name(): string;
-  peerUrls(): string[];
-  clientUrls(): string[];
-  version(): string | null;
+  name: Method<string>;
+  peerUrls: Method<string[]>;
+  clientUrls: Method<string[]>;
+  version: Method<string | null>;
   /** A label of the run, or else of its Node. */
   label(key: string): string | null;
 }
@@ -94,16 +99,16 @@ interface About {
 
 /** One sample of the candidate's progress. */
 export interface Sample {
-  atMs(): number;
-  leaderIndex(): number;
-  appliedIndex(): number;
+  atMs: Method<number>;
+  leaderIndex: Method<number>;
+  appliedIndex: Method<number>;
   /** Entries behind the leader. */
-  lag(): number;
+  lag: Method<number>;
   /** The leader's member id; null where there was none. */
-  leader(): string | null;
-  term(): number;
+  leader: Method<string | null>;
+  term: Method<number>;
   /** Whether the candidate answered its own status request. */
-  reachable(): boolean;
+  reachable: Method<boolean>;
 }
 
 /** The window of samples, oldest first. */

@@ -2,14 +2,17 @@
 
 This package makes verdicts and findings, and logs. It is plain Python and can be imported anywhere, so an author's functions
 can be tested without WebAssembly. What runs around them in a component is in `runner_plugin.guest`.
+
+The modules `http` and `secrets` are not imported here, because a plugin that imports one needs its capability.
 """
 
 from dataclasses import dataclass
 from typing import Any, Optional, Union
 
 from . import change
+from .failure import Failure
 
-__all__ = ["Approve", "Event", "Finding", "Reject", "Wait", "approve", "change", "finding", "log", "reject", "wait"]
+__all__ = ["Approve", "Event", "Failure", "Finding", "Reject", "Wait", "approve", "change", "finding", "log", "reject", "wait"]
 
 
 @dataclass(frozen=True)

@@ -80,6 +80,8 @@ def text(error):
         value = error.value
         kind, message = getattr(value, "kind", None), getattr(value, "message", None)
         return f"{kind}: {message}" if kind is not None and message is not None else str(value)
+    if isinstance(error, runner_plugin.Failure):
+        return str(error)
     places = _places(error)
     return f"{error!r} ({places[-1]})" if places else repr(error)
 
@@ -88,7 +90,9 @@ def _places(error):
     """Where it was raised, outermost first. The module `traceback` would open the source files, and there are none."""
     places, step = [], error.__traceback__
     while step is not None:
-        places.append(f"{step.tb_frame.f_code.co_filename.rsplit('/', 1)[-1]}, line {step.tb_lineno}")
+        # The author's call of `http` says more than a line inside it.
+        if step.tb_frame.f_globals.get("__name__") != "runner_plugin.http":
+            places.append(f"{step.tb_frame.f_code.co_filename.rsplit('/', 1)[-1]}, line {step.tb_lineno}")
         step = step.tb_next
     return places
 

@@ -2,6 +2,7 @@
 //! without a network.
 
 use std::env;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -12,6 +13,8 @@ use tempfile::TempDir;
 pub(crate) mod call_facts;
 mod javascript;
 mod manual;
+mod python;
+mod typescript;
 
 /// A folder for one test's projects.
 struct Place(TempDir);
@@ -27,11 +30,14 @@ impl Place {
 
     /// Runs `runner plugin …` in the folder, with the tools of the set-up before those of the system.
     fn runner(&self, arguments: &[&str]) -> Output {
-        let tools = target_dir().join("tools");
-        let ours = [tools.join("javascript/node_modules/.bin"), tools.join("python/bin")];
-        let system = env::var_os("PATH").unwrap_or_default();
-        let path = env::join_paths(ours.into_iter().chain(env::split_paths(&system))).unwrap();
-        self.command(arguments).env("PATH", path).output().unwrap()
+        self.command(arguments).env("PATH", join_tool_paths()).output().unwrap()
+    }
+
+    /// Runs a project's unit tests.
+    fn npm_test(&self, name: &str) -> Output {
+        let mut npm = Command::new("npm");
+        npm.args(["test", "--no-update-notifier", "--", "--test-reporter=tap"]).current_dir(self.path(name));
+        npm.env("PATH", join_tool_paths()).output().unwrap()
     }
 
     /// Runs `runner plugin …` as on a machine without any tool.
@@ -69,6 +75,13 @@ impl Place {
     fn build(&self, name: &str) -> Output {
         self.runner(&["build", name, "--offline"])
     }
+}
+
+fn join_tool_paths() -> OsString {
+    let tools = target_dir().join("tools");
+    let ours = [tools.join("javascript/node_modules/.bin"), tools.join("python/bin")];
+    let system = env::var_os("PATH").unwrap_or_default();
+    env::join_paths(ours.into_iter().chain(env::split_paths(&system))).unwrap()
 }
 
 fn said(output: &Output) -> String {

@@ -1,4 +1,4 @@
-//! The tools for JavaScript: `componentize-qjs` and `esbuild`, pinned by a lock file, in `target/tools/javascript`.
+//! The tools for JavaScript: `componentize-qjs`, `esbuild` and `tsc`, pinned by a lock file, in `target/tools/javascript`.
 
 use std::{fs, path::PathBuf, process::Command, time::Duration};
 
@@ -12,7 +12,7 @@ const MANIFESTS: [&str; 2] = ["package.json", "package-lock.json"];
 /// Installs the packages, unless those of the lock file are there.
 pub(crate) fn install(context: &Context) -> Item {
     let state = match ensure(context) {
-        Ok(()) => State::Here("componentize-qjs and esbuild for JavaScript and TypeScript guests".to_owned()),
+        Ok(()) => State::Here("componentize-qjs, esbuild and tsc for JavaScript and TypeScript guests".to_owned()),
         Err(error) => State::lacks(&error, "apt-get install nodejs npm   # Node 18 or newer".to_owned()),
     };
     Item::new("Node tools", Need::Tests, state)
@@ -39,13 +39,13 @@ fn ensure(context: &Context) -> Result<()> {
     if MANIFESTS.into_iter().all(same) && usable() {
         return Ok(());
     }
-    say::timed("Node tools: npm install (componentize-qjs, esbuild)", || {
+    say::timed("Node tools: npm install (componentize-qjs, esbuild, typescript)", || {
         let scratch = Scratch::new(&context.tools, "javascript")?;
         for name in MANIFESTS {
             fs::copy(manifests.join(name), scratch.path().join(name))?;
         }
         let mut npm = Command::new("npm");
-        // Both packages contain their binaries: they need no install scripts, so none is run.
+        // The packages contain their binaries: they need no install scripts, so none is run.
         npm.args(["install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"])
             // Whatever this user's `.npmrc` says.
             .args(["--include=optional", "--bin-links", "--location=project", "--no-global", "--no-dry-run"])

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::{Place, done};
+use super::{Place, done, said};
 
 /// Builds `tests/guests/js/sdk`. Its web APIs must give the answers that Node.js gives.
 #[test]
@@ -20,4 +20,18 @@ fn the_sdk_behaves_as_javascript_users_expect() {
     fs::write(place.path("sdk/src/expected.json"), done(&node.unwrap())).unwrap();
 
     assert!(done(&place.runner(&["test", "sdk"])).contains(" 0 failed"));
+}
+
+/// Runs `tests/guests/js/sdk/fakes.js`, which tries the fakes on the sources of a new project.
+#[test]
+fn the_fakes_serve_the_unit_tests_of_every_role() {
+    let place = Place::new();
+    place.new_project("many", "js", &["promotion", "health-check", "notifier"]);
+    let without_tests = place.npm_test("many");
+    assert!(!without_tests.status.success() && said(&without_tests).contains("there is no test/*.test.js"));
+
+    let test = Path::new(env!("CARGO_MANIFEST_DIR")).join("../guests/js/sdk/fakes.js");
+    fs::create_dir(place.path("many/test")).unwrap();
+    fs::copy(test, place.path("many/test/fakes.test.js")).unwrap();
+    assert!(done(&place.npm_test("many")).contains("# pass 4"));
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use runner_harness::{compiled_cache, runner_bin};
 
-use super::{Place, done};
+use super::{Place, done, edit, said};
 
 /// Returns the fenced blocks of this language in one section of a page in `docs/`.
 fn read_blocks(page: &str, heading: &str, language: &str) -> Vec<String> {
@@ -53,4 +53,32 @@ fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
 
     assert!(done(&place.runner(&["test", "calendar"])).contains("1 passed, 0 failed"));
     check_policy(&place, &policy);
+}
+
+#[test]
+fn the_unit_test_in_typescript_passes_and_finds_a_mistake() {
+    let place = Place::new();
+    place.new_project("calendar", "ts", &["health-check"]);
+    let source = place.path("calendar/src/health-check.ts");
+    fs::write(&source, read_blocks("plugins/capabilities.md", "Call HTTP from TypeScript", "ts").remove(0)).unwrap();
+    fs::create_dir(place.path("calendar/test")).unwrap();
+    let test = read_blocks("plugins/testing.md", "Unit tests in JavaScript", "ts").remove(0);
+    fs::write(place.path("calendar/test/health-check.test.ts"), test).unwrap();
+    assert!(done(&place.npm_test("calendar")).contains("# pass 2"));
+
+    edit(&source, "return allowed ?", "return !allowed ?");
+    let failed = place.npm_test("calendar");
+    assert!(!failed.status.success() && said(&failed).contains("# fail 1"), "{}", said(&failed));
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn the_http_call_in_python_passes_its_scenarios() {
+    let read = |language| read_blocks("plugins/capabilities.md", "Call HTTP from Python", language).remove(0);
+    let place = Place::new();
+    done(&place.runner(&read("sh").split_whitespace().skip(2).collect::<Vec<_>>()));
+    fs::write(place.path("calendar/src/health_check.py"), read("python")).unwrap();
+    fs::write(place.path("calendar/scenarios/health-check.yaml"), read("yaml")).unwrap();
+
+    assert!(done(&place.runner(&["test", "calendar"])).contains("2 passed, 0 failed"));
 }

@@ -11,12 +11,24 @@ use runner_core::Problem;
 use runner_host::Role;
 
 mod imports;
+mod types;
 
-/// The tools, with the releases that runner is tested with. Each package has the same name as its command.
-const PACKAGES: [(&str, &str); 2] = [("componentize-qjs", "0.4.5"), ("esbuild", "0.28.2")];
+/// The tools that every build needs.
+const PACKAGES: [Package; 2] = [
+    Package { name: "componentize-qjs", command: "componentize-qjs", version: "0.4.5" },
+    Package { name: "esbuild", command: "esbuild", version: "0.28.2" },
+];
 
 /// The interfaces of the contract that every plugin may import.
 const ALWAYS: [&str; 5] = ["facts", "change", "logging", "clock", "settings"];
+
+/// A tool from npm, with the release that runner is tested with.
+#[derive(Clone, Copy)]
+struct Package {
+    name: &'static str,
+    command: &'static str,
+    version: &'static str,
+}
 
 /// Builds the project into `job.output`.
 pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
@@ -24,7 +36,9 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     for role in &project.roles {
         super::source_of(project, &source(project.language, *role))?;
     }
-    let tools = find_or_install(job)?;
+    let must_check_types = types::is_required(project);
+    let packages: Vec<Package> = PACKAGES.into_iter().chain(must_check_types.then_some(types::PACKAGE)).collect();
+    let tools = find_or_install(job, &packages)?;
     let work = project.work();
     contract::write(project, &work.join("wit"))?;
     files::renew(&work.join("sdk"), files::SDK_JS)?;
@@ -42,6 +56,11 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     tools::run(&mut esbuild)?;
     let script = std::fs::read_to_string(&bundle).map_err(|e| files::problem("read", &bundle, &e))?;
     declared(project, &script)?;
+    if must_check_types {
+        types::check(project, &tools[2])?;
+    } else if project.language == Language::Ts {
+        types::warn(job);
+    }
     files::write(&bundle, &append_source_map(&script, &work.join("bundle.mjs.map"))?)?;
 
     let mut componentize = tool(&tools[0]);
@@ -109,17 +128,18 @@ fn declared(project: &Project, script: &str) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Finds both tools in the project's `node_modules`, in one above it, or on the `PATH`. Otherwise installs them into
+/// Finds the tools in the project's `node_modules`, in one above it, or on the `PATH`. Otherwise installs them into
 /// the project.
-fn find_or_install(job: &Job<'_>) -> Result<Vec<PathBuf>, Problem> {
+fn find_or_install(job: &Job<'_>, packages: &[Package]) -> Result<Vec<PathBuf>, Problem> {
     let dir = absolute(&job.project.dir);
-    if let Some(found) = find(&dir) {
+    let find_all = || packages.iter().map(|package| find(&dir, package)).collect::<Option<Vec<_>>>();
+    if let Some(found) = find_all() {
         return Ok(found);
     }
-    let wanted: Vec<String> = PACKAGES.iter().map(|(name, version)| format!("{name}@{version}")).collect();
+    let wanted: Vec<String> = packages.iter().map(|Package { name, version, .. }| format!("{name}@{version}")).collect();
     let by_hand = format!("npm install --save-dev {}   # in {}", wanted.join(" "), dir.display());
     if job.offline {
-        check_installed(&dir)?;
+        check_installed(&dir, packages)?;
         return Err(Problem::new(format!(
             "{} are not installed, and --offline forbids downloading them",
             wanted.join(" and ")
@@ -128,12 +148,12 @@ fn find_or_install(job: &Job<'_>) -> Result<Vec<PathBuf>, Problem> {
     }
     let npm = tools::need(
         "npm",
-        "it is needed to install componentize-qjs and esbuild",
+        &format!("it is needed to install {}", wanted.join(" and ")),
         &["install Node.js 18 or newer, which brings it: https://nodejs.org, or `apt-get install nodejs npm`", &by_hand],
     )?;
     (job.say)(&format!("installing {} with npm into {} ...", wanted.join(" and "), dir.join("node_modules").display()));
     let mut install = Command::new(npm);
-    // Both packages contain their binaries, so no install script is needed and none is run.
+    // The packages contain their binaries, so no install script is needed and none is run.
     install.args(["install", "--save-dev", "--save-exact", "--ignore-scripts", "--no-audit", "--no-fund"]);
     // People's own settings (`.npmrc`, `NODE_ENV=production`) may leave out what is needed here, or install it elsewhere. Their
     // registries and credentials still count.
@@ -146,14 +166,14 @@ fn find_or_install(job: &Job<'_>) -> Result<Vec<PathBuf>, Problem> {
         "--no-dry-run",
     ]);
     tools::run(install.args(&wanted).current_dir(&dir))?;
-    check_installed(&dir)?;
-    find(&dir).ok_or_else(|| Problem::new("npm installed the tools, but they are not in node_modules/.bin").hint(by_hand))
+    check_installed(&dir, packages)?;
+    find_all().ok_or_else(|| Problem::new("npm installed the tools, but they are not in node_modules/.bin").hint(by_hand))
 }
 
 /// Fails if the project has a tool that does not run. npm does not always repair that.
-fn check_installed(dir: &Path) -> Result<(), Problem> {
+fn check_installed(dir: &Path, packages: &[Package]) -> Result<(), Problem> {
     let modules = dir.join("node_modules");
-    let installed = PACKAGES.iter().map(|(name, _)| modules.join(".bin").join(name));
+    let installed = packages.iter().map(|package| modules.join(".bin").join(package.command));
     installed.filter(|file| file.exists()).try_for_each(|file| try_tool(&file)).map_err(|problem| {
         if tools::on_path("node").is_none() {
             problem.hint("install Node.js 18 or newer")
@@ -168,25 +188,20 @@ fn try_tool(path: &Path) -> Result<(), Problem> {
     tools::run(tool(path).arg("--help")).map(drop)
 }
 
-fn find(dir: &Path) -> Option<Vec<PathBuf>> {
-    PACKAGES
-        .iter()
-        .map(|(name, version)| {
-            let above = dir.ancestors().map(|folder| folder.join("node_modules/.bin").join(name));
-            let mut there = above.filter(|file| tools::is_executable(file)).chain(tools::on_path(name));
-            there.find(|file| is_release(file, version) && try_tool(file).is_ok())
-        })
-        .collect()
+fn find(dir: &Path, Package { command, version, .. }: &Package) -> Option<PathBuf> {
+    let above = dir.ancestors().map(|folder| folder.join("node_modules/.bin").join(command));
+    let mut there = above.filter(|file| tools::is_executable(file)).chain(tools::on_path(command));
+    there.find(|file| is_release(file, version) && try_tool(file).is_ok())
 }
 
 /// Whether a command has this release, according to the manifest of its package. Any release of esbuild will do,
-/// because its output is plain JavaScript.
+/// because its output is plain JavaScript. So will any TypeScript from 5 on, which authors choose for their editors.
 fn is_release(command: &Path, version: &str) -> bool {
     let Ok(real) = command.canonicalize() else { return false };
     let manifests = real.ancestors().skip(1).take(3).map(|folder| folder.join("package.json"));
     let texts = manifests.filter_map(|file| std::fs::read_to_string(file).ok());
     let packages: Vec<serde_json::Value> = texts.filter_map(|text| serde_json::from_str(&text).ok()).collect();
-    packages.iter().any(|package| package["name"] == "esbuild" || package["version"] == version)
+    packages.iter().any(|package| package["name"] == "esbuild" || types::is_usable(package) || package["version"] == version)
 }
 
 fn absolute(path: &Path) -> PathBuf {

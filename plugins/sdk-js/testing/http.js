@@ -1,0 +1,41 @@
+// Takes the place of the interface `http` in unit tests. Nothing is sent.
+import { createFailure } from './failure.js';
+
+/** @typedef {import('runner-plugin/testing').SentRequest} SentRequest */
+/** @typedef {(request: SentRequest) => import('runner-plugin/testing').Reply} Server */
+
+/** @type {Server} */
+let server = () => ({ refused: { kind: 'denied', message: 'the test has not called fakeHttp' } });
+
+/** @type {SentRequest[]} */
+let requests = [];
+
+/** @param {Server} answer */
+export function fakeHttp(answer) {
+  server = answer;
+  requests = [];
+  return requests;
+}
+
+/**
+ * @param {import('runner:plugin/http@0.1.2').Request} request
+ * @returns {import('runner:plugin/http@0.1.2').Response}
+ */
+export function send(request) {
+  const sent = {
+    method: request.method,
+    url: request.url,
+    headers: Object.fromEntries(request.headers.map(({ name, value }) => [name.toLowerCase(), value])),
+    body: new TextDecoder().decode(request.body),
+    timeoutMs: request.timeoutMs,
+  };
+  requests.push(sent);
+  const { status = 200, headers = {}, json, body = '', refused } = server(sent);
+  if (refused) throw createFailure(refused.kind, refused.message);
+  const content = json === undefined ? body : JSON.stringify(json);
+  return {
+    status,
+    headers: Object.entries(headers).map(([name, value]) => ({ name: name.toLowerCase(), value })),
+    body: typeof content === 'string' ? new TextEncoder().encode(content) : content,
+  };
+}

@@ -1,0 +1,44 @@
+// Unit tests for a new project with every role. The test that runs them copies this file into its folder `test`.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nowMs } from 'runner:plugin/clock@0.1.2';
+import * as secrets from 'runner:plugin/secrets@0.1.1';
+import { text } from 'runner-plugin';
+import * as http from 'runner-plugin/http';
+import { fakeCluster, fakeHttp, fakeLog, fakeMember, fakeSamples, fakeSecrets } from 'runner-plugin/testing';
+import { healthCheck } from '../src/health-check.js';
+import { notifier } from '../src/notifier.js';
+import { promotion } from '../src/promotion.js';
+
+test('a cluster follows from its members', () => {
+  const settings = { minFaultTolerance: 1 };
+  assert.deepEqual(healthCheck({ cluster: fakeCluster(), settings }), []);
+  const cluster = fakeCluster({ members: [{ reachable: false }, { labels: { zone: 'b' } }, {}, { role: 'learner' }] });
+  assert.deepEqual(healthCheck({ cluster, settings }).map(({ code }) => code), ['voter-silent', 'fault-tolerance']);
+  assert.deepEqual([cluster.quorum(), cluster.leader().label('zone'), cluster.members()[0].version()], [2, 'b', null]);
+  assert.throws(() => fakeMember({ reachble: false }), /unknown fact `reachble`/);
+});
+
+test('samples follow from their lags', () => {
+  const judge = (lags) => promotion({ window: fakeSamples(lags), settings: { maxLag: 100, samples: 2 } }).tag;
+  assert.deepEqual([judge([900, 0, 0]), judge([0, 0, 900]), judge([])], ['approve', 'wait', 'wait']);
+});
+
+test('the log is kept, and the clock is that of the test', () => {
+  const lines = fakeLog();
+  notifier({ events: [{ kind: 'run-started', atMs: 0, details: {} }], settings: { prefix: 'p' } });
+  assert.match(lines.join(), /^info: p: run-started/);
+  assert.ok(Math.abs(nowMs() - Date.now()) < 60_000);
+});
+
+test('requests and secrets are answered only by the test', () => {
+  assert.throws(() => http.get('https://a.example'), (error) => text(error).startsWith('denied: '));
+  assert.throws(() => secrets.get('token'), (error) => error.payload.kind === 'denied');
+
+  fakeSecrets({ token: 'T0k3n' });
+  const requests = fakeHttp(() => ({ status: 503, headers: { 'Retry-After': '2' }, body: 'busy' }));
+  const answer = http.post('https://a.example', { json: [1], headers: { Authorization: secrets.get('token').reveal() } });
+  assert.deepEqual([answer.ok, answer.headers['retry-after'], answer.text()], [false, '2', 'busy']);
+  const headers = { authorization: 'T0k3n', 'content-type': 'application/json' };
+  assert.deepEqual(requests, [{ method: 'POST', url: 'https://a.example', headers, body: '[1]', timeoutMs: null }]);
+});
