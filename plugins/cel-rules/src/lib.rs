@@ -12,6 +12,7 @@ use scope::{Scope, Unjudged};
 
 mod check;
 mod definition;
+mod functions;
 mod language;
 mod request;
 mod scope;
@@ -154,7 +155,10 @@ impl Rule<'_> {
         match scope.evaluate(self.expression)? {
             Value::Bool(true) => return Ok(None),
             Value::Bool(false) => {}
-            other => return Err(Unjudged::Failed(format!("{}: gives {other:?}", self.expression))),
+            other => {
+                let given = language::describe_value(&other);
+                return Err(Unjudged::Failed(format!("{}: gives {given}, not true or false", self.expression)));
+            }
         }
         // A rule is broken even if its message cannot be made.
         let message = self.message_expression.map(|expression| scope.evaluate(expression));

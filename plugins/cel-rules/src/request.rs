@@ -9,7 +9,7 @@ use runner_plugin::{http, secrets};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::language::convert_json;
+use crate::language::{convert_json, describe_value};
 use crate::scope::{Scope, Unjudged};
 
 /// Everything but the unreserved characters of RFC 3986.
@@ -17,6 +17,9 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 
 /// The time for all requests together, by default. A call may take 10 s, and one that takes longer undoes the join.
 const TOTAL_TIMEOUT_MS: u32 = 8_000;
+
+/// JSON takes about twenty times its size in memory, so a larger answer comes close to the default of `limits.memory`.
+const LARGE_ANSWER_BYTES: usize = 4 << 20;
 
 /// A request, as the settings describe it.
 #[derive(Debug, Deserialize)]
@@ -33,6 +36,8 @@ pub struct Request {
     #[serde(default)]
     headers: BTreeMap<String, String>,
     bearer_secret: Option<String>,
+    #[serde(default)]
+    secret_headers: BTreeMap<String, String>,
     timeout_ms: Option<u32>,
 }
 
@@ -45,11 +50,17 @@ impl Request {
             (self.url.contains(['{', '}']), "url", "is a fixed text: put expressions into `path` or `query`"),
             (!self.method.as_deref().is_none_or(is_method), "method", "write a method in capitals, such as GET or POST"),
             (
-                self.bearer_secret.is_some() && self.has_header("authorization"),
+                self.bearer_secret.is_some() && self.count_headers("authorization") > 0,
                 "bearerSecret",
-                "sets the header Authorization, which `headers` has, too",
+                "sets the header Authorization, which `headers` or `secretHeaders` has, too",
             ),
             (self.bearer_secret.as_deref().is_some_and(is_denied), "bearerSecret", "no secret of this name is granted"),
+            (
+                self.secret_headers.values().any(|name| is_denied(name)),
+                "secretHeaders",
+                "names a secret that is not granted",
+            ),
+            (self.secret_headers.keys().any(|name| self.count_headers(name) > 1), "secretHeaders", "sets a header twice"),
             (self.timeout_ms == Some(0), "timeoutMs", "must be at least 1"),
         ];
         let found = mistakes.into_iter().filter(|(is_wrong, ..)| *is_wrong);
@@ -66,16 +77,23 @@ impl Request {
             let value = scope.evaluate(expression)?;
             let body = value.json().map_err(|error| Unjudged::Failed(format!("{expression}: {error}")))?;
             request = request.body(body.to_string());
-            if !self.has_header("content-type") {
+            if self.count_headers("content-type") == 0 {
                 request = request.header("content-type", "application/json");
             }
         }
         if let Some(name) = &self.bearer_secret {
             request = request.header("authorization", format!("Bearer {}", secrets::get(name)?.reveal()));
         }
+        for (header, name) in &self.secret_headers {
+            request = request.header(header, secrets::get(name)?.reveal());
+        }
         let response = request.send()?;
         if response.status == 429 || response.status >= 500 {
             return Err(Unjudged::Unanswered(format!("the server answered {}", response.status)));
+        }
+        if response.body.len() > LARGE_ANSWER_BYTES {
+            let size = response.body.len() >> 20;
+            log::warn(format!("the answer to `{}` has {size} MiB, and may be too large for `limits.memory`", self.name));
         }
         let mut fields = json!({ "status": response.status, "text": response.text() });
         if let Ok(json) = response.json() {
@@ -106,8 +124,8 @@ impl Request {
         Ok(if pairs.is_empty() { url } else { format!("{url}?{}", pairs.join("&")) })
     }
 
-    fn has_header(&self, name: &str) -> bool {
-        self.headers.keys().any(|key| key.eq_ignore_ascii_case(name))
+    fn count_headers(&self, name: &str) -> usize {
+        self.headers.keys().chain(self.secret_headers.keys()).filter(|key| key.eq_ignore_ascii_case(name)).count()
     }
 }
 
@@ -129,6 +147,6 @@ fn evaluate_text(scope: &Scope<'_>, expression: &str) -> Result<String, Unjudged
         Value::UInt(number) => Ok(number.to_string()),
         Value::Float(number) => Ok(number.to_string()),
         Value::Bool(value) => Ok(value.to_string()),
-        other => Err(Unjudged::Failed(format!("{expression}: gives a value of type {}, not a text", other.type_of()))),
+        other => Err(Unjudged::Failed(format!("{expression}: gives {}, not a text", describe_value(&other)))),
     }
 }

@@ -72,9 +72,10 @@ impl<'a> Scope<'a> {
     /// Evaluates an expression. It has no value if a definition that it comes to has none, so neither `has()` nor `||`
     /// can turn a failed request into an approval.
     pub(crate) fn evaluate(&self, expression: &str) -> Result<Value, Unjudged> {
-        let program = language::parse(expression).map_err(|error| Unjudged::Failed(format!("{expression}: {error}")))?;
+        let parsed = language::parse(expression).map_err(|error| Unjudged::Failed(format!("{expression}: {error}")))?;
+        let tree = language::prepare(parsed.tree);
         loop {
-            let result = program.execute(&self.context);
+            let result = self.context.resolve(&tree);
             let wanted = self.wanted.lock().unwrap_or_else(PoisonError::into_inner).take();
             let Some(definition) = wanted else { return result.map_err(|error| explain(expression, &error)) };
             let (name, outcome) = &self.maps[definition.group as usize].entries[definition.index];
@@ -173,7 +174,7 @@ fn explain(expression: &str, error: &ExecutionError) -> Unjudged {
     let key = match error {
         ExecutionError::NoSuchKey(key) => key.as_str(),
         ExecutionError::UndeclaredReference(name) if matches!(name.as_str(), "newcomer" | "change") => name.as_str(),
-        _ => return Unjudged::Failed(format!("{expression}: {error}")),
+        _ => return Unjudged::Failed(format!("{expression}: {}", language::describe_error(error))),
     };
     // CEL's error has only the key, so the expression's text must tell what it is a key of.
     let spellings = [format!(".{key}"), format!("['{key}']"), format!("[\"{key}\"]")];

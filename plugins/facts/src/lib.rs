@@ -11,6 +11,13 @@ mod example;
 /// stay quick with that.
 const MAX_SAMPLES: u32 = 200;
 
+/// The fields that have one of a few values.
+pub const CHOICES: [(&str, &[&str]); 3] = [
+    ("operation", &["join", "replace", "promote", "remove"]),
+    ("initiator", &["operator", "watcher"]),
+    ("role", &["voter", "learner", "other"]),
+];
+
 /// Everything that a rule can name.
 #[derive(Debug, Serialize)]
 pub struct Facts {

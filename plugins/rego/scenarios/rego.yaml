@@ -166,3 +166,68 @@ settings:
   data: { main: { deny: [] } }
   modules: ["package main\ndeny contains 1"]
 expect: { problems: [{ path: data.main.deny, message: "is also a rule of modules[0]" }] }
+---
+name: a rule with a suffix is asked although its name is also a key, a local variable, or read by a test
+settings:
+  data: { reject_old: true }
+  modules:
+  - |
+    package main
+    reject_old if data.reject_old
+    wait if { reject_old := false; reject_old }
+    test_old if reject_old
+samples: { lag: [0] }
+expect: { verdict: reject }
+---
+name: a rule with a suffix that a library reads through an import is a helper
+settings:
+  modules:
+  - "package main\nwait_samples := 1\nwait if data.lib.is_short"
+  - "package lib\nimport data.main.wait_samples as least\nis_short if count(input.window) < least"
+samples: { lag: [0] }
+expect: { verdict: approve }
+---
+name: a rule with a suffix in a library is not left out in silence
+settings:
+  modules: ["package main\nwait if false", "package lib\nreject_old if true"]
+expect: { problems: [{ path: "modules[1]", message: "*nothing asks or reads the rule `reject_old`; only `main` is asked" }] }
+---
+name: the documented differences from OPA
+settings:
+  modules:
+  - |
+    package main
+    is_prod(env) if env == "prod"
+    warn contains "a negation is true if a value in it is absent" if {
+      not input.change.labels.env in {"prod"}
+      not is_prod(input.change.labels.env)
+    }
+    warn contains "fractions are binary" if 0.1 + 0.2 != 0.3
+    warn contains "patterns match beyond ASCII" if regex.match(`^\w\d$`, "ü٣")
+expect:
+  findings:
+  - { severity: warning, message: a negation is true if a value in it is absent }
+  - { severity: warning, message: fractions are binary }
+  - { severity: warning, message: patterns match beyond ASCII }
+---
+name: a class of a pattern cannot begin a range
+role: health-check
+settings:
+  modules: ["package main\ndeny if regex.match(`[\\w-.]`, input.cluster.id)"]
+expect: { error: "*regex*" }
+---
+name: a rule with a suffix that another rule reads is not left out in silence
+settings:
+  modules: ["package main\nreject_env contains 1 if input.now > 0\nwait if count(reject_env) == 0"]
+expect: { problems: [{ path: "modules[0]", message: "*`reject_env` is not asked, because another rule reads it*" }] }
+---
+name: a constant with a suffix is no verdict
+settings:
+  modules: ["package main\nwait_seconds := 30\nwait if false"]
+expect: { problems: [{ path: "modules[0]", message: "*nothing asks or reads the rule `wait_seconds`*" }] }
+---
+name: a fixture of a test is read
+settings:
+  modules: ["package main\nfixture := {\"now\": 1}\nwait if input.now == 1\ntest_wait if wait with input as fixture"]
+samples: { lag: [0] }
+expect: { verdict: approve }

@@ -3,20 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use regorus::unstable::{BoolOp, Expr, Literal, Module, Query, Ref, Rule, Span};
-use rule_facts::Facts;
+use regorus::unstable::{AssignOp, BoolOp, Expr, Literal, Module, Query, Ref, Rule, Span};
+use rule_facts::{CHOICES, Facts};
 use serde_json::{Map, Value};
 
+use crate::Rego;
 use crate::functions::count_arguments;
-use crate::policy::RuleKind;
-use crate::syntax::{list_parts, list_rule_parts, read_head, read_path};
-
-/// The fields that have one of a few values.
-const CHOICES: [(&str, &[&str]); 3] = [
-    ("operation", &["join", "replace", "promote", "remove"]),
-    ("initiator", &["operator", "watcher"]),
-    ("role", &["voter", "learner", "other"]),
-];
+use crate::policy::{RuleKind, has_promotion_prefix};
+use crate::syntax::{is_constant, list_parts, list_rule_parts, read_head, read_path};
 
 /// A part of the made-up facts or of the data, with the way in which a rule writes it.
 #[derive(Clone)]
@@ -38,19 +32,20 @@ struct Search<'a> {
 }
 
 /// Returns the mistakes, each with its place. `package` is the one that is asked.
-pub(crate) fn find_all(modules: &[Ref<Module>], package: &str, data: &Map<String, Value>) -> Vec<anyhow::Error> {
-    let data = add_rules(modules, data);
+pub(crate) fn find_all(modules: &[Ref<Module>], package: &str, settings: &Rego) -> Vec<anyhow::Error> {
+    let data = add_rules(modules, &settings.data);
     let inputs = [Facts::example_for_check(), Facts::example_for_promotion(), Facts::example()].map(|facts| {
         let mut input = serde_json::to_value(facts).unwrap_or_default();
         input["time"] = "".into();
         input
     });
     let defined = modules.iter().flat_map(|module| &module.policy).filter_map(|rule| read_head(rule).0.pop()).collect();
-    let used = list_used_names(modules);
+    let [read, read_with_tests] = [false, true].map(|counts_tests| list_read_rules(modules, counts_tests));
 
     let mut found = Vec::new();
     for module in modules {
-        let is_asked = read_path(&module.package.refr).join(".") == package;
+        let own_package = read_path(&module.package.refr).join(".");
+        let is_asked = own_package == package;
         let search = |input| {
             let root = |example, path: &'static str| {
                 (path, Some(Place { example, path: path.to_owned(), is_data: path == "data" }))
@@ -66,10 +61,25 @@ pub(crate) fn find_all(modules: &[Ref<Module>], package: &str, data: &Map<String
             let (path, is_function) = read_head(rule);
             let Some(name) = path.first().filter(|name| !name.starts_with("test_")) else { continue };
             let kind = RuleKind::of(name).filter(|_| is_asked && !is_function);
-            if is_asked && kind.is_none() && !is_function && !used.contains(name) {
-                let text = format!("nothing asks or reads the rule `{name}`; runner asks {}", RuleKind::describe_all());
-                found.push(rule.span().error(&text));
-            }
+            // A fixture of a test is a constant, and so is a setting such as `wait_seconds`.
+            let is_constant =
+                module.policy.iter().filter(|it| read_head(it).0.first() == Some(name)).all(|it| is_constant(it));
+            let readers = if is_constant { &read_with_tests } else { &read };
+            let is_read = readers.contains(&format!("{own_package}.{name}"));
+            let text = match (is_asked, has_promotion_prefix(name)) {
+                _ if is_function => None,
+                (true, true) if is_read && !is_constant => Some(format!(
+                    "`{name}` is not asked, because another rule reads it; rename it, and let `wait` or `reject` read it if it is to count"
+                )),
+                (true, has_prefix) if !is_read && (kind.is_none() || (has_prefix && is_constant)) => {
+                    Some(format!("nothing asks or reads the rule `{name}`; runner asks {}", RuleKind::describe_all()))
+                }
+                (false, true) if !is_read && !is_constant && settings.package.is_none() => {
+                    Some(format!("nothing asks or reads the rule `{name}`; only `{package}` is asked"))
+                }
+                _ => None,
+            };
+            found.extend(text.map(|text| rule.span().error(&text)));
             let mut search = search(&inputs[kind.map_or(2, |kind| usize::from(kind.is_for_promotion()))]);
             search.found.clear();
             search.visit_rule(rule);
@@ -101,20 +111,42 @@ fn add_rules(modules: &[Ref<Module>], data: &Map<String, Value>) -> Value {
     data
 }
 
-/// Returns every name that a rule or an import mentions, apart from a rule's own name in its head.
-pub(crate) fn list_used_names(modules: &[Ref<Module>]) -> BTreeSet<&str> {
-    let mut used: BTreeSet<&str> =
-        modules.iter().flat_map(|module| &module.imports).flat_map(|it| read_path(&it.refr)).collect();
-    for rule in modules.iter().flat_map(|module| &module.policy) {
-        let own = read_head(rule).0.first().copied();
-        let mut pending = list_rule_parts(rule);
-        while let Some(expression) = pending.pop() {
-            let path = read_path(expression);
-            used.extend(path.iter().skip(usize::from(path.first().copied() == own)));
-            pending.extend(list_parts(expression));
+/// Returns the rules that another rule reads, as `package.rule`, among other paths.
+pub(crate) fn list_read_rules(modules: &[Ref<Module>], counts_tests: bool) -> BTreeSet<String> {
+    let mut read = BTreeSet::new();
+    for module in modules {
+        let package = [vec!["data"], read_path(&module.package.refr)].concat();
+        let imports = module.imports.iter().map(|import| (import.r#as.as_ref().map(Span::text), read_path(&import.refr)));
+        let imports: BTreeMap<_, _> =
+            imports.filter_map(|(name, path)| Some((name.or(path.last().copied())?, path))).collect();
+        for rule in &module.policy {
+            let Some(own) = read_head(rule).0.first().copied().filter(|name| counts_tests || !name.starts_with("test_"))
+            else {
+                continue;
+            };
+            let mut pending = list_rule_parts(rule);
+            let mut paths = Vec::new();
+            let mut locals = BTreeSet::new();
+            while let Some(expression) = pending.pop() {
+                if let Expr::AssignExpr { op: AssignOp::ColEq, lhs, .. } = expression.as_ref() {
+                    locals.extend(read_path(lhs));
+                }
+                paths.push(read_path(expression));
+                pending.extend(list_parts(expression));
+            }
+            for (first, rest) in paths.iter().filter_map(|path| path.split_first()) {
+                let start = match imports.get(first) {
+                    _ if *first == own || locals.contains(first) => continue,
+                    Some(import) => import.clone(),
+                    None if *first == "data" => vec!["data"],
+                    None => [&package[..], &[first]].concat(),
+                };
+                let path = [&start, rest].concat();
+                read.extend((2..=path.len()).filter(|_| path[0] == "data").map(|end| path[1..end].join(".")));
+            }
         }
     }
-    used
+    read
 }
 
 impl<'a> Search<'a> {
@@ -191,7 +223,7 @@ impl<'a> Search<'a> {
                     _ => place?.select_element(),
                 };
             }
-            Expr::AssignExpr { op: regorus::unstable::AssignOp::ColEq, lhs, rhs, .. } => {
+            Expr::AssignExpr { op: AssignOp::ColEq, lhs, rhs, .. } => {
                 let place = self.visit(rhs);
                 self.bind(lhs, place);
             }

@@ -116,9 +116,14 @@ impl Policy {
                 return Err(Problem::new(settings.modules[index].name(index), message));
             }
         }
-        // One that another rule reads is a helper, such as `wait_seconds`.
-        let used = mistakes::list_used_names(engine.get_modules());
-        rules.retain(|rule| !(has_promotion_prefix(rule) && used.contains(rule.as_str())));
+        // A constant such as `wait_seconds` is a helper, and so is a rule that another rule reads.
+        let read = mistakes::list_read_rules(engine.get_modules(), false);
+        let own_modules = engine.get_modules().iter().zip(&packages).filter(|(_, name)| **name == package);
+        let computed = own_modules.flat_map(|(module, _)| &module.policy).filter(|rule| !syntax::is_constant(rule));
+        let computed: BTreeSet<&str> = computed.filter_map(|rule| syntax::read_head(rule).0.first().copied()).collect();
+        rules.retain(|rule| {
+            !has_promotion_prefix(rule) || (computed.contains(rule.as_str()) && !read.contains(&format!("{package}.{rule}")))
+        });
         if rules.is_empty() {
             let names = RuleKind::ALL.map(RuleKind::name).join(", ");
             return Err(Problem::new("modules", format!("the package `{package}` has none of the rules {names}")));
@@ -138,7 +143,7 @@ impl Policy {
 
     /// Finds the rules that are valid, and cannot do what their author means.
     pub(crate) fn find_mistakes(&mut self, settings: &Rego) -> Vec<Problem> {
-        let mistakes = mistakes::find_all(self.engine.get_modules(), &self.package, &settings.data);
+        let mistakes = mistakes::find_all(self.engine.get_modules(), &self.package, settings);
         let mark = |Problem { path, message }| Problem::new(path, format!("{MISTAKE_PREFIX}{message}"));
         mistakes.iter().map(|mistake| mark(locate("modules", mistake))).collect()
     }
@@ -166,7 +171,7 @@ impl Policy {
     }
 }
 
-fn has_promotion_prefix(rule: &str) -> bool {
+pub(crate) fn has_promotion_prefix(rule: &str) -> bool {
     rule.starts_with("wait_") || rule.starts_with("reject_")
 }
 

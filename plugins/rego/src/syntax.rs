@@ -33,6 +33,15 @@ pub(crate) fn check_calls(modules: &[Ref<Module>]) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Whether this only gives a name to a value, as `wait_seconds := 30` does.
+pub(crate) fn is_constant(rule: &Rule) -> bool {
+    match rule {
+        Rule::Spec { head: RuleHead::Compr { assign: Some(_), .. }, bodies, .. } => bodies.is_empty(),
+        Rule::Spec { .. } => false,
+        Rule::Default { .. } => true,
+    }
+}
+
 /// Returns a rule's path, and whether it is a function.
 pub(crate) fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
     match rule {
@@ -84,7 +93,8 @@ fn list_query_parts(query: &Query) -> Vec<&Ref<Expr>> {
         }
         Literal::Every { domain, query, .. } => [vec![domain], list_query_parts(query)].concat(),
     });
-    parts.collect()
+    let replacements = query.stmts.iter().flat_map(|statement| &statement.with_mods).map(|with| &with.r#as);
+    parts.chain(replacements).collect()
 }
 
 pub(crate) fn list_parts(expression: &Expr) -> Vec<&Ref<Expr>> {

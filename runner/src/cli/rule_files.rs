@@ -15,7 +15,8 @@ const DATA_KEY: &str = "dataFiles";
 /// The size of all files of one plugin together.
 const MAX_BYTES: u64 = 4 << 20;
 
-/// Replaces `files` and `dataFiles` by what they hold. Paths are relative to `folder`. Returns the files.
+/// Replaces `files` and `dataFiles` by what they hold. Paths are relative to `folder`. Returns the files, and the
+/// folders in which a further file would count.
 ///
 /// # Errors
 ///
@@ -24,8 +25,9 @@ pub(super) fn inline(source: &Path, settings: &mut Map<String, Value>, folder: &
     if Builtin::find(source).is_none_or(|builtin| builtin.name != "rego") {
         return Ok(Vec::new());
     }
-    let modules = take_names(settings, MODULES_KEY, folder, &["rego"])?;
-    let data = take_names(settings, DATA_KEY, folder, &["yaml", "yml", "json"])?;
+    let mut folders = Vec::new();
+    let modules = take_names(settings, MODULES_KEY, folder, &["rego"], &mut folders)?;
+    let data = take_names(settings, DATA_KEY, folder, &["yaml", "yml", "json"], &mut folders)?;
     let paths: Vec<_> = modules.iter().chain(&data).map(|name| folder.join(name)).collect();
     let size = paths.iter().filter_map(|path| path.metadata().ok()).map(|metadata| metadata.len()).sum();
     if size > MAX_BYTES {
@@ -49,7 +51,7 @@ pub(super) fn inline(source: &Path, settings: &mut Map<String, Value>, folder: &
             merged.map_err(|key| format!("{} sets {key}, which has another value already", path.display()))?;
         }
     }
-    Ok(paths)
+    Ok([paths, folders].concat())
 }
 
 /// Takes a list of files out of the settings. A folder stands for its files with these extensions, apart from tests.
@@ -58,6 +60,7 @@ fn take_names(
     key: &str,
     folder: &Path,
     extensions: &[&str],
+    folders: &mut Vec<PathBuf>,
 ) -> Result<Vec<PathBuf>, String> {
     let given = settings.remove(key).unwrap_or(json!([]));
     let given: Vec<PathBuf> =
@@ -69,7 +72,8 @@ fn take_names(
             names.push(name);
             continue;
         }
-        let mut found = list_folder(folder, &name).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        let mut found =
+            list_folder(folder, &name, folders).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
         found.retain(|file| file.extension().is_some_and(|it| extensions.iter().any(|wanted| it == *wanted)));
         found.retain(|file| !file.to_string_lossy().ends_with("_test.rego"));
         if found.is_empty() {
@@ -82,14 +86,15 @@ fn take_names(
 }
 
 /// Lists the files below a folder. Hidden ones are left out: a mounted ConfigMap has each file there once more.
-fn list_folder(base: &Path, name: &Path) -> std::io::Result<Vec<PathBuf>> {
+fn list_folder(base: &Path, name: &Path, folders: &mut Vec<PathBuf>) -> std::io::Result<Vec<PathBuf>> {
+    folders.push(base.join(name));
     let mut files = Vec::new();
     for entry in std::fs::read_dir(base.join(name))? {
         let entry = entry?;
         let inner = name.join(entry.file_name());
         match entry.file_name().to_string_lossy().starts_with('.') {
             true => {}
-            false if entry.file_type()?.is_dir() => files.extend(list_folder(base, &inner)?),
+            false if entry.file_type()?.is_dir() => files.extend(list_folder(base, &inner, folders)?),
             false => files.push(inner),
         }
     }

@@ -1,21 +1,26 @@
 //! Checks the settings when they are loaded.
 //!
 //! CEL decides about types when an expression is evaluated, and only where it comes to: behind `a ||` a misspelt field
-//! would be found in the night in which `a` is false. So each expression is walked first, and then tried with made-up
-//! facts. What the walk cannot know (the contents of a response, the result of an unusual function) passes.
+//! would be found in the night in which `a` is false. So each expression is walked first, and each call is compared with
+//! the function's signatures. What the walk cannot know, such as the contents of a response, passes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cel::{Context, ExecutionError};
+use cel::Context;
 use rule_facts::Facts;
 use runner_plugin::prelude::*;
 
 use crate::definition::{Definition, Group};
 use crate::{Cel, Check, Criterion, Rule, language};
+use severity::{Known, Mistake, Severity};
 use shape::Shape;
 use walk::Walk;
 
+mod calls;
+mod literals;
+mod severity;
 mod shape;
+mod signature;
 mod walk;
 
 /// What a part of a URL may be made from.
@@ -25,9 +30,9 @@ const URL_PARTS: &[Shape] = &[Shape::Text, Shape::Int, Shape::Bool];
 struct Checker<'a> {
     settings: &'a Cel,
     context: Context<'static, 'static>,
-    facts: BTreeMap<String, Shape>,
+    facts: BTreeMap<String, Known>,
     /// The definitions that expressions have named. `None` while a definition is being checked.
-    definitions: BTreeMap<Definition, Option<Shape>>,
+    definitions: BTreeMap<Definition, Option<Known>>,
     problems: Vec<Problem>,
 }
 
@@ -61,6 +66,8 @@ pub(crate) fn find_problems(settings: &Cel) -> Result<Vec<Problem>> {
         }
         problems = checker.problems;
     }
+    // Only one problem is kept for a path, so a refusal must come before a warning.
+    problems.sort_by_key(|problem| problem.message.starts_with(severity::MISTAKE_PREFIX));
     let mut paths = BTreeSet::new();
     problems.retain(|problem| paths.insert(problem.path.clone()));
     Ok(problems)
@@ -72,37 +79,37 @@ impl<'a> Checker<'a> {
         if let Shape::Record(fields) = Shape::of(&serde_json::to_value(example)?) {
             facts.extend(fields);
         }
+        let facts = facts.into_iter().map(|(name, shape)| (name, Known::strictly(shape))).collect();
         Ok(Self { settings, context: language::create_context(example)?, facts, definitions: BTreeMap::new(), problems })
     }
 
     /// Checks an expression that is to give one of the `wanted` shapes, and returns its shape.
-    fn check(&mut self, path: &str, expression: &str, wanted: &[Shape]) -> Shape {
-        self.find_shape(expression, wanted).unwrap_or_else(|message| {
-            self.problems.push(Problem::new(path, message));
-            Shape::Any
-        })
-    }
-
-    fn find_shape(&mut self, expression: &str, wanted: &[Shape]) -> Result<Shape, String> {
-        let program = language::parse(expression).map_err(|error| error.to_string())?;
-        let shape = Walk::new(self).visit(program.expression()).map_err(|mistake| {
-            let place = program.source_info().offset_for(mistake.part);
-            match place.and_then(|(start, _)| expression.get(..start as usize)) {
-                Some(before) => format!("at character {}: {}", before.chars().count() + 1, mistake.message),
-                None => mistake.message,
+    fn check(&mut self, path: &str, expression: &str, wanted: &[Shape]) -> Known {
+        let parsed = match language::parse(expression) {
+            Ok(parsed) => parsed,
+            Err(message) => {
+                self.problems.push(Problem::new(path, message));
+                return Known::ANY;
             }
-        })?;
-        if !wanted.iter().any(|wanted| shape.fits(wanted)) {
-            return Err(format!("gives {} instead of {}", shape.describe(), wanted[0].describe()));
+        };
+        let mut walk = Walk::new(self);
+        let known = walk.visit(&parsed.tree);
+        let mut mistakes = walk.mistakes;
+        if !wanted.iter().any(|wanted| known.shape.fits(wanted)) {
+            let message = format!("gives {} instead of {}", known.shape.describe(), wanted[0].describe());
+            mistakes.push(Mistake { part: None, message, severity: known.severity });
         }
-        match program.execute(&self.context) {
-            Err(error) if !depends_on_facts(&error) => Err(error.to_string()),
-            _ => Ok(shape),
+        if let Some(Mistake { part, message, severity }) = mistakes.into_iter().min_by_key(|mistake| mistake.severity) {
+            let before = part.and_then(|part| expression.get(..parsed.places.offset_for(part)?.0 as usize));
+            let place = before.map(|text| format!("at character {}: ", text.chars().count() + 1)).unwrap_or_default();
+            let prefix = if severity == Severity::Warning { severity::MISTAKE_PREFIX } else { "" };
+            self.problems.push(Problem::new(path, format!("{prefix}{place}{message}")));
         }
+        known
     }
 
     /// Checks a definition once, and returns its shape, or `None` if it is being checked: then it needs itself.
-    fn check_definition(&mut self, definition: Definition) -> Option<Shape> {
+    fn check_definition(&mut self, definition: Definition) -> Option<Known> {
         if let Some(shape) = self.definitions.get(&definition) {
             return shape.clone();
         }
@@ -116,7 +123,7 @@ impl<'a> Checker<'a> {
             Group::Objects => {
                 let object = &objects[definition.index];
                 self.problems.extend(object.check(&path));
-                if object.is_list() { Shape::list(Shape::Any) } else { Shape::Any }
+                Known::strictly(if object.is_list() { Shape::list(Shape::Any) } else { Shape::Any })
             }
             Group::Responses => {
                 let request = &requests[definition.index];
@@ -131,24 +138,10 @@ impl<'a> Checker<'a> {
                     self.check(&format!("{path}.body"), expression, &[Shape::Any]);
                 }
                 let fields = [("status", Shape::Int), ("json", Shape::Any), ("text", Shape::Text)];
-                Shape::Record(fields.map(|(name, shape)| (name.to_owned(), shape)).into())
+                Known::strictly(Shape::Record(fields.map(|(name, shape)| (name.to_owned(), shape)).into()))
             }
         };
         self.definitions.insert(definition, Some(shape.clone()));
         Some(shape)
-    }
-}
-
-/// Whether the same expression may work with other facts: with a longer list, or with the definitions, which the
-/// made-up facts lack.
-fn depends_on_facts(error: &ExecutionError) -> bool {
-    match error {
-        ExecutionError::UndeclaredReference(name) => Group::ALL.iter().any(|group| group.identifier() == name.as_str()),
-        ExecutionError::NoSuchKey(_)
-        | ExecutionError::IndexOutOfBounds(_)
-        | ExecutionError::DivisionByZero(_)
-        | ExecutionError::RemainderByZero(_)
-        | ExecutionError::Overflow(..) => true,
-        _ => false,
     }
 }

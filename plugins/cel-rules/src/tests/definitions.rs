@@ -180,6 +180,36 @@ fn a_secret_that_is_not_granted_is_refused_at_load() {
 }
 
 #[test]
+fn a_secret_can_be_sent_in_any_header() {
+    fake::secrets::set("key", "K3y");
+    fake::http::respond("GET https://t.example", Ok(Response::new(200)));
+    let mut settings = json!({
+        "requests": [{ "name": "t", "url": "https://t.example", "secretHeaders": { "X-Api-Key": "key" } }],
+        "checks": [{ "expression": "responses.t.status == 200" }],
+    });
+    assert_eq!(run_check(&settings), Ok(vec![]));
+    assert_eq!(fake::http::take_requests()[0].headers, [("X-Api-Key".to_owned(), "K3y".to_owned())]);
+    for (key, wrong) in [("headers", json!({ "x-api-key": "a" })), ("secretHeaders", json!({ "Other": "kye" }))] {
+        settings["requests"][0][key] = wrong;
+        assert_eq!(problems::<Cel>(&settings.to_string())[0].path, "requests[0].secretHeaders");
+    }
+}
+
+#[test]
+fn an_error_does_not_repeat_the_answer_of_a_server() {
+    set_ticket(Some("CHG1"));
+    fake::http::respond(TICKET, Ok(Response::new(200).body(r#"[{"owner": "private"}]"#)));
+    for (end, expected) in [
+        ("", "gives a list, not true or false"),
+        (" > 1", "a list is compared with a number"),
+        ("[0] + 1 == 2", "an object and a number cannot be combined"),
+    ] {
+        let rules = json!([{ "expression": format!("responses.ticket.json{end}") }]);
+        assert_eq!(run_check(&with_ticket("checks", &rules)), Err(format!("responses.ticket.json{end}: {expected}")));
+    }
+}
+
+#[test]
 fn wrong_definitions_are_refused_with_their_place() {
     let variable = |expression: &str| json!([{ "name": "a", "expression": expression }]);
     let request = |key: &str, value: Json| {

@@ -4,6 +4,7 @@ use runner_plugin::settings::{plugin, problems};
 use super::*;
 
 mod definitions;
+mod mistakes;
 
 fn wrong(expression: &str) -> String {
     let settings = serde_json::json!({ "promotion": [{ "expression": expression }] });
@@ -66,7 +67,7 @@ fn mistakes_are_found_where_no_evaluation_comes() {
     found("true || cluster.quorum", "a number is not true or false");
     found("cluster.quorum + 1", "gives a number instead of true or false");
     found("true || candidate.name.startWith('cp')", "there is no function `startWith`");
-    found("true || candidate.name.startsWith(3)", "`startsWith` needs texts, not a number");
+    found("true || candidate.name.startsWith(3)", "`startsWith` does not take a text and a number");
     found("true || candidate['verson'] == 'x'", "there is no field `verson`");
     found("true || window[0].lag * 1.5 < 100.0", "a number and a number with a fraction cannot be combined");
     found("true || 'only ' + window.size() == 'x'", "a text and a number cannot be combined");
@@ -79,7 +80,7 @@ fn mistakes_are_found_where_no_evaluation_comes() {
     found("true || change.labels.count > 3", "a text is compared with a number");
     found("true || time > '2027-01-04'", "a timestamp is compared with a text");
     found("true || time + 5 > time", "a timestamp and a number cannot be combined");
-    found("true || time > timestamp('2027-01-04')", "'timestamp'");
+    found("true || time > timestamp('2027-01-04')", "is not a time such as \"2027-01-04T00:00:00Z\"");
     found("true || time.getHours('Europe/Berlim') > 8", "unknown time zone Europe/Berlim");
 }
 

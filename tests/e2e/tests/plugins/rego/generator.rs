@@ -1,9 +1,6 @@
-//! Makes rules over runner's own facts, and clusters in which those facts are absent.
+//! Makes Rego rules over runner's own facts.
 
-use serde_json::{Value, json};
-
-/// SplitMix64, so that a seed means the same case with every version of every library.
-pub(super) struct Dice(pub(super) u64);
+use crate::dice::Dice;
 
 const COLLECTIONS: [&str; 3] = ["input.cluster.members", "input.cluster.members", "input.change.votersAfter"];
 
@@ -66,50 +63,10 @@ const MODULES: [&str; 26] = [
     "deny contains @T if { some m in @A; every other in @A { other.name != m.labels.zone }; @C }",
 ];
 
-impl Dice {
-    fn roll(&mut self, sides: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % sides as u64) as usize
-    }
-
-    fn choose<'a>(&mut self, from: &[&'a str]) -> &'a str {
-        from[self.roll(from.len())]
-    }
-
-    pub(super) fn make_rules(&mut self) -> String {
-        let mut parts = self.choose(&MODULES).split('@');
-        let mut rules = parts.next().unwrap().to_owned();
-        for part in parts {
-            rules += match &part[..1] {
-                "A" => self.choose(&COLLECTIONS),
-                "T" => self.choose(&TEXTS),
-                _ => self.choose(&CONDITIONS),
-            };
-            rules += &part[1..];
-        }
-        rules
-    }
-
-    /// Returns a scenario's facts. Each member may be down, unlabelled, old or alarmed, and a learner may not have started.
-    pub(super) fn make_facts(&mut self) -> Value {
-        let labels = |dice: &mut Self| [json!({}), json!({"zone": "a"}), json!({"zone": "b"})][dice.roll(3)].clone();
-        let mut members: Vec<Value> = (1..=3)
-            .map(|number| {
-                let mut member = json!({"name": format!("cp-{number}"), "labels": labels(self)});
-                match self.roll(5) {
-                    0 | 1 => member["reachable"] = false.into(),
-                    2 => member["problems"] = json!(["alarm NOSPACE"]),
-                    3 => member["version"] = "3.5.16".into(),
-                    _ => {}
-                }
-                member
-            })
-            .collect();
-        if self.roll(3) == 0 {
-            members.insert(self.roll(4), json!({"name": "", "role": "learner", "reachable": false}));
-        }
-        json!({"cluster": {"members": members}, "newcomer": {"name": "cp-4", "labels": labels(self)}})
-    }
+pub(super) fn make_rules(dice: &mut Dice) -> String {
+    dice.fill(&MODULES, |letter| match letter {
+        "A" => &COLLECTIONS,
+        "T" => &TEXTS,
+        _ => &CONDITIONS,
+    })
 }

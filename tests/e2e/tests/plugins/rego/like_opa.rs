@@ -10,7 +10,8 @@ use runner::scenario;
 use runner_harness::{Scratch, compiled_cache, repository, target_dir};
 use serde_json::{Value, json};
 
-use super::generator::Dice;
+use super::generator::make_rules;
+use crate::dice::Dice;
 
 const CLUSTERS: u64 = 48;
 const RECORDED_CASES: usize = 400;
@@ -30,10 +31,10 @@ struct Case {
 fn list_cases(generated: usize) -> Vec<Case> {
     let facts = |number: u64| Dice(number % CLUSTERS).make_facts();
     let calls = CALLS.lines().map(|call| Case { rules: format!("deny contains json.marshal({call})"), facts: facts(0) });
-    calls.chain((0..generated as u64).map(|seed| Case { rules: Dice(!seed).make_rules(), facts: facts(seed) })).collect()
+    calls.chain((0..generated as u64).map(|seed| Case { rules: make_rules(&mut Dice(!seed)), facts: facts(seed) })).collect()
 }
 
-fn load_plugin() -> StandalonePlugin {
+pub(crate) fn load_plugin() -> StandalonePlugin {
     // Another component shows that the cases find a fault.
     let path = std::env::var_os("RUNNER_REGO_COMPONENT").map_or_else(|| "builtin:rego".into(), PathBuf::from);
     StandalonePlugin::load(&path, None, Some(&compiled_cache())).unwrap()
@@ -56,6 +57,17 @@ async fn ask_runner(plugin: &StandalonePlugin, case: &Case) -> Answer {
     lines.map(|line| Some(line.split_once("error rego: ")?.1.to_owned())).collect()
 }
 
+/// The plugin tells which input it makes of a scenario's facts, in pieces that fit into a finding.
+pub(crate) async fn read_input(plugin: &StandalonePlugin, facts: &Value) -> Value {
+    let rules = "text := hex.encode(json.marshal(input))\n\
+        deny contains sprintf(\"%03d%s\", [i, substring(text, i * 400, 400)]) if some i in numbers.range(0, 30)";
+    let pieces = ask_runner(plugin, &Case { rules: rules.to_owned(), facts: facts.clone() }).await.unwrap();
+    let digits: String = pieces.iter().map(|piece| &piece[3..]).collect();
+    let bytes: Vec<u8> =
+        (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect();
+    serde_json::from_slice(&bytes).unwrap()
+}
+
 async fn ask_opa(plugin: &StandalonePlugin, cases: &[Case]) -> Vec<Answer> {
     let judge = target_dir().join("tools/opa/judge");
     let mut build = Command::new("go");
@@ -66,14 +78,7 @@ async fn ask_opa(plugin: &StandalonePlugin, cases: &[Case]) -> Vec<Answer> {
     let (mut lines, mut inputs) = (String::new(), std::collections::HashMap::new());
     for Case { rules, facts } in cases {
         if let std::collections::hash_map::Entry::Vacant(entry) = inputs.entry(facts.to_string()) {
-            // The plugin tells which input it makes of a scenario, in pieces that fit into a finding.
-            let rules = "text := hex.encode(json.marshal(input))\n\
-                deny contains sprintf(\"%03d%s\", [i, substring(text, i * 400, 400)]) if some i in numbers.range(0, 30)";
-            let pieces = ask_runner(plugin, &Case { rules: rules.to_owned(), facts: facts.clone() }).await.unwrap();
-            let digits: String = pieces.iter().map(|piece| &piece[3..]).collect();
-            let bytes: Vec<u8> =
-                (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect();
-            entry.insert(serde_json::from_slice::<Value>(&bytes).unwrap());
+            entry.insert(read_input(plugin, facts).await);
         }
         lines += &format!("{}\n", json!({ "module": hide_mistakes(rules), "input": inputs[&facts.to_string()] }));
     }

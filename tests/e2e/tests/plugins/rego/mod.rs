@@ -2,4 +2,4 @@
 
 mod files;
 mod generator;
-mod like_opa;
+pub(super) mod like_opa;
