@@ -134,7 +134,8 @@ async fn it_gives_the_answers_of_the_real_cel_go() {
 #[tokio::test]
 async fn a_deep_expression_works_or_names_its_limit() {
     let plugin = load_plugin();
-    let shapes: [(fn(usize) -> String, usize); 6] = [
+    type Make = fn(usize) -> String;
+    let shapes: [(Make, usize); 6] = [
         (|depth| "1 + ".repeat(depth) + "1 > 0", 245),
         (|depth| format!("'a'{} != ''", ".trim()".repeat(depth)), 245),
         (|depth| "false ? false : ".repeat(depth) + "true", 245),
