@@ -14,12 +14,12 @@ pub(super) struct SeedArgs {
     #[arg(long, value_parser = word::<Seed>(&[
         "Copy first, or refuse the join: a failed copy leaves the cluster as it was, a follower carries the load if there is one, and \
          etcd's delay of 7 s is avoided. Needs etcd 3.6 (3.6.4 or later) or 3.7 on this node",
-        "Copy first if that is possible and the leader's log will reach back to the copy; the run reports the choice with its numbers",
+        "Let the leader send the data. With --copy-rate, copy first, and go on without the copy if it fails or becomes too old",
         "Do not copy: the leader sends the new learner what it needs",
     ]))]
     pub(super) seed: Option<Seed>,
-    /// The copy's largest rate in bytes per second, for example `20Mi`; it does not limit a leader that sends its database
-    /// because there is no copy [default: unlimited]
+    /// Copy the database first, at up to this many bytes per second, for example `20Mi`. Nothing limits a leader that sends
+    /// its database because there is no copy [default: unlimited]
     #[arg(long, value_name = "BYTES", value_parser = rate)]
     copy_rate: Option<Quantity>,
 }

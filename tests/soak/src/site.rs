@@ -13,8 +13,7 @@ use rustix::process::Signal;
 use crate::PATIENCE;
 
 /// The largest database, in megabytes, that etcd compares at a member's start, for which every voter reads all of it. A
-/// leader takes no writes while it reads, so runner's own `--seed auto` makes no copy of a larger database if etcd
-/// compares.
+/// leader takes no writes while it reads, so runner has etcd skip that comparison for a larger database.
 const COMPARED: usize = 512;
 
 /// The cluster.

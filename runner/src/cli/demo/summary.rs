@@ -76,7 +76,7 @@ impl Summary {
         for join in &self.joins {
             let (took, refused) = (human::duration(join.record.duration()), join.record.refused_by());
             lines.push(match refused {
-                None => format!("{}: joined in {took}, with {} MB to copy", join.name, self.megabytes),
+                None => format!("{}: joined in {took}, with {} MB of data", join.name, self.megabytes),
                 Some(plugin) => {
                     let undo = human::duration(join.record.undo());
                     format!("{}: refused by {plugin}, rolled back in {undo}, nothing left of it", join.name)
@@ -200,7 +200,7 @@ mod tests {
           cp-1  1  voter
         + cp-2  2  voter    added
 
-        cp-2: joined in 1.8 s, with 100 MB to copy
+        cp-2: joined in 1.8 s, with 100 MB of data
         cp-3: refused by steady-sync, rolled back in 72 ms, nothing left of it
         client: 12,345 writes, 0 failed, longest pause 31 ms
         ");

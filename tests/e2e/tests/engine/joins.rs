@@ -16,24 +16,11 @@ use serde_json::Value;
 
 /// The journal of a join without incidents. `seen` is the member list after the promotion: `runner start` asks those
 /// members.
-pub(crate) const STRAIGHT: [&str; 10] = [
-    "begun",
-    "copy-intended",
-    "add-intended",
-    "added",
-    "start-intended",
-    "seeded",
-    "promote-intended",
-    "promoted",
-    "seen",
-    "finished",
-];
+pub(crate) const STRAIGHT: [&str; 8] =
+    ["begun", "add-intended", "added", "start-intended", "promote-intended", "promoted", "seen", "finished"];
 
-const STEPS: [&str; 10] =
-    ["discover", "check", "copy", "lock", "add-learner", "start-member", "sync", "promote", "verify", "announce"];
-
-/// The steps and records that only a member has that begins with a copy.
-const OF_A_COPY: [&str; 3] = ["copy", "copy-intended", "seeded"];
+const STEPS: [&str; 9] =
+    ["discover", "check", "lock", "add-learner", "start-member", "sync", "promote", "verify", "announce"];
 
 async fn done(command: Command) -> Finished {
     Spawned::start(command).finish(SOON).await.expect_code(0)
@@ -73,23 +60,16 @@ async fn status(node: &Node, endpoint: &str) -> Value {
 
 /// Asserts that a join had no incidents, by its events, its journal and its run record.
 fn assert_straight(node: &Node, joined: &Finished) {
-    assert_straight_with(node, joined, node.binary.copies());
-}
-
-/// As [`assert_straight`], for a member that begins with a copy or without one.
-fn assert_straight_with(node: &Node, joined: &Finished, copy: bool) {
-    let expected =
-        |all: &[&'static str]| -> Vec<_> { all.iter().copied().filter(|one| copy || !OF_A_COPY.contains(one)).collect() };
     let finished: Vec<_> =
         joined.events_of("step-finished").iter().map(|e| e["step"].as_str().unwrap().to_owned()).collect();
-    assert_eq!(finished, expected(&STEPS), "{}", joined.stderr);
+    assert_eq!(finished, STEPS, "{}", joined.stderr);
     let end = joined.events().pop().expect("events");
     assert_eq!((&end["kind"], &end["outcome"], &end["exitStatus"]), (&"run-finished".into(), &"joined".into(), &0.into()));
     // etcd before 3.5.30 refuses an add until the newest voter has been connected for 5 s. The intent is noted at each
     // try.
     let mut journal = node.journal();
     journal.dedup();
-    assert_eq!(journal, expected(&STRAIGHT));
+    assert_eq!(journal, STRAIGHT);
     let records = node.records();
     assert_eq!(records.len(), 1, "one run, one record");
     assert_eq!(records[0]["outcome"], "joined");
@@ -215,12 +195,9 @@ async fn a_cluster_that_has_just_begun() {
         let (first, endpoint) = init(&scratch, &etcd, Tls::On).await;
         let mut node = joiner(&scratch, "n2", &first);
         node.binary = too_early(&scratch, &etcd);
-        let mut join = node.join(&[endpoint]);
-        // A member that begins with a copy already knows the cluster's version.
-        join.args(["--seed", "never"]);
-        let joined = done(join).await;
+        let joined = done(node.join(&[endpoint])).await;
         assert!(scratch.join("was-too-early").exists(), "{}", joined.stdout);
-        assert_straight_with(&node, &joined, false);
+        assert_straight(&node, &joined);
     }
 }
 

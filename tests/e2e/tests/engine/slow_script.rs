@@ -49,7 +49,8 @@ async fn start_names_the_unfinished_join_and_a_rollback_ends_the_script() {
 async fn a_large_copy_that_etcd_did_not_get_is_reported_as_unused() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
     stage.cluster.fill(550).await;
-    let released = kill_during_script(&mut stage, &["--etcd-arg=--feature-gates=InitialCorruptCheck=true"]).await;
+    let arguments = ["--seed=always", "--etcd-arg=--feature-gates=InitialCorruptCheck=true"];
+    let released = kill_during_script(&mut stage, &arguments).await;
     fs::write(released, "").unwrap();
     let has_started = async || stage.node.client().await.status().await;
     eventually("the learner", SOON, has_started).await;

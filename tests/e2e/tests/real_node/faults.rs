@@ -24,7 +24,7 @@ fn joining_with(plane: &ControlPlane, more: &[&str]) -> Spawned {
 async fn killed_at_every_step_and_gone_on_with() {
     let plane = begun(NEWEST, 2).await;
     for step in ["discover", "check", "copy", "lock", "add-learner", "start-member", "sync", "promote", "verify"] {
-        let mut run = joining(&plane);
+        let mut run = joining_with(&plane, &["--seed=always"]);
         run.event("step-started", step, SOON).await;
         let said = run.kill();
         let begun = said.events_of("run-started").pop().expect("it has begun");

@@ -29,7 +29,7 @@ fn copied(run: &Finished) -> bool {
 #[ignore = "cargo xtask node"]
 async fn runner_and_kubeadm_join_nodes_of_one_cluster() {
     let plane = begun(NEWEST, 3).await;
-    let run = plane.runner_join(1, &["--output", "json"]).await;
+    let run = plane.runner_join(1, &["--output=json", "--seed=always"]).await;
     let said = not_ready(&run);
     assert!(!said.is_empty(), "{}", run.stdout);
     assert!(
@@ -58,7 +58,7 @@ async fn a_large_copy_is_not_checked_until_the_second_start() {
         client.put(format!("fill/{number}"), vec![b'x'; 1 << 20], None).await.unwrap();
     }
 
-    let run = plane.runner_join(1, &["--output", "json"]).await;
+    let run = plane.runner_join(1, &["--output=json", "--seed=always"]).await;
     assert!(copied(&run), "{}", run.stdout);
     plane.assert_voters(&[0, 1]).await;
     let node = &plane.nodes[1];
@@ -72,11 +72,11 @@ async fn a_large_copy_is_not_checked_until_the_second_start() {
     assert!(node.read_etcd_logs().contains(INITIAL_CHECK));
 }
 
-/// The same node can be joined by kubeadm and by runner, three times each, with a reset in between. With a network
+/// The same node can be joined by kubeadm and by runner, five times each, with a reset in between. With a network
 /// plugin the other nodes are Ready, and runner reports nothing about them.
 #[tokio::test]
 #[ignore = "cargo xtask node"]
-async fn three_times_by_each() {
+async fn five_times_by_each() {
     let plane = begun(NEWEST, 3).await;
     plane.runner_join(1, &[]).await;
     (0..3).for_each(|number| plane.give_cni(number));
@@ -87,7 +87,7 @@ async fn three_times_by_each() {
         plane.nodes[0].kubectl(&["delete", "node", "n3"]).await;
         plane.assert_voters(&[0, 1]).await;
     };
-    for _ in 0..3 {
+    for _ in 0..5 {
         plane.kubeadm_join(2).await;
         plane.assert_voters(&[0, 1, 2]).await;
         left().await;
@@ -144,7 +144,7 @@ async fn judged_by_plugins_of_three_languages() {
 /// allows that.
 async fn of_an_older_kubernetes(minor: &str, copies: bool) {
     let plane = begun(minor, 2).await;
-    let run = plane.runner_join(1, &["--output", "json"]).await;
+    let run = plane.runner_join(1, &["--output=json", "--copy-rate=1Gi"]).await;
     let said = not_ready(&run);
     assert!(!said.is_empty() && said.iter().all(|(severity, _)| severity == "info"), "{}", run.stdout);
     assert_eq!(copied(&run), copies, "{}", run.stdout);

@@ -32,7 +32,7 @@ words! {
     pub enum Seed {
         /// Start with a copy of another member's database, made before the cluster is changed, or refuse the join.
         Always = "always",
-        /// Start with a copy if one can be made and will be recent enough to be useful; otherwise start without data.
+        /// Start without data, unless the rate of a copy is limited: then start with a copy if one can be made in time.
         Auto = "auto",
         /// Start without data: once the member is a learner, the leader sends it everything.
         #[default]

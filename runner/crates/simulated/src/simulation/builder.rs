@@ -31,6 +31,8 @@ pub(super) struct Settings {
     pub(super) catch_up: CatchUp,
     pub(super) replay_rate: f64,
     pub(super) snapshot_rate: f64,
+    /// Whether the operator has limited the rate of a copy, which makes `Seed::Auto` copy.
+    pub(super) is_copy_limited: bool,
     pub(super) apply_rate: f64,
     pub(super) hash_takes: Duration,
     pub(super) out_of_sight: bool,
@@ -86,6 +88,7 @@ impl Default for Builder {
             catch_up: CatchUp::Auto,
             replay_rate: 50_000.0,
             snapshot_rate: 100_000_000.0,
+            is_copy_limited: true,
             apply_rate: f64::INFINITY,
             hash_takes: Duration::ZERO,
             out_of_sight: false,
@@ -214,6 +217,13 @@ impl Builder {
     pub fn catch_up_rates(mut self, entries: u64, snapshot_bytes: u64) -> Self {
         self.0.replay_rate = entries as f64;
         self.0.snapshot_rate = snapshot_bytes as f64;
+        self
+    }
+
+    /// Sets no limit for the rate of a copy. By default, the limit is the rate of the network.
+    #[must_use]
+    pub fn without_copy_rate(mut self) -> Self {
+        self.0.is_copy_limited = false;
         self
     }
 

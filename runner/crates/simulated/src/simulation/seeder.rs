@@ -67,7 +67,7 @@ impl Seeder for SimulatedSeeder {
     }
 
     fn rate(&self) -> Option<u64> {
-        None
+        self.caller.shared.with(|s| s.settings.is_copy_limited.then_some(s.settings.snapshot_rate as u64))
     }
 
     async fn copy(&self, source: &Source, tell: Tell<'_>) -> Result<Copied, CopyError> {

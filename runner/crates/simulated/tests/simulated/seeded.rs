@@ -243,18 +243,18 @@ fn a_copy_is_made_where_it_will_be_of_use() {
         let (world, told) = chosen(cluster(version, 200, 400_000_000));
         assert_eq!((copies(&world), world.simulation.count(Op::Seed)), (1, 1), "it is made and used");
         let told = told.expect("it is told");
-        assert!(told.contains("begins with a copy of node-2's database: 381.5 MiB take at least 1.9 s"), "{told}");
+        assert_eq!(told, "copying node-2's database first (381.5 MiB, at up to 95.4 MiB a second)");
+
+        let (world, told) = chosen(cluster(version, 200, 400_000_000).without_copy_rate());
+        assert_eq!((copies(&world), told), (0, None), "the leader sends the data");
     }
     let (world, _) = chosen(cluster("3.7.3", 700, 400_000_000));
     assert_eq!(world.simulation.count(Op::Seed), 1, "the whole log counts");
     let (world, _) = chosen(cluster("3.7.3", 2_000, 400_000_000));
-    assert_eq!((copies(&world), world.simulation.count(Op::Seed)), (1, 0), "it is slower than hoped, and given up");
-    let (world, told) = chosen(cluster("3.7.3", 3_000, 400_000_000));
-    assert_eq!(copies(&world), 0, "it would be too old");
-    let told = told.expect("it is told");
-    assert!(told.contains("begins without a copy: node-2's 381.5 MiB would take"), "{told}");
+    assert_eq!((copies(&world), world.simulation.count(Op::Seed)), (1, 0), "it would be too old, and is given up");
     let (world, told) = chosen(cluster("3.5.35", 200, 20_000));
-    assert_eq!((copies(&world), told), (0, None));
+    assert_eq!(copies(&world), 0);
+    assert!(told.expect("it is told").ends_with("--copy-rate does not limit that"));
 }
 
 /// A copy that is made in any case needs no estimate, so that a failed estimate cannot refuse the join.
@@ -324,7 +324,6 @@ fn a_copy_that_has_become_too_old_is_given_up() {
             conclusion = world.run(Operation::Join) => panic!("{conclusion:?}\n{}", world.story()),
             () = copying => {}
         }
-        // This includes the time in which the write rate is measured before the copy.
         assert!(began.elapsed() < Duration::from_secs(6), "{:?}", began.elapsed());
     });
 }

@@ -1,5 +1,4 @@
-//! Tests of `--seed auto`: the member begins with a copy if that is useful. This is decided before anything is changed,
-//! and reported in one line.
+//! Tests of `--seed auto`: the leader sends the data, unless `--copy-rate` asks for a limited copy.
 
 use std::process::Command;
 
@@ -8,6 +7,9 @@ use serde_json::Value;
 
 use super::copied as copy_of;
 use super::joins::{same, stage};
+
+/// A limit that holds up no copy.
+const LIMITED: [&str; 1] = ["--copy-rate=1Gi"];
 
 /// Returns whether runner chose to copy, and the message that reports the choice.
 fn choice(run: &Finished) -> (bool, String) {
@@ -28,14 +30,22 @@ fn copied(run: &Finished) -> bool {
 }
 
 #[tokio::test]
-async fn it_copies_where_the_log_reaches_back() {
+async fn by_default_the_leader_sends_the_data() {
+    let stage = Stage::set(1, &of_minor("3.7"), Tls::Off).await;
+    let joined = stage.joined_with(&[]).await.expect_code(0);
+    assert!(!joined.stdout.contains("copy"), "{}", joined.stdout);
+    stage.assert_joined().await;
+}
+
+#[tokio::test]
+async fn it_copies_with_a_rate() {
     let stage = stage(3, &of_minor("3.7"), Tls::Off).await;
     stage.cluster.fill(4).await;
     let scratch = Scratch::new();
     let policy = scratch.join("policy.yaml");
     let text = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: copies}\nspec: {seed: Auto}\n";
     std::fs::write(&policy, text).expect("there is room");
-    let by_policy = ["--plugins", policy.to_str().expect("UTF-8")];
+    let by_policy = ["--plugins", policy.to_str().expect("UTF-8"), LIMITED[0]];
     let load = stage.cluster.load().await;
     let mut check = stage.node.check(&stage.cluster.endpoints());
     check.args(["--output", "json"]).args(by_policy);
@@ -45,58 +55,35 @@ async fn it_copies_where_the_log_reaches_back() {
     load.stop().await.expect_no_failure();
     let (copies, told) = choice(&joined);
     assert!(copies && copied(&joined), "{told}");
-    assert!(told.starts_with("the member begins with a copy of m") && told.ends_with("a leader keeps 5000"), "{told}");
+    assert!(told.starts_with("copying m") && told.ends_with("at up to 1.0 GiB a second)"), "{told}");
     stage.assert_joined().await;
     same(&stage.cluster, &stage.node).await;
 }
 
 #[tokio::test]
-async fn it_does_not_where_the_copy_would_be_too_old() {
-    let stage = stage(1, &of_minor("3.6"), Tls::Off).await;
-    stage.cluster.fill(16).await;
-    let load = stage.cluster.load().await;
-    // The copy would take minutes at this rate, while the cluster's log reaches back about 50 s at this rate of writes.
-    let joined = stage.joined_with(&["--seed", "auto", "--copy-rate", "64Ki"]).await.expect_code(0);
-    load.stop().await.expect_no_failure();
-    let (copies, told) = choice(&joined);
-    assert!(!copies && !copied(&joined), "{told}");
-    assert!(
-        told.contains("MiB would take at least ")
-            && told.contains("keeps 5000; the voters would need --snapshot-catchup-entries="),
-        "{told}"
-    );
-    stage.assert_joined().await;
-}
-
-#[tokio::test]
-async fn a_longer_log_of_the_leader_counts() {
-    for (minor, tls) in [("3.6", Tls::On), ("3.7", Tls::Off)] {
-        let extra = vec!["--snapshot-catchup-entries=70000".to_owned()];
+async fn a_copy_that_would_be_too_old_is_given_up() {
+    for (minor, tls, kept) in [("3.6", Tls::On, 7_000), ("3.7", Tls::Off, 5_000)] {
+        let extra = Vec::from_iter((kept != 5_000).then(|| format!("--snapshot-catchup-entries={kept}")));
         let stage = Stage::with(ClusterOptions { members: 1, binary: of_minor(minor), tls, extra }).await;
-        let mut check = stage.node.check(&stage.cluster.endpoints());
-        check.args(["--output", "json"]);
-        let (copies, told) = choice(&Spawned::start(check).finish(SOON).await.expect_code(0));
-        assert!(copies && told.ends_with("a leader keeps 70000"), "{told}");
+        stage.cluster.fill(32).await;
+        let load = stage.cluster.load().await;
+        // The copy would take minutes at this rate, while the cluster's log reaches back about one at this rate of writes.
+        let joined = stage.joined_with(&["--copy-rate", "64Ki"]).await.expect_code(0);
+        load.stop().await.expect_no_failure();
+        let warning = joined.events_of("finding").into_iter().find(|finding| finding["code"] == "copy-given-up").unwrap();
+        let told = warning["message"].as_str().unwrap();
+        assert!(told.contains(&format!("a leader keeps {kept}; the voters would need ")) && !copied(&joined), "{told}");
+        stage.assert_joined().await;
     }
 }
 
-/// A member of a version that is not proved to begin with a copy joins without one. Nothing is reported about it,
-/// because there is no choice.
 #[tokio::test]
-async fn it_does_not_with_a_version_that_is_not_proved() {
+async fn it_warns_with_a_version_that_is_not_proved() {
     let stage = Stage::set(1, &of_minor("3.5"), Tls::Off).await;
-    let joined = stage.joined_with(&[]).await.expect_code(0);
-    assert!(!joined.stdout.contains("copy"), "{}", joined.stdout);
+    let joined = stage.joined_with(&LIMITED).await.expect_code(0);
+    let (copies, told) = choice(&joined);
+    assert!(!copies && told.contains("is not supported with a copy"), "{told}");
     stage.assert_joined().await;
-}
-
-#[tokio::test]
-async fn it_does_not_where_somebody_else_starts_the_member() {
-    let stage = Stage::set(1, &of_minor("3.7"), Tls::Off).await;
-    let mut check = stage.node.check(&stage.cluster.endpoints());
-    check.args(["--output", "json", "--launcher", "external"]);
-    let checked = Spawned::start(check).finish(SOON).await.expect_code(0);
-    assert!(!checked.stdout.contains("copy"), "{}", checked.stdout);
 }
 
 /// Replaces the cluster by a cluster of one, which is restored from a snapshot in the first member's place.
@@ -129,7 +116,7 @@ async fn the_first_join_after_a_restore_goes_without() {
     for etcd in [of_minor("3.6"), of_minor("3.7")] {
         let mut stage = stage(3, &etcd, Tls::Off).await;
         restore(&mut stage).await;
-        let joined = stage.joined_with(&[]).await.expect_code(0);
+        let joined = stage.joined_with(&LIMITED).await.expect_code(0);
         assert!(!copied(&joined), "{}", joined.stdout);
         let mut findings = joined.events_of("finding");
         findings.retain(|finding| finding["code"] == "copy-given-up");
@@ -139,7 +126,9 @@ async fn the_first_join_after_a_restore_goes_without() {
         stage.assert_joined().await;
 
         let next = stage.another("next");
-        let joined = Spawned::start(next.join(&stage.cluster.endpoints())).finish(SOON).await.expect_code(0);
+        let mut join = next.join(&stage.cluster.endpoints());
+        join.args(LIMITED);
+        let joined = Spawned::start(join).finish(SOON).await.expect_code(0);
         assert!(joined.events_of("finding").iter().any(|finding| finding["code"] == "copy-first"), "{}", joined.stdout);
         assert!(!joined.stdout.contains("copy-given-up"), "{}", joined.stdout);
         same(&stage.cluster, &next).await;
@@ -152,7 +141,7 @@ async fn the_first_join_after_a_restore_goes_without() {
 async fn two_that_were_restored_as_one_are_copied_twice() {
     let mut stage = stage(2, &of_minor("3.7"), Tls::Off).await;
     restore(&mut stage).await;
-    let joined = stage.joined_with(&[]).await.expect_code(0);
+    let joined = stage.joined_with(&LIMITED).await.expect_code(0);
     assert!(!copied(&joined), "{}", joined.stdout);
     let said = |what: &str| joined.events().iter().filter(|event| event.to_string().contains(what)).count();
     assert_eq!(said("copying again"), 1, "{}", joined.stdout);

@@ -78,7 +78,10 @@ async fn joins(minor: &str, members: usize, tls: Tls, args: &[&str]) {
     assert_eq!(steps(&join), all, "{}", join.stdout);
     let mut journal = stage.node.journal();
     journal.dedup();
-    assert_eq!(journal, STRAIGHT);
+    let mut expected = STRAIGHT.to_vec();
+    expected.insert(1, "copy-intended");
+    expected.insert(expected.iter().position(|record| *record == "start-intended").unwrap() + 1, "seeded");
+    assert_eq!(journal, expected);
     let copied = join.events_of("copy-progress").pop().expect("it tells of the copy");
     assert_eq!(copied["bytes"], copied["bytesTotal"]);
     assert!(copied["bytes"].as_u64() > Some(4_000_000), "{copied}");

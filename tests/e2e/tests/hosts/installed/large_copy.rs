@@ -17,8 +17,8 @@ async fn a_pod_and_a_unit_begin_with_a_copy_and_are_checked_at_later_starts() {
             client.put(format!("fill/{number}"), vec![b'x'; 1 << 20], None).await.unwrap();
         }
 
-        let pod = first.add(&scratch, "pod", Kind::Pod).await;
-        let unit = first.add(&scratch, "unit", Kind::Unit).await;
+        let pod = first.add_with(&scratch, "pod", Kind::Pod, &["--seed=always"]).await;
+        let unit = first.add_with(&scratch, "unit", Kind::Unit, &["--seed=always"]).await;
         for machine in [&pod, &unit] {
             assert_serves(&machine.node).await;
             assert!(machine.node.records()[0]["copy"]["bytes"].as_u64().unwrap() > 700 << 20);

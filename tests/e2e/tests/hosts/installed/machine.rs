@@ -51,9 +51,15 @@ impl Machine {
 
     /// Joins another machine to this one's cluster.
     pub(super) async fn add(&self, scratch: &Scratch, name: &str, kind: Kind) -> Self {
+        self.add_with(scratch, name, kind, &[]).await
+    }
+
+    pub(super) async fn add_with(&self, scratch: &Scratch, name: &str, kind: Kind, arguments: &[&str]) -> Self {
         let node = Node::plan(scratch, name, &self.node.binary, Tls::On).with_ca_of(&self.node.pki_dir);
         let other = Self::new(scratch, node, kind);
-        run(other.join(self), 0).await;
+        let mut join = other.join(self);
+        join.args(arguments);
+        run(join, 0).await;
         other
     }
 

@@ -14,7 +14,7 @@ async fn a_pod_at_the_same_address_does_not_wait_for_itself() {
     let machine = Machine::new(&stage.cluster.scratch, stage.node.clone(), Kind::Pod);
 
     let mut replace = machine.with_launcher(stage.node.joining("replace", &stage.cluster.endpoints()));
-    replace.args(["m3", "--yes"]);
+    replace.args(["m3", "--yes", "--copy-rate=1Gi"]);
     let replaced = run(replace, 0).await;
     assert!(!machine.log().contains("failed hash kv request"), "{}", replaced.stderr);
     assert_says(&replaced, "a copy would list m3 at this node's address");

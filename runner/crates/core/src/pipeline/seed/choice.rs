@@ -1,11 +1,6 @@
 //! Decides whether the member starts with a copy, and of whose database. The checks do that, before anything is
 //! changed.
 
-use std::time::Duration;
-
-use tokio::time::Instant;
-
-use super::reach::{estimate_duration, find_kept_entries, suggest_kept_entries};
 use crate::cluster::{MemberId, MemberStatus, MemberView, Version, View};
 use crate::human;
 use crate::pipeline::adoption::Adoption;
@@ -26,120 +21,61 @@ const PROVED: [Version; 2] = [Version { major: 3, minor: 6, patch: 4 }, Version 
 /// 1.4 GB 9 s or more, and the second one of 1.4 GB 0.9 s. Clients of such a voter gave up (`cargo xtask bench`).
 pub(in crate::pipeline) const LARGEST: u64 = 512 << 20;
 
-/// The cluster's writes are counted for this fraction (1/20) of the time that the copy is expected to take. So an entry
-/// that was written by chance counts as 20, and no more.
-const PART: u32 = 20;
-/// The longest time for which writes are counted, however large the database is.
-const LONGEST: Duration = Duration::from_secs(2);
-/// Fewer entries than this may have been written by chance. The copy is begun then, because the writes during the copy
-/// tell more, and it is given up if they are too many.
-const FEW: u64 = 10;
-
-/// What the checks have decided about a copy so far.
-pub(in crate::pipeline) enum Choice {
-    /// There is nothing to decide, or no longer. There may be something to report.
-    Settled(Option<Finding>),
-    /// No copy is made, for this reason.
-    Without(String),
-    /// A copy is possible, and the cluster's writes are being counted.
-    Counting(Counting),
+/// Decides whether this run's member starts with a copy, and returns what there is to report. Changes nothing, except that it
+/// removes a copy that an earlier process of this run has left: its disk space is needed, and no process will use it.
+///
+/// # Errors
+///
+/// Fails if the member cannot start with a copy although the plan requires one.
+pub(in crate::pipeline) async fn choose(run: &mut Run, view: &View) -> Result<Option<Finding>, Failure> {
+    let state = run.journal.state();
+    let settled = run.seed.is_chosen.is_some() || run.seed.copy.is_some() || state.before.is_some() || state.seed_failed;
+    // A member that is already in the list cannot start with a copy, or has already done so.
+    if run.plan.seed == Seed::Never || settled || !matches!(run.adoption(&view.list()).await?, Adoption::Fresh) {
+        return Ok(None);
+    }
+    if run.journal.state().copy_intended.is_some() {
+        super::removal::remove(run).await;
+    }
+    let report =
+        |severity, code: &str, message| Finding { severity, code: code.to_owned(), message, remedy: None, member: None };
+    if run.plan.seed == Seed::Always {
+        let source = ready(run, view).await?;
+        let warning = read_by_all(run, source.db_size).await.map(|text| report(Severity::Warning, "copy-read-by-all", text));
+        return Ok(warning.map(|it| Finding { remedy: Some("join without a copy: --seed never".to_owned()), ..it }));
+    }
+    // The leader sends the data sooner than a copy is made and loaded, but only a copy can be limited.
+    let Some(rate) = run.services.seeder.as_ref().and_then(|seeder| seeder.rate()) else { return Ok(None) };
+    let source = find_harmless_source(run, view).await;
+    run.seed.is_chosen = Some(source.is_ok());
+    Ok(Some(match source {
+        Ok(Source { name, db_size, .. }) => {
+            let (size, rate) = (human::bytes(db_size), human::bytes(rate));
+            report(
+                Severity::Info,
+                "copy-first",
+                format!("copying {name}'s database first ({size}, at up to {rate} a second)"),
+            )
+        }
+        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
+        Err(failure) => report(Severity::Warning, "no-copy", describe_missing_copy(&failure)),
+    }))
 }
 
-/// Counts the cluster's writes.
-pub(in crate::pipeline) struct Counting {
-    source: Source,
-    /// The expected time for copying and loading the database.
-    takes: Duration,
-    began: Instant,
-    /// The end of the log when counting began.
-    index: u64,
-}
-
-impl Choice {
-    /// Checks whether this run's member can start with a copy. Changes nothing, except that it removes a copy that an
-    /// earlier process of this run has left: its disk space is needed, and no process will use it.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the member cannot start with a copy although the plan requires one.
-    pub(in crate::pipeline) async fn begin(run: &mut Run, view: &View) -> Result<Self, Failure> {
-        let state = run.journal.state();
-        let settled = run.seed.is_chosen.is_some() || run.seed.copy.is_some() || state.before.is_some() || state.seed_failed;
-        // A member that is already in the list cannot start with a copy, or has already done so.
-        if run.plan.seed == Seed::Never || settled || !matches!(run.adoption(&view.list()).await?, Adoption::Fresh) {
-            return Ok(Self::Settled(None));
-        }
-        if run.journal.state().copy_intended.is_some() {
-            super::removal::remove(run).await;
-        }
-        if run.plan.seed == Seed::Always {
-            let (source, _) = ready(run, view).await?;
-            return Ok(Self::Settled(read_by_all(run, source.db_size).await.map(|text| Finding {
-                severity: Severity::Warning,
-                code: "copy-read-by-all".to_owned(),
-                message: text,
-                remedy: Some("join without a copy: --seed never".to_owned()),
-                member: None,
-            })));
-        }
-        // If copies are not possible with this launcher or version, there is nothing to report: an operator who
-        // requires a copy sets `always`.
-        if run.services.seeder.is_none() || !proved(run.services.launcher.version()) {
-            return Ok(Self::Settled(None));
-        }
-        match Counting::begin(run, view).await {
-            Ok(counting) => Ok(Self::Counting(counting)),
-            Err(failure) if failure.outcome == Outcome::Interrupted => Err(failure),
-            Err(failure) => Ok(Self::Without(failure.problem.message)),
-        }
+/// Returns the member to copy from, unless a copy would hold up the cluster's clients or the member's start.
+async fn find_harmless_source(run: &Run, view: &View) -> Result<Source, Failure> {
+    let source = ready(run, view).await?;
+    if let Some(why) = read_by_all(run, source.db_size).await {
+        return Err(Failure::new(Outcome::CheckRefused, why));
     }
-
-    /// Waits until enough writes were counted, and decides. Returns the decision with its reason, or `None` if there
-    /// was nothing to decide.
-    pub(in crate::pipeline) async fn end(self, run: &mut Run) -> Result<Option<Finding>, Failure> {
-        let (copies, message) = match self {
-            Self::Settled(finding) => return Ok(finding),
-            Self::Without(why) => (false, format!("the member begins without a copy: {why}")),
-            Self::Counting(counting) => counting.end(run).await?,
-        };
-        run.seed.is_chosen = Some(copies);
-        let unlimited = if copies { "" } else { unlimited(run) };
-        Ok(Some(Finding {
-            severity: if unlimited.is_empty() { Severity::Info } else { Severity::Warning },
-            code: if copies { "copy-first" } else { "no-copy" }.to_owned(),
-            message: format!("{message}{unlimited}"),
-            remedy: None,
-            member: None,
-        }))
+    if let Some(old) = run.workflow.leaving_member().filter(|_| run.services.launcher.etcd_compares())
+        && old.has_peer_urls(&run.plan.peer_urls)
+    {
+        let why =
+            format!("a copy would list {} at this node's address, and etcd would wait for it at its start", old.label());
+        return Err(Failure::new(Outcome::CheckRefused, why));
     }
-}
-
-impl Counting {
-    async fn begin(run: &Run, view: &View) -> Result<Self, Failure> {
-        let (source, takes) = ready(run, view).await?;
-        if let Some(why) = read_by_all(run, source.db_size).await {
-            return Err(Failure::new(Outcome::CheckRefused, why));
-        }
-        if let Some(old) = run.workflow.leaving_member().filter(|_| run.services.launcher.etcd_compares())
-            && old.has_peer_urls(&run.plan.peer_urls)
-        {
-            let why =
-                format!("a copy would list {} at this node's address, and etcd would wait for it at its start", old.label());
-            return Err(Failure::new(Outcome::CheckRefused, why));
-        }
-        let index = log_end(run, &source).await?;
-        Ok(Self { source, takes, began: Instant::now(), index })
-    }
-
-    async fn end(self, run: &mut Run) -> Result<(bool, String), Failure> {
-        let kept = find_kept_entries(run).await;
-        run.pause((self.takes / PART).min(LONGEST).saturating_sub(self.began.elapsed())).await?;
-        match log_end(run, &self.source).await {
-            Ok(index) => Ok(weigh(&self.source, self.takes, index.saturating_sub(self.index), self.began.elapsed(), kept)),
-            Err(failure) if failure.outcome == Outcome::Interrupted => Err(failure),
-            Err(failure) => Ok((false, format!("the member begins without a copy: {}", failure.message))),
-        }
-    }
+    Ok(source)
 }
 
 /// Whether clients would notice etcd's own comparison at the member's start: even the leader answers no requests while it
@@ -161,56 +97,19 @@ async fn read_by_all(run: &Run, db_size: u64) -> Option<String> {
     })
 }
 
-/// Returns what to add to the message that no copy is made, if the operator has limited the copy's rate: nothing limits
-/// the leader. Otherwise empty.
-pub(in crate::pipeline) fn unlimited(run: &Run) -> &'static str {
-    match run.services.seeder.as_ref().and_then(|seeder| seeder.rate()) {
-        Some(_) => "; the leader sends its whole database instead, and --copy-rate does not limit that",
-        None => "",
-    }
+/// Says why no copy is made to an operator who has limited the copy's rate: nothing limits the leader.
+pub(in crate::pipeline) fn describe_missing_copy(failure: &Failure) -> String {
+    let consequence = "the leader sends its whole database instead, and --copy-rate does not limit that";
+    format!("the member begins without a copy: {}; {consequence}", failure.message)
 }
 
-/// Returns the end of the log, as the source knows it.
-async fn log_end(run: &Run, source: &Source) -> Result<u64, Failure> {
-    let status = run.unless_interrupted(run.services.cluster.status(&source.endpoint)).await?;
-    Ok(status.map_err(|error| Failure::cluster("cannot count the cluster's writes", &error))?.raft_index)
-}
-
-/// Returns the member to copy from, and the expected time for copying and loading its database.
-async fn ready(run: &Run, view: &View) -> Result<(Source, Duration), Failure> {
+/// Returns the member to copy from, if this node can take its database.
+async fn ready(run: &Run, view: &View) -> Result<Source, Failure> {
     let Some(seeder) = &run.services.seeder else { return Err(no_seeder()) };
     let source = possible(run, view, 0)?;
     let ready = run.unless_interrupted(seeder.preflight(source.db_size)).await?;
     ready.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
-    let takes = estimate_duration(source.db_size, seeder.rate());
-    Ok((source, takes))
-}
-
-/// Decides whether a copy that takes this long will still be useful when it is loaded, if `written` entries were
-/// written in the time `counted`. Also returns the reason.
-fn weigh(source: &Source, takes: Duration, written: u64, counted: Duration, kept: u64) -> (bool, String) {
-    let meanwhile = (written as f64 * takes.as_secs_f64() / counted.as_secs_f64().max(f64::MIN_POSITIVE)).ceil() as u64;
-    let (name, size, takes) = (&source.name, human::bytes(source.db_size), human::duration(takes));
-    if meanwhile < kept {
-        let text = format!(
-            "the member begins with a copy of {name}'s database: {size} take at least {takes} to copy and load, while about {meanwhile} \
-             entries are written; a leader keeps {kept}"
-        );
-        (true, text)
-    } else if written < FEW {
-        let text = format!(
-            "the member begins with a copy of {name}'s database: {size} take at least {takes} to copy and load; the copy is given up if the \
-             {kept} entries that a leader keeps do not reach back that far"
-        );
-        (true, text)
-    } else {
-        let text = format!(
-            "the member begins without a copy: {name}'s {size} would take at least {takes} to copy and load, while about {meanwhile} entries \
-             are written, and a leader keeps {kept}; {}",
-            suggest_kept_entries(meanwhile)
-        );
-        (false, text)
-    }
+    Ok(source)
 }
 
 /// Returns the failure for a run that has no seeder.
@@ -296,6 +195,8 @@ pub(in crate::pipeline) fn sources(view: &View) -> Vec<(Source, bool)> {
 
 #[cfg(test)]
 pub(in crate::pipeline) mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::cluster::{Alarm, AlarmKind, Member, MemberStatus, MemberView};
 
@@ -376,31 +277,5 @@ pub(in crate::pipeline) mod tests {
     fn where_etcd_compares_large_databases_are_read_by_all() {
         assert!(!is_initial_check_harmful(true, 512 << 20) && !is_initial_check_harmful(false, u64::MAX));
         assert!(is_initial_check_harmful(true, (512 << 20) + 1));
-    }
-
-    #[test]
-    fn a_copy_is_made_where_the_log_reaches_back_to_it() {
-        let weigh = |size: u64, seconds: u64, written: u64, ms: u64| {
-            let source = Source { id: MemberId(1), name: "n1".to_owned(), endpoint: String::new(), db_size: size };
-            super::weigh(&source, Duration::from_secs(seconds), written, Duration::from_millis(ms), 5_000)
-        };
-        let (copies, why) = weigh(1 << 30, 10, 50, 500);
-        assert!(copies);
-        assert_eq!(
-            why,
-            "the member begins with a copy of n1's database: 1.0 GiB take at least 10.0 s to copy and load, while \
-             about 1000 entries are written; a leader keeps 5000"
-        );
-        let (copies, why) = weigh(8 << 30, 80, 200, 2_000);
-        assert!(!copies);
-        assert_eq!(
-            why,
-            "the member begins without a copy: n1's 8.0 GiB would take at least 1 m 20 s to copy and load, while \
-             about 8000 entries are written, and a leader keeps 5000; the voters would need --snapshot-catchup-entries=20000"
-        );
-        let (copies, why) = weigh(8 << 30, 7_200, 9, 2_000);
-        assert!(copies && why.contains("the copy is given up"), "{why}");
-        assert!(!weigh(8 << 30, 7_200, 10, 2_000).0);
-        assert!(!weigh(1, 1, 5_000, 1_000).0 && weigh(1, 1, 4_999, 1_000).0 && weigh(1, 0, 9, 0).0);
     }
 }

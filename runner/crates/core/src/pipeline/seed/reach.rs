@@ -11,10 +11,6 @@ const DEFAULT_KEPT_ENTRIES: u64 = 5_000;
 /// kept that many between two snapshots by default (`DefaultSnapshotCount`).
 const MAX_ADVISED_ENTRIES: u64 = 100_000;
 
-/// The rate of a copy in bytes per second before any data has arrived. It is high on purpose: a copy that turns out to be too
-/// slow is given up within seconds, but one that is never begun cannot turn out to be fast enough.
-const HOPED_COPY_RATE: u64 = 500_000_000;
-
 /// The rate in bytes per second at which a starting etcd indexes its database. Two busy cores come close to it, from either
 /// side, with values of 1 to 4 kB.
 const LOAD_RATE: u64 = 350_000_000;
@@ -29,12 +25,6 @@ pub(in crate::pipeline) async fn find_kept_entries(run: &mut Run) -> u64 {
         _ => None,
     };
     *run.seed.kept_entries.insert(read.unwrap_or(DEFAULT_KEPT_ENTRIES))
-}
-
-/// Returns the least time for copying and loading a database. `rate_limit` is the operator's, in bytes per second.
-pub(in crate::pipeline) fn estimate_duration(bytes: u64, rate_limit: Option<u64>) -> Duration {
-    let seconds = |rate: u64| bytes as f64 / rate as f64;
-    Duration::from_secs_f64(seconds(rate_limit.unwrap_or(u64::MAX).min(HOPED_COPY_RATE)) + seconds(LOAD_RATE))
 }
 
 /// Estimates how many entries are written while a member loads this many bytes, if `written` entries were written in

@@ -16,7 +16,7 @@ use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::choice::Choice;
+use crate::pipeline::seed::choice;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding, backup, checks, findings, notices, peer_ports, redundant, versions};
 use crate::terms::{Outcome, Severity, Step};
@@ -53,12 +53,12 @@ impl Action for Check {
         // The platform knows of the nodes, and one of them is that of a member that leaves.
         let (whole, view) = (Arc::clone(&view), run.joined_cluster(&view));
         // The input is checked first: without it the run could not go on, whatever the state of the cluster.
-        let (mut version, mut copy) = (None, Choice::Settled(None));
+        let (mut version, mut copy) = (None, None);
         if self.0 == CheckFor::Member {
             let ready = run.services.launcher.preflight().await;
             ready.map_err(|e| e.ends(Outcome::CheckRefused))?;
             backup::preflight(run, &view).await?;
-            copy = Choice::begin(run, &view).await?;
+            copy = choice::choose(run, &view).await?;
             version = run.services.launcher.version();
         }
         let is_redundant = redundant::is_redundant(run, &whole).await?;
@@ -103,8 +103,7 @@ impl Action for Check {
         findings::tell_all(run, &built_in, &mut counts);
         let refused = find_refusal(Outcome::CheckRefused, "", &built_in);
         plugin_checks::conclude(run, &view, answers, refused, &mut counts).await?;
-        let chosen = copy.end(run).await?;
-        findings::tell_all(run, chosen.as_slice(), &mut counts);
+        findings::tell_all(run, copy.as_slice(), &mut counts);
         notices::send(run, Notice::ChangeStarted);
         Ok(counts.summary(run.services.sink.count_warnings()))
     }

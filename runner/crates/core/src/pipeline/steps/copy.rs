@@ -17,7 +17,7 @@ use crate::pipeline::backoff::observed;
 use crate::pipeline::findings::warn;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::choice::{is_initial_check_harmful, possible, unlimited};
+use crate::pipeline::seed::choice::{describe_missing_copy, is_initial_check_harmful, possible};
 use crate::pipeline::seed::reach::{find_kept_entries, suggest_kept_entries, while_loading};
 use crate::pipeline::seed::removal;
 use crate::pipeline::step::{Action, Reversible, UndoError};
@@ -114,8 +114,7 @@ impl Reversible for Copy {
 /// Continues without a copy, if the plan does not require one.
 async fn given_up(run: &mut Run, failure: &Failure) -> String {
     run.seed.is_chosen = Some(false);
-    let text = format!("the member begins without a copy: {}{}", failure.message, unlimited(run));
-    warn(run, "copy-given-up", &text);
+    warn(run, "copy-given-up", &describe_missing_copy(failure));
     removal::remove(run).await;
     "none".to_owned()
 }
