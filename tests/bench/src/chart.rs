@@ -1,67 +1,48 @@
-//! Draws the joins' medians as bars: the whole time, and what clients have seen.
+//! Draws the joins' times as bars: the mean, and in a lighter colour the worst round.
 
-use crate::join::{Join, Round, Rounds};
+use crate::join::{Rounds, Turns, Way};
 
-const LABEL_WIDTH: f64 = 220.0;
-const BAR_WIDTH: f64 = 230.0;
-const PANEL_WIDTH: f64 = 300.0;
-const BAR_HEIGHT: usize = 14;
-const ROW_HEIGHT: usize = 40;
-const HEAD_HEIGHT: usize = 52;
-
-struct Way {
-    name: &'static str,
-    colour: &'static str,
-    select: fn(&Round) -> &Join,
-}
-
-const WAYS: [Way; 2] = [
-    Way { name: "kubeadm's order", colour: "#767676", select: |round| &round.kubeadm },
-    Way { name: "runner join", colour: "#2f6bb3", select: |round| &round.runner },
-];
+const WIDTH: f64 = 760.0;
+const CASE_WIDTH: f64 = 150.0;
+const BARS_LEFT: f64 = 320.0;
+const MAX_BAR_LENGTH: f64 = 340.0;
+const LINE_HEIGHT: usize = 16;
 
 /// Returns the chart as SVG.
 pub(crate) fn draw(all: &[Rounds]) -> String {
-    let width = LABEL_WIDTH + 2.0 * PANEL_WIDTH;
-    let height = HEAD_HEIGHT + all.len() * ROW_HEIGHT;
-    let mut lines = vec![
-        format!(
-            r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" font-family="sans-serif" font-size="12">"#
-        ),
-        format!(r#"<rect width="{width}" height="{height}" fill="white"/>"#),
-    ];
-    for (place, Way { name, colour, .. }) in WAYS.iter().enumerate() {
-        lines.push(format!(
-            r#"<text x="4" y="{}" fill="{colour}" font-weight="bold">{name}</text>"#,
-            18 + place * BAR_HEIGHT
-        ));
+    let find_time = |turns: &Turns| turns.find_spread(|join| join.time / 1000.0);
+    let longest = all.iter().flat_map(|rounds| &rounds.ways).map(|turns| find_time(turns).max).fold(f64::EPSILON, f64::max);
+    let title = "The whole join in seconds: mean, and worst round";
+    let mut lines = vec![format!(r#"<text x="4" y="{LINE_HEIGHT}" font-weight="bold">{title}</text>"#)];
+    let mut y = 2 * LINE_HEIGHT;
+    for rounds in all {
+        lines.push(format!(r#"<text x="4" y="{}">{}</text>"#, y + LINE_HEIGHT, rounds.describe()));
+        for turns in &rounds.ways {
+            y += LINE_HEIGHT;
+            let (time, colour) = (find_time(turns), choose_colour(turns.way));
+            let [mean, worst] = [time.mean, time.max].map(|seconds| seconds / longest * MAX_BAR_LENGTH);
+            let bar =
+                format!(r#"<rect x="{BARS_LEFT}" y="{}" height="{}" fill="{colour}""#, y + 5 - LINE_HEIGHT, LINE_HEIGHT - 3);
+            lines.push(format!(r#"<text x="{CASE_WIDTH}" y="{y}">{}</text>"#, turns.way));
+            lines.push(format!(r#"{bar} width="{worst:.1}" opacity="0.3"/>{bar} width="{mean:.1}"/>"#));
+            lines.push(format!(
+                r#"<text x="{:.1}" y="{y}">{:.1}, {:.1}</text>"#,
+                BARS_LEFT + worst + 4.0,
+                time.mean,
+                time.max
+            ));
+        }
+        y += LINE_HEIGHT / 2;
     }
-    for (row, rounds) in all.iter().enumerate() {
-        let y = HEAD_HEIGHT + row * ROW_HEIGHT + BAR_HEIGHT + 4;
-        lines.push(format!(r#"<text x="4" y="{y}">{}</text>"#, rounds.describe()));
-    }
-    lines.extend(draw_panel(all, LABEL_WIDTH, "whole join, s", 1, |join| join.time / 1000.0));
-    lines.extend(draw_panel(all, LABEL_WIDTH + PANEL_WIDTH, "p99 of clients' writes, ms", 0, |join| join.writes.p99));
-    lines.push("</svg>\n".to_owned());
-    lines.join("\n")
+    let size = format!(r#"width="{WIDTH}" height="{y}""#);
+    let start = format!(r#"<svg xmlns="http://www.w3.org/2000/svg" {size} font-family="sans-serif" font-size="12">"#);
+    format!("{start}\n<rect {size} fill=\"white\"/>\n{}\n</svg>\n", lines.join("\n"))
 }
 
-fn draw_panel(all: &[Rounds], left: f64, title: &str, digits: usize, figure: fn(&Join) -> f64) -> Vec<String> {
-    let find_median = |rounds: &Rounds, way: &Way| rounds.find_spread(|round| figure((way.select)(round))).median;
-    let largest = all.iter().flat_map(|rounds| WAYS.iter().map(|way| find_median(rounds, way))).fold(f64::EPSILON, f64::max);
-    let mut lines = vec![format!(r#"<text x="{left}" y="32" font-weight="bold">{title}</text>"#)];
-    for (row, rounds) in all.iter().enumerate() {
-        for (place, way) in WAYS.iter().enumerate() {
-            let value = find_median(rounds, way);
-            let top = HEAD_HEIGHT + row * ROW_HEIGHT + place * BAR_HEIGHT;
-            let length = (value / largest * BAR_WIDTH).max(1.0);
-            let height = BAR_HEIGHT - 2;
-            lines.push(format!(
-                r#"<rect x="{left}" y="{top}" width="{length:.1}" height="{height}" fill="{}"/>"#,
-                way.colour
-            ));
-            lines.push(format!(r#"<text x="{:.1}" y="{}">{value:.digits$}</text>"#, left + length + 4.0, top + height - 2));
-        }
+fn choose_colour(way: Way) -> &'static str {
+    match way {
+        Way::Kubeadm => "#767676",
+        Way::Default(_) => "#2f6bb3",
+        Way::Copy(_) => "#b3702f",
     }
-    lines
 }

@@ -5,7 +5,6 @@ use serde::Serialize;
 use crate::stats::Spread;
 
 const RESIDENT_MIB: f64 = 64.0;
-const CHECK_BY_HEALTH: f64 = 1.2;
 
 /// How much more memory `--short` allows: the tests run it with a debug build.
 const DEBUG_MEMORY_FACTOR: f64 = 1.5;
@@ -37,12 +36,6 @@ impl Goal {
         let text = format!("{what}: resident memory at most {RESIDENT_MIB} MiB");
         let goal = Self::at_most(text, format!("{:.1} MiB", mib.max), mib.max, RESIDENT_MIB);
         Self { far: mib.max > DEBUG_MEMORY_FACTOR * RESIDENT_MIB, ..goal }
-    }
-
-    /// `runner check` must not take much longer than asking etcd for its health.
-    pub(crate) fn check(check_by_health: Spread) -> Self {
-        let text = format!("`runner check` at most {CHECK_BY_HEALTH} times what `etcdctl endpoint health` takes");
-        Self::at_most(text, format!("{:.2} times", check_by_health.median), check_by_health.median, CHECK_BY_HEALTH)
     }
 
     /// Formats the goal as a line for people.

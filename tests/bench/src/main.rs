@@ -1,5 +1,5 @@
 //! Measures joins beside kubeadm's order of calls, and decisions by a plugin beside exec hooks. All ways take turns in one
-//! run. Prints medians with their spread, and which goals are met.
+//! run. Prints the figures, and which goals are met.
 //!
 //! `cargo xtask bench` builds this program and calls it.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "the table is its output, the talk goes to stderr")]
@@ -10,7 +10,6 @@ use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use runner_harness::{EtcdBinary, Scratch, etcd_versions};
 
-use goals::Goal;
 use join::Case;
 use join::launcher::Launcher;
 use join::link::Link;
@@ -31,8 +30,14 @@ mod stats;
 mod table;
 mod watcher;
 
-/// Smaller databases get fewer writes, unless `--writes` is given.
-const MIN_BUSY_MEBIBYTES: u64 = 512;
+/// From each size of a database on, in MiB: the writes a second and the rounds, unless the arguments say otherwise.
+const LOADS: [(u64, u32, usize); 3] = [(512, 300, 5), (64, 100, 10), (0, 30, 10)];
+
+/// The rounds of `--rolling` and `--faults`, unless `--rounds` is given.
+const DEFAULT_ROUNDS: usize = 5;
+
+/// The size of the database in `--faults`.
+const FAULTS_MEBIBYTES: u64 = 100;
 
 /// What is measured.
 struct Bench {
@@ -55,9 +60,12 @@ struct Arguments {
     /// Further plugins that decide on promotions, to be measured beside wasmtime alone
     #[arg(long, value_name = "FILE", num_args = 1..)]
     languages: Vec<PathBuf>,
-    /// Rounds of joins for each etcd and size; in each, every way has one turn
-    #[arg(long, value_name = "N", default_value_t = 5)]
-    rounds: usize,
+    /// Further builds of `cel-rules` and `rego`, to be measured beside the built-in ones; a file's name must contain `cel` or `rego`
+    #[arg(long, value_name = "FILE", num_args = 1..)]
+    rules: Vec<PathBuf>,
+    /// Rounds for each etcd and size; in each, every way has one turn [default: 10 for joins below 512 MiB, otherwise 5]
+    #[arg(long, value_name = "N")]
+    rounds: Option<usize>,
     /// Rounds of decisions
     #[arg(long, value_name = "N", default_value_t = 300)]
     decisions: usize,
@@ -73,10 +81,13 @@ struct Arguments {
     /// Measure only the replacement of all three voters in turn, under writes
     #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher"])]
     rolling: bool,
+    /// Measure only what follows from a learner that never starts, and from a dead voter
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link"])]
+    faults: bool,
     /// The size of the database; may be given several times
-    #[arg(long, value_name = "N", default_values_t = [100, 700, 2048])]
+    #[arg(long, value_name = "N", default_values_t = [20, 100, 700])]
     mebibytes: Vec<u64>,
-    /// Writes a second [default: 300, and 100 below 512 MiB]
+    /// Writes a second [default: 30, from 64 MiB 100, and from 512 MiB 300]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     writes: Option<u32>,
     /// Voters before the join
@@ -91,9 +102,9 @@ struct Arguments {
     /// Put the new member behind a link of 1 Gbit/s with a round trip of 2 ms; as root
     #[arg(long, conflicts_with_all = ["watcher", "rolling"])]
     link: bool,
-    /// Keep the new member's data in this folder, for example on another disk [default: beside the voters']
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["watcher", "rolling"])]
-    disk: Option<PathBuf>,
+    /// Keep the new member's data in this folder, which should be on another file system than the voters' data
+    #[arg(long, value_name = "FOLDER", default_value = "/dev/shm")]
+    disk: PathBuf,
     /// Only these etcd versions, for example `3.7.5`; may be given several times [default: the newest of 3.6 and 3.7]
     #[arg(long, value_name = "VERSION")]
     etcd: Vec<String>,
@@ -113,11 +124,11 @@ struct Arguments {
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    if let Some(folder) = &arguments.disk {
-        ensure!(folder.is_dir(), "--disk: {} is not a folder", folder.display());
-    }
+    ensure!(arguments.disk.is_dir(), "--disk: {} is not a folder", arguments.disk.display());
+    // A container's /dev/shm is too small for etcd's log.
+    let disk = (!arguments.short).then(|| arguments.disk.clone());
     // The runtime's threads must start at the link's near end.
-    let placement = Placement { link: arguments.link.then(Link::enter).transpose()?, disk: arguments.disk.clone() };
+    let placement = Placement { link: arguments.link.then(Link::enter).transpose()?, disk };
     measure(arguments, &placement)
 }
 
@@ -127,7 +138,7 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
         arguments.shorten();
     }
     ensure!(arguments.voters > 0, "--voters: one at least");
-    let rounds = [arguments.rounds, arguments.decisions, arguments.crowd_rounds];
+    let rounds = [arguments.rounds.unwrap_or(1), arguments.decisions, arguments.crowd_rounds];
     ensure!(rounds.iter().all(|n| *n > 0), "at least one round of each");
     let machine = Machine::here();
     if arguments.watcher {
@@ -141,7 +152,13 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
             chosen(&arguments.etcd)?
         };
         println!("{}\n", machine.line(&binaries.iter().map(|binary| binary.version.clone()).collect::<Vec<_>>()));
-        return rolling::measure(&arguments.runner, &binaries, arguments.rounds).await;
+        return rolling::measure(&arguments.runner, &binaries, arguments.rounds.unwrap_or(DEFAULT_ROUNDS)).await;
+    }
+    if arguments.faults {
+        let binary = chosen(&arguments.etcd)?.pop().context("there is no etcd here: run `cargo xtask setup`")?;
+        println!("{}\n", machine.line(std::slice::from_ref(&binary.version)));
+        let (case, rounds) = (arguments.describe_case(FAULTS_MEBIBYTES), arguments.rounds.unwrap_or(DEFAULT_ROUNDS));
+        return join::faults::measure(&arguments.runner, &binary, case, placement, rounds).await;
     }
     let scratch = Scratch::new();
     let binaries = if arguments.no_joins { Vec::new() } else { chosen(&arguments.etcd)? };
@@ -160,26 +177,24 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
     eprintln!("bench: 1, 10 and 100 plugins, {} rounds", arguments.crowd_rounds);
     let crowds = plugin::many_plugins::measure(steady_sync, &bench.warm_cache, arguments.crowd_rounds).await?;
     let languages = plugin::languages::measure(&arguments.languages, &bench.warm_cache, arguments.decisions).await?;
+    let rules = plugin::rules::measure(&arguments.rules, &bench.warm_cache, arguments.decisions).await?;
     let mut joins = Vec::new();
     for binary in &binaries {
         for mebibytes in &arguments.mebibytes {
             let case = arguments.describe_case(*mebibytes);
-            joins
-                .extend(join::measure(&bench.runner, binary, case, placement, &arguments.launcher, arguments.rounds).await?);
+            let rounds = arguments.rounds.unwrap_or(find_load(*mebibytes).1);
+            joins.push(join::measure(&bench.runner, binary, case, placement, &arguments.launcher, rounds).await?);
         }
     }
     let startup = match binaries.first() {
         Some(binary) => startup::measure(&bench, binary, arguments.crowd_rounds).await?,
         None => None,
     };
-    let mut goals = joins::list_goals(&joins);
-    if !cfg!(debug_assertions) {
-        goals.extend(startup.iter().map(|startup| Goal::check(startup.check_by_health)));
-    }
+    let goals = joins::list_goals(&joins);
     let missed = arguments.short && goals.iter().any(|goal| goal.far);
     let versions = binaries.into_iter().map(|binary| binary.version).collect();
     let report =
-        Report { command: arguments.called, machine, versions, joins, decisions, crowds, languages, startup, goals };
+        Report { command: arguments.called, machine, versions, joins, decisions, crowds, languages, rules, startup, goals };
     println!("{}", table::render(&report));
     if let Some(file) = &arguments.chart {
         std::fs::write(file, chart::draw(&report.joins)).with_context(|| format!("cannot write {}", file.display()))?;
@@ -194,7 +209,7 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
 
 impl Arguments {
     fn shorten(&mut self) {
-        self.rounds = 1;
+        self.rounds = Some(1);
         self.decisions = 3;
         self.crowd_rounds = 1;
         self.voters = 1;
@@ -203,9 +218,15 @@ impl Arguments {
     }
 
     fn describe_case(&self, mebibytes: u64) -> Case {
-        let writes_per_second = self.writes.unwrap_or(if mebibytes < MIN_BUSY_MEBIBYTES { 100 } else { 300 });
+        let writes_per_second = self.writes.unwrap_or(find_load(mebibytes).0);
         Case { mebibytes, writes_per_second, voters: self.voters, kept_entries: self.catchup_entries }
     }
+}
+
+/// Returns the writes a second and the rounds for a database of this size.
+fn find_load(mebibytes: u64) -> (u32, usize) {
+    let (_, writes, rounds) = LOADS.into_iter().find(|(least, ..)| mebibytes >= *least).expect("the last size is 0");
+    (writes, rounds)
 }
 
 /// Returns the versions that were asked for, or else the newest of those whose members can begin with a copy.

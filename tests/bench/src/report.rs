@@ -8,6 +8,7 @@ use crate::machine::Machine;
 use crate::plugin::Decisions;
 use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
+use crate::plugin::rules::RuleCall;
 use crate::startup::Startup;
 
 /// Everything that was measured.
@@ -20,6 +21,7 @@ pub(crate) struct Report {
     pub(crate) decisions: Decisions,
     pub(crate) crowds: Vec<ManyPlugins>,
     pub(crate) languages: Vec<Language>,
+    pub(crate) rules: Vec<RuleCall>,
     /// `None` without joins, or without an etcdctl.
     pub(crate) startup: Option<Startup>,
     pub(crate) goals: Vec<Goal>,

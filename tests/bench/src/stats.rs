@@ -1,4 +1,4 @@
-//! The minimum, the median and the maximum of several measurements.
+//! The minimum, the median, the mean and the maximum of several measurements.
 
 use serde::Serialize;
 
@@ -7,6 +7,7 @@ use serde::Serialize;
 pub(crate) struct Spread {
     pub(crate) min: f64,
     pub(crate) median: f64,
+    pub(crate) mean: f64,
     pub(crate) max: f64,
     pub(crate) count: usize,
 }
@@ -19,7 +20,8 @@ impl Spread {
         let (min, max) = (*values.first()?, *values.last()?);
         let middle = values.len() / 2;
         let median = if values.len() % 2 == 1 { values[middle] } else { (values[middle - 1] + values[middle]) / 2.0 };
-        Some(Self { min, median, max, count: values.len() })
+        let mean = values.iter().sum::<f64>() / values.len() as f64;
+        Some(Self { min, median, mean, max, count: values.len() })
     }
 
     /// Returns the spread of the ratios within each round, so that a slow moment of the machine counts on both sides.
@@ -34,7 +36,7 @@ mod tests {
 
     #[test]
     fn the_middle_of_odd_and_even_counts() {
-        assert_eq!(Spread::of([3.0, 1.0, 2.0]).unwrap(), Spread { min: 1.0, median: 2.0, max: 3.0, count: 3 });
+        assert_eq!(Spread::of([6.0, 1.0, 2.0]).unwrap(), Spread { min: 1.0, median: 2.0, mean: 3.0, max: 6.0, count: 3 });
         assert_eq!(Spread::of([4.0, 1.0]).unwrap().median, 2.5);
         assert_eq!(Spread::of([]), None);
     }

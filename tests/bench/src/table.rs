@@ -5,6 +5,7 @@ use crate::joins::format_table;
 use crate::plugin::Decisions;
 use crate::plugin::languages::Language;
 use crate::plugin::many_plugins::ManyPlugins;
+use crate::plugin::rules::RuleCall;
 use crate::report::Report;
 use crate::startup::Startup;
 use crate::stats::Spread;
@@ -20,11 +21,12 @@ pub(crate) fn render(report: &Report) -> String {
     }
     decisions(&report.decisions, &mut lines);
     languages(&report.languages, &mut lines);
+    rules(&report.rules, &mut lines);
     crowds(&report.crowds, &mut lines);
     if let Some(times) = &report.startup {
         startup(times, &mut lines);
     }
-    lines.push("goals (by medians; memory by the most)".to_owned());
+    lines.push("goals".to_owned());
     lines.extend(report.goals.iter().map(Goal::line));
     lines.join("\n")
 }
@@ -60,6 +62,12 @@ fn languages(languages: &[Language], lines: &mut Vec<String>) {
             spread(language.call_by_instance, 1)
         ));
     }
+    lines.push(String::new());
+}
+
+fn rules(calls: &[RuleCall], lines: &mut Vec<String>) {
+    lines.push("a like decision by a rule, min / median / max in us".to_owned());
+    lines.extend(calls.iter().map(|call| format!("  {:NAME$} {:>28}", call.name, spread(call.time, 0))));
     lines.push(String::new());
 }
 

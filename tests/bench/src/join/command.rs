@@ -1,4 +1,4 @@
-//! Runs the real `runner join` with its default settings.
+//! Runs the real `runner` for the new member.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,20 +18,23 @@ const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Details {
-    /// Whether the member began with a copy, and the leader did not have to send its database.
-    pub(crate) has_used_copy: bool,
-    /// The time of the step `copy` in milliseconds. One that was given up counts with the time that its rest would have
-    /// taken at the same rate: the slow copies must not drop out of the median.
-    pub(crate) copy_time: Option<f64>,
     /// The time of each step in milliseconds.
     steps: BTreeMap<String, f64>,
     pub(crate) peak_resident_mib: f64,
-    /// The findings, which say why there was no copy.
-    findings: Vec<String>,
+    /// The summary of `sync`, which says whether the learner was restarted.
+    sync: Option<String>,
 }
 
-pub(super) async fn join(runner: &Path, site: &Site<'_>) -> Result<Details> {
-    let child = build_command(runner, site).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+impl Details {
+    pub(super) fn has_copied(&self) -> bool {
+        self.steps.contains_key("copy")
+    }
+}
+
+/// Runs a command that must succeed. `words` begin with `join` or `replace`.
+pub(super) async fn run(runner: &Path, site: &Site<'_>, words: &[&str]) -> Result<Details> {
+    let mut command = build_command(runner, site, words);
+    let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let pid = child.id();
     let mut waiting = tokio::task::spawn_blocking(move || child.wait_with_output());
     let mut peak_resident_mib = 0.0;
@@ -42,29 +45,20 @@ pub(super) async fn join(runner: &Path, site: &Site<'_>) -> Result<Details> {
         }
     };
     let stdout = String::from_utf8_lossy(&output.stdout);
-    ensure!(output.status.success(), "runner join failed\n{stdout}\n{}", String::from_utf8_lossy(&output.stderr));
+    ensure!(output.status.success(), "runner failed\n{stdout}\n{}", String::from_utf8_lossy(&output.stderr));
 
     let events: Vec<Value> = stdout.lines().map(serde_json::from_str).collect::<Result<_, _>>().context("its events")?;
     let select = |kind: &'static str| events.iter().filter(move |event| event["kind"] == kind);
     let read_step = |event: &Value| Some((event["step"].as_str()?.to_owned(), event["durationMs"].as_f64()?));
     let steps: BTreeMap<_, _> = select("step-finished").filter_map(read_step).collect();
-    let page = runner_harness::metrics(&site.newcomer.metrics_url).await?;
-    let has_received_snapshot = page.contains("\netcd_network_snapshot_receive_success");
-    let is_copy_lost = select("finding").any(|event| event["code"] == "copy-given-up" || event["code"] == "copy-unused");
-    let time_left = select("copy-progress").next_back().and_then(|event| event["etaMs"].as_f64()).unwrap_or(0.0);
-    Ok(Details {
-        copy_time: steps.get("copy").map(|time| time + time_left),
-        has_used_copy: steps.contains_key("copy") && !is_copy_lost && !has_received_snapshot,
-        findings: select("finding").filter_map(|event| event["message"].as_str().map(str::to_owned)).collect(),
-        steps,
-        peak_resident_mib,
-    })
+    let sync = select("step-finished").find(|event| event["step"] == "sync").and_then(|event| event["summary"].as_str());
+    Ok(Details { steps, peak_resident_mib, sync: sync.map(str::to_owned) })
 }
 
-fn build_command(runner: &Path, site: &Site<'_>) -> Command {
+pub(super) fn build_command(runner: &Path, site: &Site<'_>, words: &[&str]) -> Command {
     let newcomer = &site.newcomer;
     let mut command = Command::new(runner);
-    command.args(["join", "--output", "json", "--name", &newcomer.name]);
+    command.args(words).args(["--output", "json", "--name", &newcomer.name]);
     command.args(["--peer-url", &newcomer.peer_url, "--client-url", &newcomer.client_url]);
     command.args(["--metrics-url", &newcomer.metrics_url, "--endpoints", &site.cluster.endpoints().join(",")]);
     command.arg("--pki-dir").arg(site.cluster.scratch.join("pki"));

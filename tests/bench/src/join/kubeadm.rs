@@ -23,6 +23,11 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(120);
 /// Does what kubeadm does: sync, list and add, start, find the id, wait for "started", promote, and wait until every
 /// endpoint answers.
 pub(super) async fn join(site: &mut Site<'_>) -> Result<()> {
+    join_with(site, Site::start_newcomer).await
+}
+
+/// `start` stands for the kubelet.
+pub(super) async fn join_with<'a>(site: &mut Site<'a>, start: fn(&mut Site<'a>)) -> Result<()> {
     let mut endpoints = site.cluster.endpoints();
     let peer_url = site.newcomer.peer_url.clone();
 
@@ -40,7 +45,7 @@ pub(super) async fn join(site: &mut Site<'_>) -> Result<()> {
         Ok(())
     })
     .await?;
-    site.start_newcomer();
+    start(site);
 
     let mut client = dial(site, &endpoints).await?;
     let id = poll("GetMemberID", async || {
@@ -81,7 +86,7 @@ async fn dial(site: &Site<'_>, endpoints: &[String]) -> Result<Client> {
 }
 
 /// Tries a call at once and then every 500 ms, whatever the error is.
-async fn poll<T>(what: &str, mut call: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+pub(super) async fn poll<T>(what: &str, mut call: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let began = Instant::now();
     loop {
         let error = match timeout(CALL, call()).await {

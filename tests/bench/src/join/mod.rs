@@ -1,5 +1,6 @@
-//! Measures whole joins of a busy cluster, beside kubeadm's order of calls and beside what the network and the disk need.
+//! Measures whole joins of a busy cluster, beside kubeadm's order of calls.
 
+use std::fmt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -12,8 +13,8 @@ use launcher::Launcher;
 use site::{Placement, Site};
 use writer::{Writer, Writes};
 
-mod baseline;
 mod command;
+pub(crate) mod faults;
 mod kubeadm;
 pub(crate) mod launcher;
 pub(crate) mod link;
@@ -35,35 +36,52 @@ pub(crate) struct Case {
     pub(crate) kept_entries: Option<u64>,
 }
 
+/// A way to join.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Way {
+    Kubeadm,
+    Default(Launcher),
+    Copy(Launcher),
+}
+
 /// One join. Times are in milliseconds.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Join {
     pub(crate) time: f64,
     pub(crate) writes: Writes,
+    /// How often the database was sent, by a leader or as a copy, also in vain.
+    pub(crate) transfers: f64,
+    /// `None` in kubeadm's order.
+    pub(crate) details: Option<command::Details>,
 }
 
-/// One turn of each way. Times are in milliseconds.
+/// The joins of one way.
 #[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Round {
-    /// To receive a follower's database, and drop it.
-    pub(crate) stream: f64,
-    /// To write a file of that size, and sync it.
-    pub(crate) write: f64,
-    pub(crate) kubeadm: Join,
-    pub(crate) runner: Join,
-    pub(crate) details: command::Details,
+pub(crate) struct Turns {
+    pub(crate) way: Way,
+    pub(crate) joins: Vec<Join>,
 }
 
-/// All rounds of a case on one etcd, with one launcher. The launchers of a case share the figures of the other ways.
+/// All rounds of a case on one etcd.
 #[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
 pub(crate) struct Rounds {
     pub(crate) version: String,
     pub(crate) case: Case,
-    pub(crate) launcher: Launcher,
-    pub(crate) rounds: Vec<Round>,
+    /// kubeadm's order is the first.
+    pub(crate) ways: Vec<Turns>,
+}
+
+impl fmt::Display for Way {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, launcher) = match self {
+            Self::Kubeadm => ("kubeadm's order", &Launcher::Process),
+            Self::Default(launcher) => ("runner", launcher),
+            Self::Copy(launcher) => ("runner --seed always", launcher),
+        };
+        if *launcher == Launcher::Process { f.write_str(name) } else { write!(f, "{name} --launcher {launcher}") }
+    }
 }
 
 /// Fills one cluster, and lets the ways take turns on it.
@@ -74,41 +92,48 @@ pub(crate) async fn measure(
     placement: &Placement,
     launchers: &[Launcher],
     count: usize,
-) -> Result<Vec<Rounds>> {
+) -> Result<Rounds> {
     let name = format!("etcd {}, {} MiB", binary.version, case.mebibytes);
     let mut site = Site::new(binary, case, placement).await?;
-    let begin = |&launcher| Rounds { version: binary.version.clone(), case, launcher, rounds: Vec::new() };
-    let mut all: Vec<_> = launchers.iter().map(begin).collect();
+    let of_runner = launchers.iter().flat_map(|launcher| [Way::Default(*launcher), Way::Copy(*launcher)]);
+    let mut ways: Vec<_> = [Way::Kubeadm].into_iter().chain(of_runner).map(|way| Turns { way, joins: Vec::new() }).collect();
     for number in 1..=count {
         eprintln!("bench: {name}, round {number} of {count}");
-        add_round(runner, &mut site, &mut all).await.with_context(|| name.clone())?;
+        for Turns { way, joins } in &mut ways {
+            joins.push(take_turn(runner, &mut site, *way).await.with_context(|| format!("{name}, {way}"))?);
+        }
     }
-    Ok(all)
+    Ok(Rounds { version: binary.version.clone(), case, ways })
 }
 
-async fn add_round(runner: &Path, site: &mut Site<'_>, all: &mut [Rounds]) -> Result<()> {
-    let (bytes, stream) = time_under_load(site, async |site| baseline::drop_stream(site).await).await?;
-    let ((), write) = time_under_load(site, async |site| baseline::write_file(site, bytes).await).await?;
-    site.clear().await?;
-    let ((), kubeadm) = time_under_load(site, async |site| kubeadm::join(site).await).await.context("kubeadm's order")?;
-    site.clear().await?;
-    for Rounds { launcher, rounds, .. } in all {
-        site.prepare(*launcher);
-        let joined = time_under_load(site, async |site| command::join(runner, site).await).await;
-        let (details, runner) = joined.with_context(|| format!("--launcher {launcher}"))?;
-        site.clear().await?;
-        rounds.push(Round { stream: stream.time, write: write.time, kubeadm: kubeadm.clone(), runner, details });
+async fn take_turn(runner: &Path, site: &mut Site<'_>, way: Way) -> Result<Join> {
+    if let Way::Default(launcher) | Way::Copy(launcher) = way {
+        site.prepare(launcher);
     }
-    Ok(())
+    let sent_before = site.count_sent_snapshots().await?;
+    let (details, time, writes) = time_under_load(site, async |site| match way {
+        Way::Kubeadm => kubeadm::join(site).await.map(|()| None),
+        Way::Default(_) => command::run(runner, site, &["join"]).await.map(Some),
+        Way::Copy(_) => command::run(runner, site, &["join", "--seed=always"]).await.map(Some),
+    })
+    .await?;
+    let has_copied = details.as_ref().is_some_and(command::Details::has_copied);
+    let transfers = site.count_sent_snapshots().await? - sent_before + f64::from(has_copied);
+    site.clear().await?;
+    Ok(Join { time, writes, transfers, details })
 }
 
-async fn time_under_load<T>(site: &mut Site<'_>, work: impl AsyncFnOnce(&mut Site<'_>) -> Result<T>) -> Result<(T, Join)> {
+/// Returns the work's result, its time in milliseconds, and what clients have seen meanwhile.
+async fn time_under_load<T>(
+    site: &mut Site<'_>,
+    work: impl AsyncFnOnce(&mut Site<'_>) -> Result<T>,
+) -> Result<(T, f64, Writes)> {
     let writer = Writer::start(site.cluster.client().await, site.case.writes_per_second);
     sleep(WARM_UP_TIME).await;
     let began = Instant::now();
     let result = work(site).await?;
     let time = to_millis(began.elapsed());
-    Ok((result, Join { time, writes: writer.stop(began).await? }))
+    Ok((result, time, writer.stop(began).await?))
 }
 
 fn to_millis(time: Duration) -> f64 {

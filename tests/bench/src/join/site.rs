@@ -36,7 +36,7 @@ const SMALL_ENTRIES: u64 = 6_000;
 const MAX_RESIDENT_MEBIBYTES: u64 = 4 << 10;
 
 /// etcd changes no member until its voters have been connected for 5 s (`HealthInterval`, server/etcdserver/server.go).
-const CONNECTION_TIME: Duration = Duration::from_secs(6);
+pub(super) const CONNECTION_TIME: Duration = Duration::from_secs(6);
 
 const SUPERVISOR_FOLDER: &str = "supervisor";
 
@@ -127,6 +127,21 @@ impl<'a> Site<'a> {
         // The kernel would go on writing during the next measurement.
         rustix::fs::sync();
         Ok(())
+    }
+
+    /// Returns how often the voters have begun to send their database to a learner.
+    pub(super) async fn count_sent_snapshots(&self) -> Result<f64> {
+        let mut count = 0.0;
+        for voter in &self.cluster.members {
+            let page = runner_harness::metrics(&voter.metrics_url).await?;
+            let is_counted = |line: &&str| {
+                let name = line.strip_prefix("etcd_network_snapshot_send_").and_then(|rest| rest.split_once('{'));
+                matches!(name, Some(("success" | "failures" | "inflights_total", _)))
+            };
+            count +=
+                page.lines().filter(is_counted).filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum::<f64>();
+        }
+        Ok(count)
     }
 
     /// Opens a new connection to these endpoints.

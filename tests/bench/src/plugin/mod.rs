@@ -19,6 +19,7 @@ use webhook::Webhook;
 
 pub(crate) mod languages;
 pub(crate) mod many_plugins;
+pub(crate) mod rules;
 
 mod facts;
 mod webhook;

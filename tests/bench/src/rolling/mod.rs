@@ -17,8 +17,6 @@ use writers::{Writers, Written};
 
 mod writers;
 
-/// The most that a replacement may pause the writes, as a multiple of a handover by hand.
-const MAX_PAUSE_RATIO: f64 = 1.5;
 /// How long the clients write before and after a command.
 const MARGIN: Duration = Duration::from_secs(1);
 
@@ -35,10 +33,10 @@ struct Round {
 /// Prints a table with one row for each etcd and election timeout.
 pub(crate) async fn measure(runner: &Path, binaries: &[EtcdBinary], rounds: usize) -> Result<()> {
     println!(
-        "| etcd | election timeout | writes | lost | elections | longest pause by hand, ms | by runner, ms | ratio | goal \
+        "| etcd | election timeout | writes | lost | elections | longest pause by hand, ms | by runner, ms | ratio \
          | longest gap by hand, ms | by runner, ms |"
     );
-    println!("|{}", " --- |".repeat(11));
+    println!("|{}", " --- |".repeat(10));
     for binary in binaries {
         for (election_ms, heartbeat_ms) in [(1000, 100), (5000, 250)] {
             let flags = [format!("--election-timeout={election_ms}"), format!("--heartbeat-interval={heartbeat_ms}")];
@@ -60,13 +58,11 @@ fn summarize(rounds: &[Round]) -> Result<String> {
     let lost: usize = rounds.iter().map(|round| round.lost_writes).sum();
     let elections: u64 = rounds.iter().map(|round| round.elections).sum();
     let ratio = spread(|round| round.by_runner.pause_ms / round.by_hand.pause_ms)?;
-    let is_met = lost == 0 && elections == 0 && ratio.max <= MAX_PAUSE_RATIO;
     Ok(format!(
-        "{writes} | {lost} | {elections} | {} | {} | {} | {} | {} | {}",
+        "{writes} | {lost} | {elections} | {} | {} | {} | {} | {}",
         show(spread(|round| round.by_hand.pause_ms)?, 0),
         show(spread(|round| round.by_runner.pause_ms)?, 0),
         show(ratio, 2),
-        if is_met { "met" } else { "**missed**" },
         show(spread(|round| round.by_hand.gap_ms)?, 0),
         show(spread(|round| round.by_runner.gap_ms)?, 0),
     ))

@@ -1,0 +1,62 @@
+//! Measures a decision by a rule in CEL and in Rego. The components take turns, so that two builds can be compared.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use runner::capabilities::NoCapabilities;
+use runner::event::NullSink;
+use runner::pipeline::{PolicyEngine, Sample, Verdict};
+use runner::plugins::{PluginConfig, PluginSource, Plugins};
+use serde::Serialize;
+use serde_json::json;
+
+use super::{facts, micros};
+use crate::stats::Spread;
+
+const BUILT_IN: [&str; 2] = ["cel-rules.wasm", "rego.wasm"];
+
+const CEL_RULE: &str = "window.size() >= 5 && window.newest(5).all(s, s.lag <= 100) && candidate.name.matches('.*')";
+const REGO_RULE: &str = r#"package main
+wait if count(input.window) < 5
+wait if { some s in array.slice(input.window, count(input.window) - 5, count(input.window)); s.lag > 100 }
+wait if not regex.match(".*", input.candidate.name)"#;
+
+/// The time of a call of one component, in microseconds.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct RuleCall {
+    pub(crate) name: String,
+    pub(crate) time: Spread,
+}
+
+/// Measures the built-in components and the further ones `rounds` times.
+pub(crate) async fn measure(further: &[PathBuf], cache: &Path, rounds: usize) -> Result<Vec<RuleCall>> {
+    let built_in = BUILT_IN.map(|name| runner_harness::repository().join("plugins/builtin").join(name));
+    let mut all = Vec::new();
+    for path in built_in.iter().chain(further) {
+        let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let mut config = PluginConfig::new(PluginSource { path: path.clone(), name: None });
+        config.settings = if name.contains("rego") {
+            json!({ "modules": [REGO_RULE] })
+        } else {
+            json!({ "promotion": [{ "expression": CEL_RULE }] })
+        };
+        let plugins = Plugins::load(vec![config], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+        plugins.ready().await?;
+        all.push((name, plugins, Vec::new()));
+    }
+    let (view, candidate) = facts::view();
+    let window: Arc<[Sample]> = facts::window().into();
+    for _ in 0..=rounds {
+        for (name, plugins, times) in &mut all {
+            let began = Instant::now();
+            let answers = plugins.evaluate(&view, candidate, &window).await;
+            times.push(micros(began));
+            ensure!(answers.len() == 1 && matches!(answers[0].result, Ok(Verdict::Approve)), "{name} said {answers:?}");
+        }
+    }
+    // The first round has cold caches and does not count.
+    let sum_up = |(name, _, times): (_, _, Vec<f64>)| Some(RuleCall { name, time: Spread::of(times.into_iter().skip(1))? });
+    all.into_iter().map(sum_up).collect::<Option<_>>().context("at least one round")
+}
