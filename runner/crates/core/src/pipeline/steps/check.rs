@@ -142,14 +142,21 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         only_checked: run.checks.is_dry_run,
     };
     let mut findings = checks::built_in(view, &run.plan, &adoption, joiner);
-    if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
-        versions::check_downgrade(&*run.services.cluster, view, &mut findings).await;
-        let others: Vec<_> = list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
-        findings.extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
-    }
-    findings.extend(find_forced(&*run.services.cluster, view).await);
+    let cluster = &*run.services.cluster;
+    let check_newcomer = async {
+        if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
+            versions::check_downgrade(cluster, view, &mut findings).await;
+            let others: Vec<_> =
+                list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
+            findings
+                .extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
+        }
+    };
+    let ((), forced, closed_ports) =
+        futures::join!(check_newcomer, find_forced(cluster, view), peer_ports::check(cluster, view, ours));
+    findings.extend(forced);
     findings.extend(replacement::check(run, whole, &adoption));
-    findings.extend(peer_ports::check(&*run.services.cluster, view, ours).await);
+    findings.extend(closed_ports);
     Ok(findings)
 }
 

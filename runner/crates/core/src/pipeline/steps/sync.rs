@@ -122,11 +122,17 @@ impl Action for Sync {
                     let far = long && lag > run.plan.gate.max_lag.saturating_mul(20);
                     let near = run.member.window.next_sample(&run.plan.gate);
                     let near = if watch.closed.is_some() { near.min(OVERLOOKED) } else { near };
-                    run.pause(if far { FAR_INTERVAL } else { near }).await?;
+                    pause_until_answer(run, if far { FAR_INTERVAL } else { near }).await?;
                 }
             }
         }
     }
+}
+
+/// Pauses for this time, or until a starting learner gives its first answer: the gate's window begins with that answer.
+async fn pause_until_answer(run: &mut Run, duration: Duration) -> Result<(), Failure> {
+    let paused = tokio::time::timeout(duration, run.member.own_status.wait_for_answer());
+    run.cancel.run_until_cancelled(paused).await.map(drop).ok_or_else(Failure::interrupted)
 }
 
 /// Whether the member is a voter according to the member list. Fails if it is no longer in the list.
