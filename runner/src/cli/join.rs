@@ -134,6 +134,7 @@ impl JoinArgs {
         }
         let (mut launcher, mut notes) = self.launcher.resolve(defaults, &member, pki.as_ref(), state.log_file(), true)?;
         self.seed.check(limits.seed, &launcher)?;
+        notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
         let found = self.cluster.found(kubernetes.as_ref()).await?;
         // All that the arguments name was read: only now is something written.

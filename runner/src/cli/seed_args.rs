@@ -3,7 +3,7 @@
 use super::run_config::ChosenLauncher;
 use super::word_args::word;
 use crate::config::policy::Quantity;
-use crate::pipeline::{Failure, Seed};
+use crate::pipeline::{Failure, Finding, Seed, Severity};
 
 /// Arguments about the copy.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -48,6 +48,19 @@ impl SeedArgs {
         }
     }
 
+    /// Returns a warning if `--copy-rate` is given for a member that cannot begin with a copy. `--seed always` is refused later.
+    pub(super) fn warn_if_unused(&self, seed: Seed, launcher: &ChosenLauncher) -> Option<Finding> {
+        (seed == Seed::Auto && self.copy_rate.is_some() && launcher.own_data_dir().is_none()).then(|| Finding {
+            severity: Severity::Warning,
+            code: "no-copy".to_owned(),
+            message: "a member with --wal-dir begins without a copy; the leader sends its whole database instead, and --copy-rate \
+                      does not limit that"
+                .to_owned(),
+            remedy: None,
+            member: None,
+        })
+    }
+
     /// Returns the limit for the copy, in bytes per second. `None` copies as fast as possible.
     pub(super) fn copy_rate(&self) -> Option<u64> {
         self.copy_rate.map(|rate| rate.0)
@@ -63,6 +76,18 @@ fn rate(text: &str) -> Result<Quantity, String> {
 mod tests {
     use super::*;
     use crate::launch::{ExternalConfig, ProcessConfig};
+
+    #[test]
+    fn a_rate_that_limits_nothing_is_reported() {
+        let args = SeedArgs { seed: None, copy_rate: rate("1Mi").ok() };
+        let mut config = ProcessConfig::default();
+        assert_eq!(args.warn_if_unused(Seed::Auto, &ChosenLauncher::Process(config.clone())), None);
+
+        config.member.extra_args.push("--wal-dir=/var/lib/wal".to_owned());
+        let apart = ChosenLauncher::Process(config);
+        assert_eq!(args.warn_if_unused(Seed::Auto, &apart).unwrap().code, "no-copy");
+        assert_eq!(SeedArgs::default().warn_if_unused(Seed::Auto, &apart), None);
+    }
 
     #[test]
     fn what_cannot_begin_with_a_copy_is_refused() {
