@@ -1,99 +1,33 @@
-//! The command line, with one file for each subcommand. Each turns arguments into objects, runs them and prints the
-//! result.
+//! The command line, which turns arguments into objects, runs them and prints the result.
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use runner_node::defaults::Defaults;
+use runner_node::distribution::Distribution;
 use tracing_subscriber::EnvFilter;
 
-use self::context::{CommandResult, Context, Global};
-use self::defaults::Defaults;
-use self::printed_commands::PrintedCommands;
-use self::telemetry::Telemetry;
-use crate::distribution::Distribution;
+use self::args::kubeadm_line;
+use self::commands::{
+    alerts, certs, check, demo, init, join, kubeadm_join, leave, plan, plugin, policy, profile, promote, rbac, recover,
+    reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
+};
+use self::help::short_help;
+use self::invocation::context::{CommandResult, Context, Global};
+use self::invocation::printed_commands::PrintedCommands;
+use self::invocation::telemetry::{self, Telemetry};
+use self::invocation::{active_profile, core_files};
 use crate::pipeline::Failure;
 use crate::report::Printer;
 
-mod active_profile;
-mod alerts;
-mod builtins;
-mod certificate_args;
-mod certificates;
-mod certs;
-mod check;
-mod chosen_plugin;
-mod cluster_args;
-mod confirm;
-mod context;
-mod core_files;
-mod defaults;
-mod demo;
-mod etcd_user;
-mod execution;
-mod exit_status;
+mod args;
+mod commands;
 mod help;
-mod init;
-mod inquiry;
-mod installed;
-mod join;
-mod joins;
-mod kubeadm_args;
-mod kubeadm_config_map;
-mod kubeadm_join;
-mod kubeadm_line;
-mod kubernetes_args;
-mod launcher_args;
-mod leave;
-mod limit_args;
-mod member_args;
-mod output;
-mod output_file;
-mod own_member;
-mod paths;
-mod plan;
-mod plugin;
-mod plugin_args;
-mod plugin_entries;
-mod policy;
-mod policy_args;
-mod policy_notes;
-mod policy_source;
-mod printed_commands;
-mod profile;
-mod profile_rules;
-mod promote;
-mod promotions;
-mod purpose_args;
-mod rbac;
-mod recover;
-mod reference;
-mod remove;
-mod replace;
-mod report;
-mod requirement_status;
-mod reset;
-mod resume;
-mod resumed_policy;
-mod rule_files;
-mod run_config;
-mod run_plugins;
-mod runs;
-mod scenario_args;
-mod seed_args;
-mod short_help;
-mod signals;
-mod snapshot;
-mod start;
-mod state_dir;
-mod status;
-mod store_args;
-mod table;
-mod telemetry;
-mod urls;
-mod watch;
-mod word_args;
+mod invocation;
+mod print;
+mod wiring;
 
 /// The environment variable for `--profile`.
 const PROFILE_VARIABLE: &str = "RUNNER_PROFILE";
@@ -210,10 +144,10 @@ pub fn main() -> ExitCode {
     run(Distribution::runner())
 }
 
-impl Distribution {
+impl crate::Distribution {
     /// Parses the process's arguments, runs the command and returns its exit status, as runner's own `main` does.
     pub fn main(self) -> ExitCode {
-        run(self)
+        run(self.0)
     }
 }
 
@@ -235,7 +169,8 @@ fn run(distribution: Distribution) -> ExitCode {
     let printer = Printer::detect(cli.global.color);
     trace(cli.global.verbose);
     core_files::forbid();
-    let commands = PrintedCommands::new(&command, &matches).keeping(helpful.find_node_policy());
+    let commands =
+        PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag).keeping(helpful.find_node_policy());
     let telemetry = Telemetry::new(&matches);
     let failed = |failure: &Failure| {
         let problem = commands.complete_problem(failure);
@@ -328,8 +263,8 @@ fn trace(verbose: u8) {
 
 #[cfg(test)]
 mod tests {
-    use super::exit_status::ExitStatus;
     use super::*;
+    use crate::cli::invocation::exit_status::ExitStatus;
     use crate::pipeline::Outcome;
 
     #[test]

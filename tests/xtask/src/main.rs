@@ -8,6 +8,7 @@ mod bindings;
 mod browser;
 mod builtins;
 mod chaos;
+mod command_line;
 mod context;
 mod cosign;
 mod crates;

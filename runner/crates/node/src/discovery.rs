@@ -1,0 +1,74 @@
+//! Finds etcd through the Kubernetes API.
+
+use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
+
+use crate::urls::check_url;
+
+/// What Kubernetes knows about etcd.
+#[derive(Debug, Default)]
+pub struct Found {
+    /// The client URLs of the other nodes' members.
+    pub endpoints: Vec<String>,
+    /// The images that etcd's pods run, without duplicates.
+    pub images: Vec<String>,
+    /// Findings to report.
+    pub notes: Vec<Finding>,
+}
+
+/// Finds the endpoints through etcd's pods, if the operator gave none.
+pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -> Result<Found, Failure> {
+    let Some(settings) = settings else {
+        return Err(Failure::bad_input("--endpoints is not given, and runner cannot find etcd without the Kubernetes API")
+            .hint("give --endpoints, or --kubeconfig to find etcd as kubeadm does"));
+    };
+    let api = Api::new(settings.kubeconfig.clone());
+    let pods = discover(&api, &settings.node).await.map_err(|error| not_found(&error))?;
+    let mut found = Found { images: pods.images, ..Found::default() };
+    let mut passed_over = pods.passed_over;
+    for url in pods.endpoints {
+        match check_url(&url, "an etcd pod's annotation", insecure) {
+            Ok(()) => found.endpoints.push(url),
+            Err(failure) => passed_over.push(failure.problem.message),
+        }
+    }
+    if found.endpoints.is_empty() {
+        let others = if pods.pods == 0 { "no etcd pod" } else { "no usable etcd pod of another node" };
+        let text = format!("--endpoints is not given, and Kubernetes knows {others} (component=etcd,tier=control-plane)");
+        let mut failure = Failure::new(Outcome::Unreachable, text);
+        failure.hints = passed_over;
+        return Err(failure.hint("give --endpoints: an etcd that runs outside of Kubernetes has no pods"));
+    }
+    found.notes.push(Finding {
+        severity: Severity::Info,
+        code: "endpoints-discovered".to_owned(),
+        message: format!("etcd was found through its pods: {}", found.endpoints.join(", ")),
+        remedy: None,
+        member: None,
+    });
+    found.notes.extend(passed_over.into_iter().map(|message| Finding {
+        severity: Severity::Warning,
+        code: "etcd-pod-passed-over".to_owned(),
+        message,
+        remedy: Some("check the pod's annotations; kubeadm writes them into /etc/kubernetes/manifests/etcd.yaml".to_owned()),
+        member: None,
+    }));
+    Ok(found)
+}
+
+/// Fails if the API does not answer, for `--kubernetes require`.
+pub async fn answers(settings: &KubernetesSettings) -> Result<(), Failure> {
+    let version = Api::new(settings.kubeconfig.clone()).version().await;
+    version
+        .map(drop)
+        .map_err(|error| Failure::new(Outcome::Unreachable, format!("--kubernetes require: {error}")).hint(error.hint()))
+}
+
+fn not_found(error: &ApiError) -> Failure {
+    Failure::new(
+        Outcome::Unreachable,
+        format!("--endpoints is not given, and etcd cannot be found through Kubernetes: {error}"),
+    )
+    .hint(error.hint())
+    .hint("give --endpoints: then Kubernetes is not needed")
+}

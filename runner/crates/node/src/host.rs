@@ -1,0 +1,73 @@
+//! What the workflows need of the program that runs them.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use runner_core::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome};
+use runner_core::plain_record::PlainRecord;
+
+use crate::defaults::Defaults;
+use crate::setup::run_config::RunConfig;
+use crate::state::MemberState;
+
+/// The program's settings and its terminal.
+#[async_trait(?Send)]
+pub trait Host: Signals + Sync {
+    fn defaults(&self) -> &Defaults;
+
+    fn say(&self, text: &str);
+
+    /// Says a line that has other members' words in it, without their control characters.
+    fn say_cleaned(&self, text: &str);
+
+    fn warn(&self, text: &str);
+
+    /// Returns a function that says things from another task.
+    fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync>;
+
+    /// Returns the text with this invocation's flags in its commands.
+    fn complete(&self, text: &str) -> String;
+
+    /// Sends the spans of a run that does not go through the pipeline.
+    fn trace(&self, record: &PlainRecord);
+
+    /// Executes a run through the pipeline, and shows how it ended.
+    async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure>;
+}
+
+/// Ctrl-C and its like. Each signal is meant for one run, or for the pause between two.
+#[async_trait(?Send)]
+pub trait Signals {
+    /// Returns the interrupt of a run that begins now.
+    fn listen(&self) -> Interrupt;
+
+    /// Ends a run within a command that goes on.
+    fn end_run(&self);
+
+    /// Ends a run, and fails if a signal came during it.
+    fn end_undisturbed_run(&self) -> Result<(), Failure>;
+
+    /// Fails if a signal came since the last run ended.
+    fn check_interrupt(&self) -> Result<(), Failure>;
+
+    /// Waits between two runs until a signal comes.
+    async fn wait_for_interrupt(&self);
+}
+
+/// A run of the pipeline whose journal is open.
+pub struct OpenRun<'a> {
+    pub operation: Operation,
+    pub plan: JoinPlan,
+    pub run_config: &'a RunConfig,
+    pub journal: Journal,
+    /// The folder for its record.
+    pub state: &'a MemberState,
+}
+
+impl<'a> OpenRun<'a> {
+    /// Opens a promotion or a removal. It keeps no journal, as it can simply be tried again after an interruption.
+    pub fn without_journal(plan: JoinPlan, run_config: &'a RunConfig, state: &'a MemberState) -> Result<Self, Failure> {
+        let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
+        Ok(Self { operation: Operation::Join, plan, run_config, journal, state })
+    }
+}

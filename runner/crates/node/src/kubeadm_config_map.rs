@@ -1,0 +1,47 @@
+//! Reads the ClusterConfiguration that kubeadm keeps in the cluster.
+
+use runner_config::kubeadm::{ClusterDocument, Notice};
+use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_kubernetes::{Api, ApiError, cluster_configuration, cluster_configuration_with_retries};
+
+/// Where kubeadm keeps the cluster's configuration, for messages.
+pub const CONFIG_MAP: &str = "ConfigMap kube-system/kubeadm-config";
+
+const WITHOUT_API_HINT: &str = "to join without the ConfigMap, give --kubernetes off and --endpoints, omit --kubeconfig, \
+     and give the cluster's etcd settings with --config or --etcd-arg";
+
+/// Returns the cluster's configuration, or `None` if the API says that there is none.
+///
+/// # Errors
+///
+/// Fails if it cannot be read or used: the member would differ from the others.
+pub async fn read(api: &Api) -> Result<Option<(ClusterDocument, Vec<Notice>)>, Failure> {
+    match cluster_configuration_with_retries(api).await {
+        Ok(text) => parse(&text).map(Some),
+        Err(ApiError::NotFound { .. }) => Ok(None),
+        Err(error) => {
+            let text = format!("cannot read the cluster's etcd settings from the {CONFIG_MAP}: {error}");
+            Err(Failure::new(Outcome::Unreachable, text).hint(error.hint()).hint(WITHOUT_API_HINT))
+        }
+    }
+}
+
+/// Returns a warning if the ConfigMap has settings for etcd. This is for a join with `--endpoints`
+/// and without `--config`, whose etcd need not be the one of this Kubernetes cluster.
+pub async fn warn_if_unused(api: &Api) -> Option<Finding> {
+    // The run itself reports an API that is unreachable.
+    let text = cluster_configuration(api).await.ok()?;
+    let keys = parse(&text).ok()?.0.differing_keys(None);
+    (!keys.is_empty()).then(|| Finding {
+        severity: Severity::Warning,
+        code: "kubeadm-setting-ignored".to_owned(),
+        message: format!("the {CONFIG_MAP} sets {}, but is not used with --endpoints alone", keys.join(", ")),
+        remedy: Some("if this is that cluster's etcd, give --config, or omit --endpoints and ETCDCTL_ENDPOINTS".to_owned()),
+        member: None,
+    })
+}
+
+fn parse(text: &str) -> Result<(ClusterDocument, Vec<Notice>), Failure> {
+    ClusterDocument::from_text(&format!("{CONFIG_MAP}, ClusterConfiguration"), text)
+        .map_err(|diagnostic| Failure::bad_input(diagnostic).hint(WITHOUT_API_HINT))
+}

@@ -1,0 +1,19 @@
+//! This node's etcd member: its state folder, its stored set-up, and the workflows that start, join and remove it.
+//!
+//! Only runner's command line uses this crate, and `runner` does not re-export it. Opening a journal and calling a launcher are
+//! private to it.
+
+#![allow(missing_docs, reason = "its items are public only for the command line")]
+
+pub mod defaults;
+pub mod discovery;
+pub mod distribution;
+pub mod host;
+pub mod kubeadm_config_map;
+pub mod member;
+pub mod paths;
+pub mod policy;
+pub mod setup;
+pub mod state;
+pub mod urls;
+pub mod workflows;

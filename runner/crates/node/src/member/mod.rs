@@ -1,0 +1,7 @@
+//! This node's member: what starts it, and what it knows of its cluster.
+
+pub mod installed;
+pub mod known;
+pub mod own_member;
+pub mod process;
+pub mod tls;

@@ -1,0 +1,270 @@
+//! Chooses a run's plugins: the profile's, the policies', and those of the command line.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use runner_config::policy::{Backup, PolicyFile, Spec};
+use runner_core::change::Labels;
+use runner_core::pipeline::{Failure, FailurePolicy};
+use runner_core::requirement::AppliedPolicy;
+use runner_core::terms::Word as _;
+use runner_core::{invisible, user_file};
+use runner_host as plugins;
+use runner_host::Told;
+use runner_supply as supply;
+use serde::{Deserialize, Serialize};
+
+use super::builtins;
+use super::chosen_plugin::ChosenPlugin;
+use super::policy_source::PolicySource;
+use super::profile_rules::Mandatory;
+use super::store::StoreFolder;
+use crate::defaults::Defaults;
+use crate::paths::locate_component;
+
+/// The largest file with settings, in bytes.
+const MAX_SETTINGS_SIZE: u64 = 16 << 20;
+
+/// What the command line says about plugins, besides naming them.
+#[derive(Default)]
+pub struct PluginChoice {
+    pub store: StoreFolder,
+    pub plugin_settings: Vec<(String, String)>,
+    pub plugin_failure: Vec<(String, String)>,
+}
+
+/// The plugins of a run, and its policies.
+#[derive(Debug, Default)]
+pub struct Chosen {
+    /// The plugins, in the order of reports.
+    pub plugins: Vec<ChosenPlugin>,
+    pub policies: Vec<PolicyFile>,
+    /// The name and digest of each of those.
+    pub applied: Vec<AppliedPolicy>,
+    /// What they say together, apart from their plugins and backups.
+    pub spec: Spec,
+    pub backups: Vec<Backup>,
+    pub source: PolicySource,
+    /// A sentence for each value of the command line that overrides the policy.
+    pub overrides: Vec<String>,
+    pub input: PluginInput,
+}
+
+/// What the command line tells a run's plugins. The journal keeps it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct PluginInput {
+    pub labels: Labels,
+    pub override_reason: Option<String>,
+    /// Whether the members' labels are read from Kubernetes.
+    pub reads_nodes: bool,
+    /// Shared by all runs of a watcher.
+    #[serde(skip)]
+    pub told: Arc<Told>,
+}
+
+impl PolicySource {
+    /// Reads the policies as they are now, with the profile's plugins.
+    pub fn read(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
+        let mut today =
+            PluginChoice::with_store(self.store.clone()).read(&self.list_files(), Vec::new(), Vec::new(), defaults)?;
+        today.backups.iter_mut().for_each(|backup| backup.folder.extend(&self.backup_subfolder));
+        Ok(today)
+    }
+}
+
+impl PluginChoice {
+    /// Creates a choice that names only the store.
+    pub fn with_store(store: StoreFolder) -> Self {
+        Self { store, ..Self::default() }
+    }
+
+    /// Combines the profile's plugins, those of the policies in `files`, and those at `paths`.
+    pub fn read(
+        &self,
+        files: &[PathBuf],
+        paths: Vec<PathBuf>,
+        mut overrides: Vec<String>,
+        defaults: &Defaults,
+    ) -> Result<Chosen, Failure> {
+        let policies: Vec<_> =
+            files.iter().map(|path| PolicyFile::read(path).map_err(Failure::bad_input)).collect::<Result<_, _>>()?;
+        let idle = policies.is_empty() && paths.is_empty() && defaults.profile.is_none();
+        let store = if idle { None } else { self.store.open(defaults)? };
+        let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
+        let (mut of_policies, mut applied) = (Vec::new(), Vec::new());
+        for file in &policies {
+            let (own, id) = mandatory.apply_policy(file, store.as_ref())?;
+            let own = add_plugins(&mut of_policies, own, &id.name);
+            let mut policy = AppliedPolicy::new(id, file.path.clone());
+            policy.altered_by = self.find_altering_flag(&own).map(str::to_owned);
+            applied.push(policy);
+        }
+        let mut plugins = mandatory.plugins.clone();
+        plugins.extend(of_policies);
+        let ruled = plugins.len();
+        let (locked, paths): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| names_locked(path));
+        for source in locked {
+            let source = source.to_string_lossy();
+            let resolved = supply::resolve(&source, store.as_ref()).map_err(Failure::from);
+            plugins.push(ChosenPlugin::resolved(
+                resolved.map_err(|failure| builtins::suggest(failure.problem, &source).ends(failure.outcome))?,
+            ));
+        }
+        for path in plugins::find(&paths).map_err(Failure::bad_input)? {
+            plugins
+                .push(ChosenPlugin::resolved(supply::resolve_file(&locate_component(Path::new(""), path), store.as_ref())?));
+        }
+        mandatory.drop_repeated(&mut plugins);
+        refuse_twins(&plugins)?;
+        self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
+        plugins.sort_by_key(|plugin| plugin.order);
+
+        let mut specs = policies.iter().map(|file| &file.policy.spec);
+        let first = specs.next().cloned().unwrap_or_default();
+        let spec = specs.fold(first, |all, spec| all.combine(spec, defaults.gate));
+        let mut backups: Vec<Backup> = Vec::new();
+        for backup in policies.iter().filter_map(|file| file.policy.spec.backup.clone()) {
+            backups.extend((!backups.contains(&backup)).then_some(backup));
+        }
+        Ok(Chosen { plugins, policies, applied, spec, backups, overrides, ..Chosen::default() })
+    }
+
+    /// Returns the flag that makes one of a policy's plugins decide otherwise.
+    fn find_altering_flag(&self, plugins: &[ChosenPlugin]) -> Option<&'static str> {
+        plugins.iter().find_map(|plugin| {
+            let find = |pairs: &[(String, String)]| {
+                pairs.iter().find(|(name, _)| *name == plugin.name).map(|(_, text)| text.clone())
+            };
+            let is_ignored = plugin.failure_policy == Some(FailurePolicy::Ignore);
+            if find(&self.plugin_settings).is_some() {
+                Some("--plugin-settings")
+            } else {
+                find(&self.plugin_failure).is_some_and(|text| text != "fail" && !is_ignored).then_some("--plugin-failure")
+            }
+        })
+    }
+
+    /// Applies the settings and failure policies of the command line. The first `ruled` plugins come from the profile
+    /// or the policy.
+    fn apply(
+        &self,
+        plugins: &mut [ChosenPlugin],
+        ruled: usize,
+        mandatory: &Mandatory,
+        overrides: &mut Vec<String>,
+    ) -> Result<(), Failure> {
+        let mut settings = by_name(&self.plugin_settings, "--plugin-settings", read_settings)?;
+        let mut policies = by_name(&self.plugin_failure, "--plugin-failure", |_, text| {
+            FailurePolicy::from_name(text).ok_or_else(|| format!("{text:?} is neither `fail` nor `ignore`"))
+        })?;
+        for (i, plugin) in plugins.iter_mut().enumerate() {
+            let name = &plugin.name;
+            if let Some(settings) = settings.remove(name) {
+                mandatory.settings(plugin, &settings)?;
+                if i < ruled && settings != plugin.settings {
+                    let giver = if plugin.mandatory.is_some() { "profile" } else { "policy" };
+                    overrides.push(format!("--plugin-settings: {name} has other settings than in the {giver}"));
+                }
+                plugin.settings = settings;
+            }
+            if let Some(policy) = policies.remove(name) {
+                Mandatory::failure(plugin, policy)?;
+                if i < ruled && plugin.failure_policy != Some(policy) {
+                    let word = if policy == FailurePolicy::Ignore { "is ignored" } else { "fails the join" };
+                    overrides.push(format!("--plugin-failure: a failure of {name} {word}, whatever the policy says"));
+                }
+                plugin.failure_policy = Some(policy);
+            }
+        }
+        let stray =
+            settings.keys().map(|n| (n, "--plugin-settings")).chain(policies.keys().map(|n| (n, "--plugin-failure")));
+        if let Some((name, flag)) = stray.into_iter().next() {
+            let names: Vec<&str> = plugins.iter().map(|p| p.name.as_str()).collect();
+            let known = if names.is_empty() {
+                "no plugins were given".to_owned()
+            } else {
+                format!("the plugins are {}", names.join(", "))
+            };
+            return Err(Failure::bad_input(format!("{flag}: there is no plugin {name}")).hint(known));
+        }
+        Ok(())
+    }
+}
+
+/// Adds one policy's plugins to those of the earlier policies, and returns them under their names in the run. A plugin that is there
+/// already is asked once. One that only has a taken name gets its policy's name before its own.
+pub(crate) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin>, policy: &str) -> Vec<ChosenPlugin> {
+    let earlier = all.len();
+    for plugin in &mut own {
+        while all[..earlier].iter().any(|other| other.name == plugin.name && !other.stands_for(plugin)) {
+            plugin.name = format!("{policy}.{}", plugin.name);
+        }
+        if !all[..earlier].iter().any(|other| other.stands_for(plugin)) {
+            all.push(plugin.clone());
+        }
+    }
+    own
+}
+
+/// Whether this is a policy file: its name ends in `.yaml` or `.yml`.
+pub fn is_policy(path: &Path) -> bool {
+    path.extension().is_some_and(|e| e.eq_ignore_ascii_case("yaml") || e.eq_ignore_ascii_case("yml")) && !path.is_dir()
+}
+
+/// Whether this names a plugin of the store: `oci://…`, or a name that is not a file.
+fn names_locked(path: &Path) -> bool {
+    let text = path.to_string_lossy();
+    supply::Source::is_oci(&text) || (!path.exists() && supply::may_be_name(&text))
+}
+
+fn refuse_twins(plugins: &[ChosenPlugin]) -> Result<(), Failure> {
+    let mut seen: BTreeMap<&str, &ChosenPlugin> = BTreeMap::new();
+    for plugin in plugins {
+        if let Some(twin) = seen.insert(&plugin.name, plugin) {
+            let (name, path) = (&plugin.name, plugin.path.display());
+            if let Some(profile) = &twin.mandatory {
+                let text =
+                    format!("--plugins: {path} has the same name as {name}, which is mandatory in the profile {profile}");
+                return Err(Failure::bad_input(text)
+                    .hint("add the plugin under another name: rename the file, or give it a `name` in a policy"));
+            }
+            let twin = twin.path.display();
+            let hint =
+                "rename one of the files, or give it a `name` in the policy: settings and verdicts refer to plugins by name";
+            return Err(Failure::bad_input(format!("--plugins: {twin} and {path} are both named {name}")).hint(hint));
+        }
+    }
+    Ok(())
+}
+
+fn by_name<T>(
+    pairs: &[(String, String)],
+    flag: &str,
+    read: impl Fn(&str, &str) -> Result<T, String>,
+) -> Result<BTreeMap<String, T>, Failure> {
+    let mut found = BTreeMap::new();
+    for (name, text) in pairs {
+        let value = read(name, text).map_err(|what| Failure::bad_input(format!("{flag}: {name}: {what}")))?;
+        if found.insert(name.clone(), value).is_some() {
+            return Err(Failure::bad_input(format!("{flag}: {name} is given twice")));
+        }
+    }
+    Ok(found)
+}
+
+fn read_settings(_name: &str, text: &str) -> Result<serde_json::Value, String> {
+    let (text, place) = match text.strip_prefix('@') {
+        Some(file) => (
+            user_file::read_text(Path::new(file), MAX_SETTINGS_SIZE).map_err(|e| format!("cannot read {file}: {e}"))?,
+            format!("{file}: "),
+        ),
+        None => (text.to_owned(), String::new()),
+    };
+    match invisible::parse(&text, str::parse::<serde_json::Value>) {
+        Ok(value @ serde_json::Value::Object(_)) => Ok(value),
+        Ok(_) => Err(format!("{place}the settings must be a JSON object, for example {{\"maxLag\": 10}}")),
+        Err(error) => Err(format!("{place}not JSON: {error}")),
+    }
+}

@@ -1,0 +1,143 @@
+//! A plugin of a run: where it comes from, and what the policy, the profile and the command line say about it.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use runner_config::grants::Grants;
+use runner_core::change::Triggers;
+use runner_core::pipeline::{Failure, FailurePolicy, Mode, Waiver};
+use runner_host::{Builtin, Embedded, Limits, PluginConfig, PluginSource, Role};
+use runner_supply::Resolved;
+use serde::{Deserialize, Serialize};
+
+use crate::distribution::Distribution;
+
+/// A plugin as the journal keeps it. For a secret it has only the source, never the value.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ChosenPlugin {
+    pub path: PathBuf,
+    pub name: String,
+    pub settings: serde_json::Value,
+    pub(crate) failure_policy: Option<FailurePolicy>,
+    #[serde(default)]
+    pub limits: Limits,
+    #[serde(default)]
+    pub grants: Grants,
+    #[serde(default)]
+    pub digest: Option<String>,
+    #[serde(default)]
+    pub mode: Mode,
+    /// The position in reports.
+    #[serde(default)]
+    pub order: i32,
+    #[serde(default)]
+    pub waivers: Vec<Waiver>,
+    #[serde(default, skip_serializing_if = "Triggers::is_default")]
+    pub triggers: Triggers,
+    /// The profile that makes the plugin mandatory, if any.
+    #[serde(default)]
+    pub mandatory: Option<String>,
+    /// The name of a plugin that is built into the program, or `None` for a file.
+    #[serde(default)]
+    pub embedded: Option<String>,
+    /// The digest that a reference plugin had in the program that began the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) builtin_digest: Option<String>,
+    /// The digest that a file had when it was chosen. It pins nothing, but tells the plugin from a later one at the same path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) file_digest: Option<String>,
+    /// The files whose rules and data are in the settings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rule_files: Vec<PathBuf>,
+}
+
+impl ChosenPlugin {
+    /// Creates the plugin of this file, without settings and grants.
+    pub fn new(path: PathBuf) -> Self {
+        Self {
+            name: PluginSource { path: path.clone(), name: None }.name(),
+            path,
+            settings: serde_json::json!({}),
+            failure_policy: None,
+            limits: Limits::default(),
+            grants: Grants::default(),
+            digest: None,
+            mode: Mode::Enforce,
+            order: 0,
+            waivers: Vec::new(),
+            triggers: Triggers::default(),
+            mandatory: None,
+            embedded: None,
+            builtin_digest: None,
+            file_digest: None,
+            rule_files: Vec::new(),
+        }
+    }
+
+    /// Creates the plugin of a resolved file. A plugin from the store keeps its accepted name, and is pinned to the
+    /// accepted digest.
+    pub fn resolved(resolved: Resolved) -> Self {
+        let plain = Self::new(resolved.path);
+        match resolved.entry {
+            Some(entry) => Self { name: entry.name, digest: Some(entry.digest.to_string()), ..plain },
+            None if Builtin::is_source(&plain.path) => Self { builtin_digest: Some(resolved.digest.to_string()), ..plain },
+            None => Self { file_digest: Some(resolved.digest.to_string()), ..plain },
+        }
+    }
+
+    /// Returns the configuration that the plugin is loaded with. Fails if the plugin was built into the program that
+    /// began the run, but is not built into this one.
+    pub fn config(&self, program: &Distribution) -> Result<PluginConfig, Failure> {
+        let embedded = match &self.embedded {
+            None => None,
+            Some(name) => Some(self.inside(name, program)?),
+        };
+        Ok(PluginConfig {
+            path: self.path.clone(),
+            embedded,
+            name: self.name.clone(),
+            settings: self.settings.clone(),
+            failure_policy: self.failure_policy,
+            limits: self.limits.clone(),
+            grants: self.grants.clone(),
+            digest: self.digest.clone(),
+            mode: self.mode,
+            waivers: Arc::from(self.waivers.as_slice()),
+        })
+    }
+
+    /// Makes the plugin one that is asked but not obeyed, unless a profile makes it mandatory.
+    pub fn apply_override(&mut self) {
+        if self.mandatory.is_none() {
+            self.mode = Mode::Monitor;
+        }
+    }
+
+    /// Whether a run that has this plugin need not ask the other one. A resumed run may have the copy of an earlier version of a
+    /// built-in plugin.
+    pub(crate) fn stands_for(&self, other: &Self) -> bool {
+        let is_copy = self.builtin_digest.is_some() && other.builtin_digest.is_some() && !Builtin::is_source(&self.path);
+        let path = if is_copy { other.path.clone() } else { self.path.clone() };
+        Self { path, builtin_digest: other.builtin_digest.clone(), ..self.clone() } == *other
+    }
+
+    /// Whether the plugin has rules for this question. A component that cannot be read may have them.
+    pub fn has_role(&self, role: Role, program: &Distribution) -> bool {
+        self.config(program).ok().and_then(|config| config.list_active_roles()).is_none_or(|roles| roles.contains(&role))
+    }
+
+    /// Whether the plugin can refuse some change.
+    pub fn is_judge(&self, program: &Distribution) -> bool {
+        self.has_role(Role::HealthCheck, program) || self.has_role(Role::Promotion, program)
+    }
+
+    fn inside(&self, name: &str, program: &Distribution) -> Result<Embedded, Failure> {
+        let found = program.own_plugin(name).filter(|embedded| self.digest.as_ref().is_none_or(|d| *d == embedded.digest()));
+        found.ok_or_else(|| {
+            let digest = self.digest.as_deref().unwrap_or_default();
+            Failure::bad_input(format!("the plugin {name} of this run ({digest}) is not built into {}", program.title()))
+                .hint("use the program that began the run")
+        })
+    }
+}

@@ -1,0 +1,134 @@
+//! Converts the plugin entries of policies and profiles for a run: resolves their sources, and converts numbers into the
+//! host's types.
+
+use std::path::{Path, PathBuf};
+
+use runner_config::grants::{Grants, SecretSource};
+use runner_config::policy::{self, Diagnostic, PolicyFile};
+use runner_core::pipeline::{Failure, Waiver};
+use runner_host as plugins;
+use runner_host::Limits;
+use runner_supply as supply;
+use runner_supply::{Resolved, Store};
+
+use super::builtins;
+use super::chosen_plugin::ChosenPlugin;
+use crate::paths::{absolute, locate_component};
+
+/// Returns what a policy grants the plugin in this file.
+pub fn granted(policy: &Path, component: &Path) -> Result<Grants, Failure> {
+    let file = PolicyFile::read(&absolute(policy.to_owned())).map_err(Failure::bad_input)?;
+    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| absolute(path.to_owned()));
+    let of_file = |plugin: &&policy::Plugin| real(&locate_component(file.folder(), &plugin.source.0)) == real(component);
+    let of_folder = |plugin: &&policy::Plugin| {
+        let folder = real(&file.folder().join(&plugin.source.0));
+        folder.is_dir() && real(component).parent() == Some(&folder)
+    };
+    let plugins = &file.policy.spec.plugins;
+    let plugin = plugins.iter().find(of_file).or_else(|| plugins.iter().find(of_folder)).ok_or_else(|| {
+        let text = format!("{} has no plugin whose source is {}", policy.display(), component.display());
+        Failure::bad_input(text).hint("a plugin that is not in the policy is granted nothing")
+    })?;
+    Ok(from_folder(plugin.grants.clone(), file.folder()))
+}
+
+/// Returns the component files of an entry: one file, or those of a folder. Sources are relative to `folder`; `at`
+/// creates a diagnostic for one of the entry's keys.
+pub fn components(
+    folder: &Path,
+    plugin: &policy::Plugin,
+    store: Option<&Store>,
+    at: &dyn Fn(&str, String) -> Diagnostic,
+) -> Result<Vec<Resolved>, Diagnostic> {
+    let refused = |error: runner_core::Problem| {
+        let mut diagnostic = at("source", error.message);
+        diagnostic.hints = error.hints;
+        diagnostic
+    };
+    let from_store = |source: &str| {
+        supply::resolve(source, store)
+            .map(|resolved| vec![resolved])
+            .map_err(|e| refused(builtins::suggest(e.into(), source)))
+    };
+    if plugin.source.oci().is_some() {
+        return from_store(&plugin.source.0);
+    }
+    let path = locate_component(folder, &plugin.source.0);
+    if !path.exists() && supply::may_be_name(&plugin.source.0) {
+        return from_store(&plugin.source.0);
+    }
+    let found = plugins::find(std::slice::from_ref(&path)).map_err(refused)?;
+    let own =
+        [("name", plugin.name.is_some()), ("digest", plugin.digest.is_some()), ("settings", !plugin.settings.is_empty())];
+    if found.len() > 1
+        && let Some((key, _)) = own.into_iter().find(|(_, given)| *given)
+    {
+        let what =
+            format!("the folder {} holds {} components, but this key is for a single one", path.display(), found.len());
+        let mut diagnostic = at(key, what);
+        diagnostic.hints.push("write a separate entry for each such component, with its file as the source".to_owned());
+        return Err(diagnostic);
+    }
+    let resolve = |path: PathBuf| supply::resolve_file(&path, store).map_err(|e| refused(e.into()));
+    found.into_iter().map(resolve).collect()
+}
+
+/// Applies an entry to its plugin. Paths in the grants are relative to `folder`.
+pub fn applied(folder: &Path, plugin: &policy::Plugin, plain: ChosenPlugin) -> ChosenPlugin {
+    ChosenPlugin {
+        name: plugin.name.as_ref().map_or(plain.name, |name| name.0.clone()),
+        settings: plugin.settings.clone().into(),
+        failure_policy: plugin.failure_policy.map(|policy| policy.0),
+        limits: limits(&plugin.limits),
+        grants: from_folder(plugin.grants.clone(), folder),
+        // The entry's own digest comes first. If it differs from the accepted one, loading the plugin reports that.
+        digest: plugin.digest.as_ref().map(|digest| digest.0.clone()).or(plain.digest),
+        mode: plugin.mode.0,
+        order: plugin.order,
+        waivers: plugin.waivers.iter().map(waiver).collect(),
+        triggers: plugin.triggers(),
+        ..plain
+    }
+}
+
+fn limits(given: &policy::Limits) -> Limits {
+    let usual = Limits::default();
+    Limits {
+        cpu: given.cpu.map_or(usual.cpu, |span| span.0),
+        wall: given.wall.map_or(usual.wall, |span| span.0),
+        memory: given.memory.map_or(usual.memory, |amount| amount.0),
+        bytes: given.bytes.map_or(usual.bytes, |amount| amount.0),
+        ..usual
+    }
+}
+
+fn waiver(given: &policy::Waiver) -> Waiver {
+    Waiver {
+        code: given.code.0.clone(),
+        member: given.member.clone(),
+        until: given.until.map(|until| until.0),
+        reason: given.reason.0.clone(),
+    }
+}
+
+/// Makes the grants' paths absolute; they are relative to the folder of the file. The run may be resumed from another
+/// folder.
+fn from_folder(mut grants: Grants, folder: &Path) -> Grants {
+    // A grant covers every path that begins with it, so its folder must not contain `..`.
+    let given = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
+    let folder = given.canonicalize().unwrap_or_else(|_| given.to_owned());
+    let place = |path: &mut PathBuf| *path = absolute(folder.join(&*path));
+    for grant in &mut grants.http {
+        grant.ca_file.iter_mut().chain(&mut grant.cert_file).chain(&mut grant.key_file).for_each(place);
+    }
+    let credentials = grants.http.iter_mut().filter_map(|grant| grant.proxy_credentials.as_mut());
+    for source in grants.secrets.values_mut().chain(credentials) {
+        if let SecretSource::File(path) = source {
+            place(path);
+        }
+    }
+    if let Some(probes) = &mut grants.probes {
+        probes.fsync.iter_mut().chain(&mut probes.disk_space).chain(&mut probes.certificates).for_each(place);
+    }
+    grants
+}

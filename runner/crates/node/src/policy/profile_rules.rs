@@ -1,0 +1,275 @@
+//! Brings the rules of a profile and of a policy together. A policy and the command line may add plugins and tighten
+//! limits, but not remove a profile's mandatory plugins or loosen its floors.
+
+use std::sync::Arc;
+
+use runner_config::grants::Grants;
+use runner_config::policy::{self, Diagnostic, HumanDuration, PolicyFile};
+use runner_config::profile::{Profile, ProfileFile};
+use runner_core::pipeline::{Failure, FailurePolicy, Mode};
+use runner_core::requirement::PolicyId;
+use runner_host as plugins;
+use runner_supply::{Digest, Store};
+
+use super::chosen_plugin::ChosenPlugin;
+use super::{plugin_entries, rule_files};
+use crate::defaults::Defaults;
+
+/// The hint for a refused entry: what a policy may say instead.
+const MAY: &str = "a policy may add plugins, and set `failurePolicy: Fail` for a mandatory one";
+
+/// The mandatory plugins, with what a policy and the command line have tightened.
+#[derive(Debug, Default)]
+pub struct Mandatory {
+    profile: Option<Arc<ProfileFile>>,
+    pub plugins: Vec<ChosenPlugin>,
+}
+
+impl Mandatory {
+    /// Returns the mandatory plugins of the active profile. `store` provides those that the profile takes from it.
+    pub fn of(defaults: &Defaults, store: Option<&Store>) -> Result<Self, Failure> {
+        let Some(profile) = &defaults.profile else { return Ok(Self::default()) };
+        let mut plugins = Vec::new();
+        for (i, plugin) in profile.profile.plugins.iter().enumerate() {
+            let name = Profile::plugin_name(plugin);
+            let chosen = match plugin.source.0.strip_prefix("embedded:") {
+                Some(inside) => embedded(defaults, profile, i, inside)?,
+                None => {
+                    let at = |key: &str, what: String| profile.diagnostic(&["plugins", &i.to_string(), key], what);
+                    let mut found = plugin_entries::components(profile.folder(), plugin, store, &at)
+                        .map_err(Failure::bad_input)?
+                        .into_iter();
+                    match (found.next(), found.next()) {
+                        (Some(one), None) => ChosenPlugin::resolved(one),
+                        _ => {
+                            let what = format!("the mandatory plugin {name} is a folder, not a component");
+                            return Err(Failure::bad_input(at("source", what)).hint("write an entry for each component"));
+                        }
+                    }
+                }
+            };
+            let mut chosen = plugin_entries::applied(profile.folder(), plugin, chosen);
+            (chosen.name, chosen.mandatory) = (name, Some(profile.title()));
+            chosen.digest = chosen.digest.or_else(|| chosen.builtin_digest.clone());
+            plugins.push(chosen);
+        }
+        Ok(Self { profile: Some(Arc::clone(profile)), plugins })
+    }
+
+    /// Returns the plugins that a policy adds, in the order of the file, and the policy's id. Applies its entries about mandatory plugins, as
+    /// far as the profile allows.
+    ///
+    /// A plugin from the store is used as it was accepted, or not at all.
+    pub fn apply_policy(
+        &mut self,
+        file: &PolicyFile,
+        store: Option<&Store>,
+    ) -> Result<(Vec<ChosenPlugin>, PolicyId), Failure> {
+        let mut chosen = Vec::new();
+        let mut content = file.to_canonical_json().map_err(Failure::bad_input)?;
+        for (i, plugin) in file.policy.spec.plugins.iter().enumerate() {
+            let at = |key: &str, what: String| file.plugin_diagnostic(i, key, what);
+            for resolved in plugin_entries::components(file.folder(), plugin, store, &at).map_err(Failure::bad_input)? {
+                let (digest, mut one) = (
+                    resolved.digest.to_string(),
+                    plugin_entries::applied(file.folder(), plugin, ChosenPlugin::resolved(resolved)),
+                );
+                if let serde_json::Value::Object(settings) = &mut one.settings {
+                    let files = rule_files::inline(&one.path, settings, file.folder());
+                    one.rule_files = files.map_err(|what| Failure::bad_input(at("settings", what)))?;
+                }
+                if !one.rule_files.is_empty() {
+                    one.settings.sort_all_objects();
+                    content.push_str(&format!("\n{i} {}", one.settings));
+                }
+                // A built-in plugin counts by its name, so that the policy is the same after an upgrade of runner.
+                if !plugins::Builtin::is_source(&one.path) {
+                    content.push_str(&format!("\n{i} {} {digest}", one.name));
+                }
+                if !self.takes(file, i, plugin, &digest, &one.name).map_err(Failure::bad_input)? {
+                    chosen.push(one);
+                }
+            }
+        }
+        Ok((chosen, PolicyId::new(file.policy.metadata.name.0.clone(), Digest::of(content.as_bytes()).to_string())))
+    }
+
+    /// Applies a policy's entry to a mandatory plugin. Returns false if the entry is about another plugin.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the entry removes or loosens something. The diagnostic names its place in the policy.
+    fn takes(
+        &mut self,
+        file: &PolicyFile,
+        i: usize,
+        entry: &policy::Plugin,
+        digest: &str,
+        name: &str,
+    ) -> Result<bool, Diagnostic> {
+        let Some(chosen) = self.plugins.iter_mut().find(|plugin| plugin.name == name) else { return Ok(false) };
+        let profile = chosen.mandatory.clone().unwrap_or_default();
+        let refused = |key: &str, what: &str| {
+            let mut diagnostic =
+                file.plugin_diagnostic(i, key, format!("{name} is mandatory in the profile {profile}, {what}"));
+            diagnostic.hints.push(MAY.to_owned());
+            diagnostic
+        };
+        if chosen.digest.as_deref() != Some(digest) {
+            return Err(refused("source", "but this is another component: give yours another name"));
+        }
+        if entry.mode.0 == Mode::Monitor && chosen.mode != Mode::Monitor {
+            return Err(refused("mode", "so it cannot be only monitored"));
+        }
+        if !entry.waivers.is_empty() {
+            return Err(refused("waivers", "so its findings cannot be waived"));
+        }
+        if entry.operations.is_some() || entry.notify_on.is_some() {
+            let key = if entry.operations.is_some() { "operations" } else { "notifyOn" };
+            return Err(refused(key, "which alone says when it is asked"));
+        }
+        if entry.grants != Grants::default() {
+            return Err(refused("grants", "which alone sets its grants"));
+        }
+        if entry.limits != policy::Limits::default() {
+            return Err(refused("limits", "which alone sets its limits"));
+        }
+        match entry.failure_policy.map(|policy| policy.0) {
+            Some(FailurePolicy::Ignore) if chosen.failure_policy != Some(FailurePolicy::Ignore) => {
+                return Err(refused("failurePolicy", "so its failure cannot be ignored"));
+            }
+            Some(FailurePolicy::Fail) => chosen.failure_policy = Some(FailurePolicy::Fail),
+            _ => {}
+        }
+        let settings = serde_json::Value::from(entry.settings.clone());
+        if !entry.settings.is_empty() && settings != chosen.settings {
+            if !adjustable(self.profile.as_deref(), name) {
+                return Err(refused("settings", "which fixes its settings"));
+            }
+            chosen.settings = settings;
+        }
+        Ok(true)
+    }
+
+    /// Removes mandatory plugins that the command line names again, as they are asked anyway.
+    pub(crate) fn drop_repeated(&self, plugins: &mut Vec<ChosenPlugin>) {
+        let mut of_profile = self.plugins.len();
+        plugins.retain(|plugin| {
+            let first = of_profile > 0;
+            of_profile = of_profile.saturating_sub(1);
+            // A file that is not in the store has no digest yet. If it cannot be read, loading it reports that.
+            let digest = || plugin.digest.clone().or_else(|| plugins::digest_of(&plugin.path).ok());
+            let again = |mandatory: &ChosenPlugin| mandatory.name == plugin.name && mandatory.digest == digest();
+            first || !self.plugins.iter().any(again)
+        });
+    }
+
+    /// Refuses settings on the command line that the profile fixes.
+    pub fn settings(&self, plugin: &ChosenPlugin, settings: &serde_json::Value) -> Result<(), Failure> {
+        match &plugin.mandatory {
+            Some(profile) if plugin.settings != *settings && !adjustable(self.profile.as_deref(), &plugin.name) => {
+                let text = format!(
+                    "--plugin-settings: {} is mandatory in the profile {profile}, which fixes its settings",
+                    plugin.name
+                );
+                Err(Failure::bad_input(text)
+                    .hint("omit the flag for this plugin; the profile's `adjustable` lists the plugins whose settings may be changed"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses `--plugin-failure NAME=ignore` for a mandatory plugin, unless the profile itself ignores the plugin's
+    /// failure.
+    pub fn failure(plugin: &ChosenPlugin, policy: FailurePolicy) -> Result<(), Failure> {
+        match &plugin.mandatory {
+            Some(profile) if policy == FailurePolicy::Ignore && plugin.failure_policy != Some(FailurePolicy::Ignore) => {
+                let text = format!(
+                    "--plugin-failure: {} is mandatory in the profile {profile}, so its failure cannot be ignored",
+                    plugin.name
+                );
+                Err(Failure::bad_input(text).hint("omit the flag for this plugin, or give `fail`"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Returns a mandatory plugin that is built into this program.
+fn embedded(defaults: &Defaults, profile: &ProfileFile, i: usize, name: &str) -> Result<ChosenPlugin, Failure> {
+    let program = &defaults.distribution;
+    let number = i.to_string();
+    let Some(embedded) = program.own_plugin(name) else {
+        let what = format!("there is no plugin {name} in {}", program.title());
+        let all = program.own_plugins().collect::<Vec<_>>().join(", ");
+        let there =
+            if all.is_empty() { "no plugin is built into it".to_owned() } else { format!("the built-in plugins are {all}") };
+        return Err(Failure::bad_input(profile.diagnostic(&["plugins", &number, "source"], what)).hint(there));
+    };
+    let digest = embedded.digest();
+    if let Some(pinned) = profile.profile.plugins[i].digest.as_ref().filter(|pinned| pinned.0 != digest) {
+        let what = format!("the plugin {name} in {} has the digest {digest}, not {}", program.title(), pinned.0);
+        return Err(Failure::bad_input(profile.diagnostic(&["plugins", &number, "digest"], what))
+            .hint("pin the digest of the built-in plugin, or omit the digest"));
+    }
+    Ok(ChosenPlugin {
+        digest: Some(digest),
+        embedded: Some(name.to_owned()),
+        ..ChosenPlugin::new(format!("embedded:{name}").into())
+    })
+}
+
+fn adjustable(profile: Option<&ProfileFile>, name: &str) -> bool {
+    profile.is_some_and(|file| file.profile.adjustable.iter().any(|free| free.0 == name))
+}
+
+/// Refuses a gate that is looser than the profile's floors, by the flags or by the policy.
+pub fn check_floors(defaults: &Defaults, flags: policy::Gate, policy: Option<&PolicyFile>) -> Result<(), Failure> {
+    let Some(profile) = &defaults.profile else { return Ok(()) };
+    let (floors, title) = (&profile.profile.floors, profile.title());
+    let gate = policy.map(|file| file.policy.spec.gate).unwrap_or_default();
+    let in_policy = |key: &str, what: String| {
+        policy.map_or(Ok(()), |file| {
+            Err(Failure::bad_input(file.diagnostic(&["spec", "gate", key], what))
+                .hint("a policy may tighten the gate, not loosen it"))
+        })
+    };
+    if let Some(most) = floors.max_lag {
+        let looser = |lag: u64| format!("{lag} is looser than the profile {title} allows: at most {most}");
+        if let Some(lag) = flags.max_lag.filter(|lag| *lag > most) {
+            return Err(
+                Failure::bad_input(format!("--max-lag: {}", looser(lag))).hint("give a smaller value, or omit the flag")
+            );
+        }
+        if let Some(lag) = gate.max_lag.filter(|lag| *lag > most) {
+            return in_policy("maxLag", looser(lag));
+        }
+    }
+    if let Some(least) = floors.stability {
+        let looser = |time: HumanDuration| format!("{time} is looser than the profile {title} allows: at least {least}");
+        if let Some(time) = flags.stability.filter(|time| *time < least) {
+            return Err(
+                Failure::bad_input(format!("--stability: {}", looser(time))).hint("give a larger value, or omit the flag")
+            );
+        }
+        if let Some(time) = gate.stability.filter(|time| *time < least) {
+            return in_policy("stability", looser(time));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to resume a run that began without a plugin that the active profile makes mandatory.
+///
+/// Not for a run whose member is known to be a voter, or whose undo has begun: no plugin is asked about those.
+pub(crate) fn check_resumed(defaults: &Defaults, plugins: &[ChosenPlugin]) -> Result<(), Failure> {
+    let Some(profile) = &defaults.profile else { return Ok(()) };
+    for plugin in &profile.profile.plugins {
+        let name = Profile::plugin_name(plugin);
+        if !plugins.iter().any(|chosen| chosen.name == name && chosen.mandatory.is_some()) {
+            let text = format!("the run was begun without {name}, which is mandatory in the profile {}", profile.title());
+            return Err(Failure::bad_input(text).hint("`runner rollback` undoes the run; a new join asks the plugin"));
+        }
+    }
+    Ok(())
+}

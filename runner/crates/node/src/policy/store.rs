@@ -1,0 +1,26 @@
+//! Where the plugin store is.
+
+use std::path::PathBuf;
+
+use runner_core::pipeline::Failure;
+use runner_supply::Store;
+
+use crate::defaults::Defaults;
+use crate::paths::absolute;
+
+/// The plugin store's folder, or `None` for the default one. The journal keeps it.
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(transparent)]
+pub struct StoreFolder(pub Option<PathBuf>);
+
+impl StoreFolder {
+    /// Opens the store, or returns `None` if it does not exist.
+    pub fn open(&self, defaults: &Defaults) -> Result<Option<Store>, Failure> {
+        Ok(Store::open(&self.locate(defaults)?)?)
+    }
+
+    /// Returns the folder's absolute path.
+    pub fn locate(&self, defaults: &Defaults) -> Result<PathBuf, Failure> {
+        self.0.clone().map_or_else(|| defaults.plugin_store(), Ok).map(absolute)
+    }
+}

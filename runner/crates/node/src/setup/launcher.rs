@@ -1,0 +1,156 @@
+//! The launcher that a run has chosen, as its journal keeps it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use runner_core::pipeline::{Finding, Launcher};
+use runner_launch::recovery::follow_manifest;
+use runner_launch::{
+    ClusterQuota, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher,
+    StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
+};
+use runner_tls::ClientTls;
+use serde::{Deserialize, Serialize};
+
+/// The launcher that starts the member.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+pub enum ChosenLauncher {
+    /// runner, as a separate process.
+    Process(ProcessConfig),
+    /// The kubelet.
+    StaticPod(StaticPodConfig),
+    /// systemd.
+    Systemd(SystemdConfig),
+    /// The operator or another program; runner prints the flags.
+    External(ExternalConfig),
+    /// Nobody: it runs already.
+    Unmanaged(UnmanagedLauncher),
+}
+
+impl ChosenLauncher {
+    /// Returns the member's configuration, or `None` if another program starts it.
+    pub(crate) fn member(&self) -> Option<&MemberConfig> {
+        match self {
+            Self::Process(config) => Some(&config.member),
+            Self::StaticPod(config) => Some(&config.member),
+            Self::Systemd(config) => Some(&config.member),
+            Self::External(_) | Self::Unmanaged(_) => None,
+        }
+    }
+
+    /// Returns the data directory if runner may write a member's files into it: not for an etcd that the operator starts, nor
+    /// for one with its log elsewhere.
+    pub fn own_data_dir(&self) -> Option<&Path> {
+        self.member().filter(|member| member.wal_dir().is_none()).map(|member| member.data_dir.as_path())
+    }
+
+    /// Returns the folder on this machine in which the member syncs its log, if that is known.
+    pub(crate) fn log_dir(&self) -> Option<PathBuf> {
+        match self {
+            Self::External(config) => config.local.then(|| config.data_dir.clone()),
+            _ => self.member().map(|member| member.wal_dir().map_or_else(|| member.data_dir.clone(), PathBuf::from)),
+        }
+    }
+
+    /// Returns the certificates that the member will use, if known.
+    pub fn tls(&self) -> Option<&MemberTls> {
+        match self {
+            Self::External(config) => config.tls.as_ref(),
+            _ => self.member()?.tls.as_ref(),
+        }
+    }
+
+    /// Returns the certificates, keys and CAs that the member's URLs need, as far as known.
+    pub(crate) fn tls_files(&self) -> Vec<&PathBuf> {
+        match self {
+            Self::External(config) => config.tls.iter().flat_map(MemberTls::files).collect(),
+            _ => self.member().map(MemberConfig::tls_files).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the TLS files with which the member connects to others, if known.
+    pub(crate) fn as_peer(&self) -> Option<ClientTls> {
+        match self {
+            Self::External(config) => config.tls.as_ref().map(MemberTls::as_peer),
+            _ => self.member()?.as_peer(),
+        }
+    }
+
+    /// Lets the launcher's checks pass over certificates that are created before the member starts.
+    pub(crate) fn expect_certificates(mut self) -> Self {
+        let member = match &mut self {
+            Self::Process(config) => &mut config.member,
+            Self::StaticPod(config) => &mut config.member,
+            Self::Systemd(config) => &mut config.member,
+            Self::External(_) | Self::Unmanaged(_) => return self,
+        };
+        if let Some(tls) = &mut member.tls {
+            tls.made_later = true;
+        }
+        self
+    }
+
+    /// Gives the member the cluster's quota if it has none. Returns what the operator should know.
+    pub fn use_quota(&mut self, quota: ClusterQuota) -> Option<Finding> {
+        match self {
+            Self::Process(config) => quota.apply(&mut config.member, &[]),
+            Self::StaticPod(config) => quota.apply(&mut config.member, &config.patches),
+            Self::Systemd(config) => quota.apply_to_unit(&mut config.member),
+            Self::External(_) | Self::Unmanaged(_) => quota.advise(),
+        }
+    }
+
+    /// Sets the image of a static pod if none was given and all other members run the same image.
+    pub fn run_as_the_others(&mut self, images: Vec<String>) {
+        if let (Self::StaticPod(config), [image]) = (self, images.as_slice())
+            && config.image.is_empty()
+        {
+            config.image.clone_from(image);
+        }
+    }
+
+    /// Creates the launcher, which remembers the version of its etcd program in `version_file`. Does not look at the member yet.
+    pub(crate) fn build(
+        &self,
+        version_file: Option<PathBuf>,
+        announce: impl Fn(String) + Send + Sync + 'static,
+    ) -> Arc<dyn Launcher> {
+        match self {
+            Self::Process(config) => {
+                let launcher = Arc::new(ProcessLauncher::new(config.clone()).remembering(version_file));
+                launcher.ask_version_early();
+                launcher
+            }
+            Self::StaticPod(config) => Arc::new(StaticPodLauncher::new(config.clone())),
+            Self::Systemd(config) => Arc::new(SystemdLauncher::new(config.clone()).remembering(version_file)),
+            Self::External(config) => Arc::new(ExternalLauncher::new(config.clone(), Box::new(announce))),
+            Self::Unmanaged(launcher) => Arc::new(launcher.clone()),
+        }
+    }
+}
+
+impl ChosenLauncher {
+    /// Returns what this launcher leaves on the node, or `None` if runner does not start the member.
+    pub(crate) fn installation(&self) -> Option<Installation> {
+        Some(match self.clone() {
+            Self::Process(config) => Installation::Process(ProcessLauncher::new(config).into()),
+            Self::StaticPod(config) => Installation::StaticPod(StaticPodLauncher::new(config).into()),
+            Self::Systemd(config) => Installation::Systemd(SystemdLauncher::new(config).into()),
+            Self::External(_) | Self::Unmanaged(_) => return None,
+        })
+    }
+
+    /// See [`Installation::find_unapplied_flags`].
+    pub fn find_unapplied_flags(&self) -> Option<Finding> {
+        self.installation()?.find_unapplied_flags()
+    }
+
+    /// Takes a pod's folders from its manifest, which is what really starts etcd.
+    pub(crate) fn follow_manifest(self) -> Self {
+        match self {
+            Self::StaticPod(config) => Self::StaticPod(follow_manifest(config)),
+            other => other,
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The configuration that a run keeps in its journal, and the services that are made of it.
+
+pub mod certificates;
+pub mod etcd_user;
+pub mod launcher;
+pub mod planned;
+pub mod policy_notes;
+pub mod resumed_policy;
+pub mod run_config;
+pub mod run_plugins;
+pub mod trust;

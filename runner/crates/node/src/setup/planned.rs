@@ -1,0 +1,89 @@
+//! What a new run is to do.
+
+use std::net::IpAddr;
+
+use runner_core::pipeline::{Gate, JoinPlan, OnApprovalTimeout, Purpose, Seed, SilentLearner, StaleLearner, Timeouts};
+use runner_tls::pki::{NodeNames, Pki};
+
+use crate::defaults::Defaults;
+use crate::urls::host;
+
+/// A member's checked name and URLs.
+#[derive(Clone, Debug)]
+pub struct Planned {
+    pub name: String,
+    pub peer_urls: Vec<String>,
+    pub client_urls: Vec<String>,
+    /// Further names for the server's and for the peer's certificate.
+    pub sans: (Vec<String>, Vec<String>),
+}
+
+/// The limits of a run, merged from the command line, the policy and the defaults.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct RunLimits {
+    pub gate: Gate,
+    pub timeouts: Timeouts,
+    pub stale_learner: StaleLearner,
+    pub on_approval_timeout: OnApprovalTimeout,
+    pub silent_learner: SilentLearner,
+    pub seed: Seed,
+}
+
+impl Planned {
+    /// Creates a plan without a member, for a check of the cluster alone.
+    pub fn nobody(name: String) -> Self {
+        Self { name, peer_urls: Vec::new(), client_urls: Vec::new(), sans: (Vec::new(), Vec::new()) }
+    }
+
+    /// Returns the names and addresses that this node's certificates must contain.
+    pub fn node_names(&self) -> NodeNames {
+        self.collect_names(&[self.peer_urls.as_slice(), &self.client_urls].concat())
+    }
+
+    /// Tells the pki folder which hosts each of the member's certificates must name.
+    pub fn require_hosts(&self, pki: Pki) -> Pki {
+        pki.reached_at(self.collect_names(&self.client_urls), self.collect_names(&self.peer_urls))
+    }
+
+    fn collect_names(&self, urls: &[String]) -> NodeNames {
+        let hosts = urls.iter().map(|url| host(url));
+        let (server, peer) = self.sans.clone();
+        let mut names = NodeNames { name: self.name.clone(), server, peer, ..NodeNames::default() };
+        for host in hosts {
+            match host.parse::<IpAddr>() {
+                Ok(ip) if !names.ips.contains(&ip) => names.ips.push(ip),
+                Err(_) if !names.dns.iter().any(|d| d == host) => names.dns.push(host.to_owned()),
+                _ => {}
+            }
+        }
+        names
+    }
+}
+
+impl RunLimits {
+    /// Returns the limits of a run without flags and without a policy.
+    pub fn of(defaults: &Defaults) -> Self {
+        let Defaults { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed, .. } = *defaults;
+        Self { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed }
+    }
+}
+
+pub fn plan(planned: Planned, endpoints: Vec<String>, limits: RunLimits) -> JoinPlan {
+    let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed } = limits;
+    JoinPlan {
+        run: uuid::Uuid::now_v7().to_string(),
+        name: planned.name,
+        peer_urls: planned.peer_urls,
+        client_urls: planned.client_urls,
+        endpoints,
+        gate,
+        timeouts,
+        stale_learner,
+        silent_learner,
+        on_approval_timeout,
+        seed,
+        purpose: Purpose::Voter,
+        most_voters: None,
+        replaces: None,
+    }
+}

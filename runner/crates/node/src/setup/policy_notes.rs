@@ -1,0 +1,87 @@
+//! What a run says about its policy before it begins: which one applies, and what is not asked.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use runner_core::change::ChangeKind;
+use runner_core::pipeline::{Finding, Severity};
+use runner_host::Role;
+
+use super::run_config::RunConfig;
+use crate::distribution::Distribution;
+use crate::policy::chosen_plugin::ChosenPlugin;
+
+impl RunConfig {
+    /// Returns the notes about the profile and the policy, and where the command line overrides the policy.
+    pub fn list_policy_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+        let mut notes = vec![match &self.policy {
+            Some(policy) => make_note(Severity::Info, "policy", format!("using the policy {policy}"), None),
+            None if self.plugins.is_empty() => make_note(Severity::Info, "no-policy", "no policy applies".to_owned(), None),
+            None => make_note(Severity::Info, "no-policy", "no policy file applies, only single plugins".to_owned(), None),
+        }];
+        if let Some(profile) = &self.profile {
+            notes.push(make_note(Severity::Info, "profile", format!("using the profile {profile}"), None));
+        }
+        notes.extend(self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change)));
+        for text in &self.overrides {
+            let remedy = Some("to make this permanent, change the policy");
+            notes.push(make_note(Severity::Warning, "policy-overridden", text.clone(), remedy));
+        }
+        notes.extend(self.list_disk_notes(change, program));
+        notes
+    }
+
+    /// Returns the plugins that judge other changes, but not this one.
+    pub(crate) fn list_skipped(&self, change: ChangeKind, program: &Distribution) -> Vec<&ChosenPlugin> {
+        let is_skipped = |plugin: &&ChosenPlugin| match (plugin.triggers.is_asked_about(change), change) {
+            (false, _) => plugin.is_judge(program),
+            // A removal asks only the health checks.
+            (true, ChangeKind::Remove) => plugin.is_judge(program) && !plugin.has_role(Role::HealthCheck, program),
+            (true, _) => false,
+        };
+        self.plugins.iter().filter(is_skipped).collect()
+    }
+
+    /// Returns the folder in which the member will sync its log, or the nearest one above it that exists.
+    pub(crate) fn find_member_disk(&self) -> Option<std::path::PathBuf> {
+        self.launcher.log_dir()?.ancestors().find_map(|folder| folder.canonicalize().ok().filter(|found| found.is_dir()))
+    }
+
+    fn list_disk_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+        let read_device = |folder: &Path| folder.metadata().ok().map(|metadata| metadata.dev());
+        let asked = self.plugins.iter().filter(|plugin| plugin.triggers.is_asked_about(change));
+        let checks = asked.filter_map(|plugin| plugin.config(program).ok()).filter(|config| config.is_disk_check());
+        let notes = checks.filter_map(|check| {
+            let name = &check.name;
+            let message = match (self.find_member_disk(), check.find_measured_folder()) {
+                (None, _) => {
+                    format!("{name} measures a disk of this machine, and runner does not know where the member's data is")
+                }
+                (Some(disk), Some(folder)) if read_device(folder).is_some_and(|it| Some(it) != read_device(&disk)) => {
+                    format!(
+                        "{name} measures {}, but the member writes to another disk, below {}",
+                        folder.display(),
+                        disk.display()
+                    )
+                }
+                _ => return None,
+            };
+            Some(make_note(Severity::Warning, "disk-not-checked", message, None))
+        });
+        notes.collect()
+    }
+}
+
+fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
+    let name = &plugin.name;
+    let (severity, why) = match &plugin.triggers.operations {
+        Some(operations) if !operations.contains(&change) => (Severity::Info, format!("its `operations` lack `{change}`")),
+        Some(_) => (Severity::Warning, "it judges only a promotion".to_owned()),
+        None => (Severity::Warning, format!("a plugin judges a removal only if its `operations` have `{change}`")),
+    };
+    make_note(severity, "not-judged", format!("{name} is not asked about this change: {why}"), None)
+}
+
+fn make_note(severity: Severity, code: &str, message: String, remedy: Option<&str>) -> Finding {
+    Finding { severity, code: code.to_owned(), message, remedy: remedy.map(str::to_owned), member: None }
+}

@@ -1,0 +1,343 @@
+//! The configuration of a run. The journal keeps it, so that `resume` and `rollback` need no arguments.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use runner_config::policy::Backup;
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
+    Services,
+};
+use runner_core::requirement::AppliedPolicy;
+use runner_core::workflow::{Workflow, chain_backups};
+use runner_etcd::{EtcdCluster, EtcdLock};
+use runner_host::Recorder;
+use runner_kubernetes::{KubernetesSession, KubernetesSettings};
+use runner_seed::{BackupFolder, Copier, Draft, LocalDisk};
+use runner_tls::ClientTls;
+use serde::{Deserialize, Serialize};
+use tempfile::TempDir;
+
+use super::certificates;
+use super::launcher::ChosenLauncher;
+use super::run_plugins::PluginPlace;
+use super::trust::Trust;
+use crate::defaults::Defaults;
+use crate::distribution::Distribution;
+use crate::policy::choice::{Chosen, PluginInput};
+use crate::policy::chosen_plugin::ChosenPlugin;
+use crate::policy::policy_source::PolicySource;
+use crate::state::MemberState;
+
+/// How many backups of a cluster are usually kept.
+const BACKUPS: usize = 3;
+/// How old a backup may usually be for no new one to be made: changes of the members mostly follow each other.
+const NEW_ENOUGH: Duration = Duration::from_secs(10 * 60);
+
+/// The paths and names of everything that a run uses outside of runner.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RunConfig {
+    pub trust: Trust,
+    pub launcher: ChosenLauncher,
+    pub plugins: Vec<ChosenPlugin>,
+    #[serde(default)]
+    pub plugin_input: PluginInput,
+    /// The folder for compiled plugins, if any.
+    pub plugin_cache: Option<PathBuf>,
+    /// The policy's name and file, for reports.
+    #[serde(default)]
+    pub policy: Option<String>,
+    /// The name and digest of each policy. Earlier releases kept none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub policies: Vec<AppliedPolicy>,
+    /// Where the policies are read again. Earlier releases did not keep it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub policy_source: Option<PolicySource>,
+    /// A sentence for each value of the command line that overrides the policy, for reports.
+    #[serde(default)]
+    pub overrides: Vec<String>,
+    /// The kubeconfig for plugins that may read Kubernetes objects. `None` uses the one that `KUBECONFIG` names.
+    #[serde(default)]
+    pub kubeconfig: Option<PathBuf>,
+    /// The profile's name and file, for reports.
+    #[serde(default)]
+    pub profile: Option<String>,
+    /// The prefix of the lock's keys. `None` uses the default.
+    #[serde(default)]
+    pub lock_prefix: Option<String>,
+    /// The limit for copying a database, in bytes per second. `None` copies as fast as possible.
+    #[serde(default)]
+    pub copy_rate: Option<u64>,
+    /// The backups that are made before the members change.
+    #[serde(default)]
+    pub backup: Option<Backup>,
+    /// Those of further policies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub more_backups: Vec<Backup>,
+    /// The settings for Kubernetes, or `None` if the API is not used.
+    #[serde(default)]
+    pub kubernetes: Option<KubernetesSettings>,
+    /// Findings from the preparation of the run. A resumed run does not need them.
+    #[serde(skip)]
+    pub notes: Vec<Finding>,
+    /// The certificates of a check on a node that has none yet.
+    #[serde(skip)]
+    pub certificates: Option<Certificates>,
+}
+
+/// Certificates that exist only for a check.
+#[derive(Clone, Debug)]
+pub struct Certificates {
+    /// Removed with the last copy of this.
+    pub folder: Arc<TempDir>,
+    /// The files with which the member will connect to the others, or `None` if it uses no TLS for that.
+    pub peer: Option<ClientTls>,
+}
+
+impl RunConfig {
+    /// Whether the run has a policy file or plugins.
+    pub fn has_policy(&self) -> bool {
+        self.policy.is_some() || !self.plugins.is_empty()
+    }
+
+    /// Creates the configuration for a member that was started without a join: without plugins and without Kubernetes.
+    pub fn of(trust: Trust, launcher: ChosenLauncher) -> Self {
+        Self {
+            trust,
+            launcher,
+            plugins: Vec::new(),
+            plugin_input: PluginInput::default(),
+            plugin_cache: None,
+            policy: None,
+            policies: Vec::new(),
+            policy_source: None,
+            overrides: Vec::new(),
+            kubeconfig: None,
+            profile: None,
+            lock_prefix: None,
+            copy_rate: None,
+            backup: None,
+            more_backups: Vec::new(),
+            kubernetes: None,
+            notes: Vec::new(),
+            certificates: None,
+        }
+    }
+
+    /// Returns the plan and the configuration that the journal's run began with.
+    pub(crate) fn of_journal(journal: &Journal) -> Result<(JoinPlan, Self), Failure> {
+        Self::of_state(journal.state())
+    }
+
+    pub(crate) fn of_state(state: &JournalState) -> Result<(JoinPlan, Self), Failure> {
+        let Some((plan, run_config)) = &state.begun else {
+            return Err(Failure::bad_input("the journal holds no run"));
+        };
+        let run_config = serde_json::from_value(run_config.clone())
+            .map_err(|e| Failure::bad_input(format!("the journal was written by another version of runner: {e}")))?;
+        Ok((plan.clone(), run_config))
+    }
+
+    /// Opens a journal for a new run: see [`MemberState::fresh_journal`].
+    ///
+    /// # Errors
+    ///
+    /// Also fails if the unfinished run of another member on this node has the same data directory: the two would remove
+    /// each other's files.
+    pub(crate) fn fresh_journal(&self, state: &MemberState) -> Result<Journal, Failure> {
+        self.has_own_data_dir(&state.others())?;
+        state.fresh_journal()
+    }
+
+    fn has_own_data_dir(&self, others: &[MemberState]) -> Result<(), Failure> {
+        let Some(data_dir) = self.launcher.member().map(|member| &member.data_dir) else { return Ok(()) };
+        for other in others {
+            // A journal that cannot be read says nothing about this member.
+            let Ok(Some(seen)) = other.peek() else { continue };
+            let Ok((plan, its)) = Self::of_state(&seen.state) else { continue };
+            if !seen.state.unfinished() || its.launcher.member().is_none_or(|member| member.data_dir != *data_dir) {
+                continue;
+            }
+            let name = &plan.name;
+            let text = format!("{} belongs to the unfinished join of {name} on this node", data_dir.display());
+            return Err(Failure::bad_input(text).hint(match seen.busy {
+                true => "wait until that join has ended, or choose another --data-dir".to_owned(),
+                false => format!(
+                    "undo that join with `runner rollback --name {name}`, or go on with `runner resume --name {name}`"
+                ),
+            }));
+        }
+        Ok(())
+    }
+
+    /// Creates the run's session with Kubernetes, or returns `None` if the API is not used. Sends no request yet.
+    pub fn session(&self, plan: &JoinPlan, resumed: bool, sink: Arc<dyn EventSink>) -> Option<KubernetesSession> {
+        self.kubernetes.clone().map(|settings| KubernetesSession::new(settings, &plan.run, resumed, sink))
+    }
+
+    /// Creates the services of the run. Starts to load the plugins, but does not connect to anything yet.
+    pub fn services(
+        &self,
+        plan: &JoinPlan,
+        defaults: &Defaults,
+        sink: Arc<dyn EventSink>,
+        recorder: Option<Arc<dyn Recorder>>,
+        session: Option<&KubernetesSession>,
+        announce: impl Fn(String) + Send + Sync + 'static,
+    ) -> Result<Services, Failure> {
+        let cluster = self.cluster()?;
+        let workflow = Workflow::parse(plan)?;
+        let holder = match workflow {
+            Workflow::Remove { .. } => format!("the removal of {}", plan.name),
+            Workflow::Join { .. } | Workflow::Promote { .. } => plan.name.clone(),
+        };
+        let lock = EtcdLock::new(Arc::clone(&cluster), plan.run.clone(), holder);
+        let lock: Arc<dyn JoinLock> = Arc::new(match &self.lock_prefix {
+            Some(prefix) => lock.with_prefix(prefix.clone()),
+            None => lock,
+        });
+        let lock = match session {
+            Some(session) => session.locks(lock),
+            None => lock,
+        };
+        let change = workflow.change_kind();
+        self.list_policy_notes(change, &defaults.distribution).iter().for_each(|note| tell(&*sink, note));
+        let place = PluginPlace {
+            cluster: Arc::clone(&cluster),
+            endpoints: plan.endpoints.clone(),
+            sink: Arc::clone(&sink),
+            recorder,
+        };
+        let all = self.load_for_run(change, place, defaults)?;
+        // Without an enforced plugin, the built-in checks and the gate decide alone.
+        let monitors = all.only(Mode::Monitor).map(|monitors| Arc::new(monitors) as Arc<dyn PolicyEngine>);
+        let policy = Arc::new(all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()));
+        let mut trust = self.trust.clone();
+        // Those of a check end soon, on purpose.
+        trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
+        let certificates = certificates::findings(&trust, self.launcher.tls(), &self.launcher.tls_files(), &plan.name);
+        self.notes.iter().chain(&certificates).for_each(|finding| tell(&*sink, finding));
+        let version_file = self.plugin_cache.as_deref().and_then(Path::parent).map(|cache| cache.join("etcd-version.json"));
+        let launcher = self.launcher.build(version_file, announce);
+        let platform = session.map(KubernetesSession::platform);
+        let seeder = self.seeder(&cluster, &*launcher);
+        let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
+        Ok(Services { cluster, launcher, seeder, backups, lock, policy, monitors, platform, sink })
+    }
+
+    /// Creates a client of the cluster. If runner starts the member, it also tries the peer ports as that member. Another
+    /// program may start it on a machine that reaches other ports than this one.
+    pub fn cluster(&self) -> Result<Arc<EtcdCluster>, Failure> {
+        let peer = match &self.certificates {
+            Some(certificates) => certificates.peer.clone(),
+            None => self.launcher.as_peer(),
+        };
+        let cluster = self.trust.client()?.with_peer_tls(peer.clone());
+        Ok(Arc::new(match self.launcher.member() {
+            Some(member) if member.connects_as_usual() => cluster.with_new_member(peer),
+            _ => cluster,
+        }))
+    }
+
+    /// Creates a client for what needs no quorum: no user of etcd's needs to log in for that.
+    pub fn cluster_without_quorum(&self) -> Result<Arc<EtcdCluster>, Failure> {
+        Ok(Arc::new(self.trust.client_if_known()?.with_peer_tls(self.launcher.as_peer())))
+    }
+
+    /// Creates the seeder, which copies a database, or returns `None` if runner may not write the member's files.
+    fn seeder(&self, cluster: &Arc<EtcdCluster>, launcher: &dyn Launcher) -> Option<Arc<dyn Seeder>> {
+        self.launcher.own_data_dir()?;
+        let (cluster, data_dir) = (Arc::clone(cluster), launcher.data_dir_path());
+        Some(Arc::new(Copier::new(cluster, Arc::new(LocalDisk), data_dir, self.copy_rate)))
+    }
+
+    /// Removes the remains of the unfinished copy of the run in this state, with the data directory if that was made for
+    /// it. Returns whether there were any.
+    pub(crate) fn discard_copy(&self, state: &JournalState) -> std::io::Result<bool> {
+        let made = state.copy_intended == Some(DataDir::Absent);
+        self.launcher.own_data_dir().map_or(Ok(false), |data_dir| Draft::discard(&LocalDisk, data_dir, made))
+    }
+
+    /// Drops the plugins that are built into another program. The undo would only notify them, and must not depend on
+    /// them.
+    pub(crate) fn without_absent(mut self, program: &Distribution, warn: impl Fn(&str)) -> Self {
+        self.plugins.retain(|plugin| match plugin.config(program) {
+            Ok(_) => true,
+            Err(failure) => {
+                warn(&format!("{}; it is not notified of the undo", failure.message));
+                false
+            }
+        });
+        self
+    }
+}
+
+/// Returns the folders for these backups, or `None` if there are none. Touches no file.
+pub(crate) fn open_backups<'a>(
+    backups: impl Iterator<Item = &'a Backup>,
+    cluster: &Arc<EtcdCluster>,
+) -> Option<Arc<dyn Backups>> {
+    chain_backups(backups.map(|backup| {
+        let keep = backup.keep.map_or(BACKUPS, usize::from);
+        let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
+        Arc::new(BackupFolder::new(Arc::clone(cluster), backup.folder.clone(), keep, max_age)) as Arc<dyn Backups>
+    }))
+}
+
+fn tell(sink: &dyn EventSink, finding: &Finding) {
+    let Finding { severity, code, message, remedy, member } = finding.clone();
+    sink.emit(Event::now(EventKind::Finding {
+        source: "runner".to_owned(),
+        severity,
+        code,
+        message,
+        remedy,
+        member,
+        waived: None,
+        monitored: false,
+    }));
+}
+
+/// Creates the run's configuration, without notes.
+pub fn run_config(
+    defaults: &Defaults,
+    trust: Trust,
+    launcher: ChosenLauncher,
+    chosen: Chosen,
+    kubernetes: Option<KubernetesSettings>,
+) -> RunConfig {
+    RunConfig {
+        trust,
+        launcher,
+        plugins: chosen.plugins,
+        plugin_input: PluginInput { reads_nodes: kubernetes.is_some(), ..chosen.input },
+        plugin_cache: defaults.plugin_cache(),
+        policy: name_policies(&chosen.applied),
+        policies: chosen.applied,
+        policy_source: Some(chosen.source),
+        overrides: chosen.overrides,
+        kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
+        kubernetes,
+        notes: Vec::new(),
+        profile: defaults.profile.as_ref().map(|profile| profile.title()),
+        lock_prefix: Some(defaults.lock_prefix.clone()),
+        copy_rate: None,
+        backup: chosen.backups.first().cloned(),
+        more_backups: chosen.backups.into_iter().skip(1).collect(),
+        certificates: None,
+    }
+}
+
+/// Returns the policies' names and files, for reports.
+fn name_policies(policies: &[AppliedPolicy]) -> Option<String> {
+    let titles: Vec<_> = policies.iter().map(|policy| format!("{} ({})", policy.id.name, policy.file.display())).collect();
+    (!titles.is_empty()).then(|| titles.join(" and "))
+}
+
+/// Returns the kubeconfig for plugins: the one that was chosen for the run itself, else the node's.
+fn kubeconfig(kubernetes: Option<&KubernetesSettings>, defaults: &Defaults) -> Option<PathBuf> {
+    kubernetes.and_then(|settings| settings.kubeconfig.clone()).or_else(|| defaults.kubeconfig())
+}

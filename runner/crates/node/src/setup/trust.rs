@@ -1,0 +1,97 @@
+//! The certificates and the user with which runner itself connects.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use runner_core::pipeline::Failure;
+use runner_etcd::EtcdCluster;
+use runner_launch::MEMBER_FILES_HINT;
+use runner_tls::pki::PkiError;
+use runner_tls::{ClientTls, TlsError};
+use serde::{Deserialize, Serialize};
+
+use super::etcd_user::User;
+
+/// How the name of a folder begins whose certificates last only as long as the command.
+pub const TEMPORARY_FOLDER_PREFIX: &str = "runner-temporary-certificates-";
+
+/// The paths of runner's own certificates, as the journal keeps them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Trust {
+    /// Whether clients use plain HTTP.
+    pub insecure: bool,
+    pub ca: Option<PathBuf>,
+    pub cert: Option<PathBuf>,
+    pub key: Option<PathBuf>,
+    /// etcd's user, if it asks for one.
+    #[serde(default)]
+    pub user: Option<User>,
+}
+
+impl Trust {
+    /// Creates a client of the real cluster. Reads and checks the certificate files, but does not connect yet.
+    pub fn cluster(&self) -> Result<Arc<EtcdCluster>, Failure> {
+        self.client().map(Arc::new)
+    }
+
+    /// Does the same, but without etcd's user if there is no password.
+    pub(crate) fn client_if_known(&self) -> Result<EtcdCluster, Failure> {
+        self.client().or_else(|_| Self { user: None, ..self.clone() }.client())
+    }
+
+    /// Does the same, for a client that is configured further.
+    pub fn client(&self) -> Result<EtcdCluster, Failure> {
+        let cluster = EtcdCluster::new(self.tls()).map_err(|e| tls_failure(&e))?;
+        match &self.user {
+            Some(user) => Ok(cluster.with_user(user.name(), user.password()?)),
+            None => Ok(cluster),
+        }
+    }
+
+    /// Returns the files that are set.
+    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.ca, &self.cert, &self.key].into_iter().flatten()
+    }
+
+    /// Returns the first file that no longer exists, or `None` if all exist.
+    pub fn lost(&self) -> Option<PathBuf> {
+        self.files().find(|path| matches!(path.try_exists(), Ok(false))).cloned()
+    }
+
+    /// Returns the TLS files, or `None` without TLS.
+    pub fn tls(&self) -> Option<ClientTls> {
+        (!self.insecure).then(|| ClientTls {
+            ca: self.ca.clone(),
+            cert: self.cert.clone(),
+            key: self.key.clone(),
+            server_name: None,
+        })
+    }
+}
+
+pub fn tls_failure(error: &TlsError) -> Failure {
+    let failure = Failure::bad_input(error.to_string()).hint(error.hint());
+    match error {
+        TlsError::Missing { path } => {
+            let failure = failure.hint(
+                "give --pki-dir, or --cacert, --cert and --key; --insecure is only for a cluster without TLS and protects nothing",
+            );
+            match path.ends_with("ca.crt") {
+                true => {
+                    failure.hint("runner trusts the system's CAs only if --cacert names their bundle, in /etc/ssl/certs")
+                }
+                false => failure,
+            }
+        }
+        _ => failure,
+    }
+}
+
+pub fn pki_failure(error: &PkiError) -> Failure {
+    let failure = Failure::bad_input(error.to_string()).hint(error.hint());
+    match error {
+        PkiError::FilesNeeded { .. } | PkiError::File(TlsError::Missing { .. }) => failure.hint(MEMBER_FILES_HINT),
+        _ => failure,
+    }
+}

@@ -1,0 +1,123 @@
+//! Finds the journals that describe a node's member among those of all its runs.
+//!
+//! `journal` is the newest run's, which may have been refused or undone. Earlier ones are named
+//! `journal-<run>`. When the member leaves, all of them get the prefix `left-`.
+
+use std::path::{Path, PathBuf};
+
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{Failure, Journal, JournalState, Outcome};
+
+use super::{MemberState, StateDir, open};
+
+const ARCHIVED_PREFIX: &str = "journal-";
+const LEFT_PREFIX: &str = "left-";
+
+/// A run that has set up a member or taken one over.
+pub(crate) struct MemberRun {
+    pub state: JournalState,
+    path: PathBuf,
+}
+
+/// The journal that describes the member. No other command works on the member while it is open.
+pub(crate) struct MemberJournal {
+    pub(crate) journal: Journal,
+    /// The newest run's journal, if that is another one. It is the one that commands lock.
+    _newest: Option<Journal>,
+}
+
+impl StateDir {
+    /// Returns the names that have a member, or whose journal cannot be read.
+    pub(crate) fn installed_members(&self) -> Vec<String> {
+        let mut names = list_names(&self.path);
+        names.retain(|name| {
+            self.path.join(name).is_dir() && !self.member(name).member_runs().is_ok_and(|runs| runs.is_empty())
+        });
+        names
+    }
+
+    /// Returns the names under which a recovery was begun.
+    pub(crate) fn members_with_recoveries(&self) -> Vec<String> {
+        let mut names = list_names(&self.path);
+        names.retain(|name| !runner_recovery::Recovery::list_files(&self.path.join(name)).is_empty());
+        names
+    }
+
+    /// Returns the names under which a member has left.
+    pub(crate) fn former_members(&self) -> Vec<String> {
+        let mut names = list_names(&self.path);
+        names.retain(|name| list_names(&self.path.join(name)).iter().any(|file| file.starts_with(LEFT_PREFIX)));
+        names
+    }
+}
+
+impl MemberState {
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// Returns the endpoints that the newest run was given, even if it was refused.
+    pub(crate) fn last_endpoints(&self) -> Result<Vec<String>, Failure> {
+        Ok(self.peek()?.and_then(|seen| seen.state.begun).map(|(plan, _)| plan.endpoints).unwrap_or_default())
+    }
+
+    /// Returns the id of the newest member of this name.
+    pub fn read_member_id(&self) -> Result<Option<MemberId>, Failure> {
+        Ok(self.member_runs()?.first().and_then(|run| run.state.member()))
+    }
+
+    /// Returns the runs of the newest member of this name, the newest first.
+    pub(crate) fn member_runs(&self) -> Result<Vec<MemberRun>, Failure> {
+        let newest = self.peek()?.map(|seen| MemberRun { state: seen.state, path: self.journal_path() });
+        let archived = self.archived_names().into_iter().rev().filter_map(|name| {
+            let path = self.folder.join(name);
+            Some(MemberRun { state: Journal::peek(&path).ok()??.state, path })
+        });
+        let mut runs: Vec<_> = newest.into_iter().chain(archived).filter(|run| has_member(&run.state)).collect();
+        let identity = runs.first().and_then(|run| run.state.identity());
+        runs.retain(|run| run.state.identity() == identity);
+        Ok(runs)
+    }
+
+    /// Opens the journal that describes the member, or the newest one if there is no member.
+    pub(crate) fn member_journal(&self) -> Result<MemberJournal, Failure> {
+        let newest = self.journal()?;
+        Ok(match self.member_runs()?.first().filter(|run| run.path != self.journal_path()) {
+            Some(run) => MemberJournal { journal: open(&run.path)?, _newest: Some(newest) },
+            None => MemberJournal { journal: newest, _newest: None },
+        })
+    }
+
+    /// Records that the member has left, so that no command uses its journals again.
+    pub(crate) fn mark_left(&self, _locked: MemberJournal) -> Result<(), Failure> {
+        let rename = |from: &str, to: &str| {
+            let from = self.folder.join(from);
+            std::fs::rename(&from, self.folder.join(format!("{LEFT_PREFIX}{to}")))
+                .map_err(|error| Failure::new(Outcome::Stuck, format!("cannot rename {}: {error}", from.display())))
+        };
+        // The oldest first, so that a kill never makes an earlier member the newest one.
+        for name in self.archived_names() {
+            rename(&name, &name)?;
+        }
+        let run = self.peek()?.and_then(|seen| seen.state.begun).map(|(plan, _)| plan.run);
+        rename("journal", &format!("{ARCHIVED_PREFIX}{}", run.as_deref().unwrap_or("empty")))
+    }
+
+    /// Returns the names of earlier runs' journals, the oldest first: an id begins with its time.
+    fn archived_names(&self) -> Vec<String> {
+        list_names(&self.folder).into_iter().filter(|name| name.starts_with(ARCHIVED_PREFIX)).collect()
+    }
+}
+
+/// Whether the run has a member that it has not undone. An abandoned run ends as overtaken.
+fn has_member(state: &JournalState) -> bool {
+    let is_kept = matches!(state.finished, Some(Outcome::Joined | Outcome::StandingBy | Outcome::Overtaken));
+    state.identity().is_some() && (is_kept || state.promoted || state.unfinished())
+}
+
+fn list_names(folder: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut names: Vec<_> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    names.sort();
+    names
+}

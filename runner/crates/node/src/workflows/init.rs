@@ -1,0 +1,285 @@
+//! Starts the first member of a new cluster.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use runner_core::close::record_founding;
+use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
+use runner_core::human;
+use runner_core::pipeline::adoption::incomplete;
+use runner_core::pipeline::{
+    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Severity, Started,
+};
+use runner_core::serving::wait_until_serving;
+use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
+use runner_tls::pki::Pki;
+
+use super::start;
+use crate::host::Host;
+use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
+use crate::paths::absolute;
+use crate::setup::launcher::ChosenLauncher;
+use crate::setup::planned::{self, Planned, RunLimits};
+use crate::setup::run_config::RunConfig;
+use crate::setup::trust::{Trust, pki_failure};
+use crate::state::MemberState;
+
+/// A first member, with checked arguments.
+pub struct Founding<'a> {
+    pub planned: &'a Planned,
+    pub state: MemberState,
+    pub chosen: ChosenLauncher,
+    /// `None` without TLS.
+    pub pki: Option<Pki>,
+    /// The CA that runner was told to trust.
+    pub cacert: Option<PathBuf>,
+    /// Returns runner's own connection, which depends on the certificates that exist by then.
+    pub trust: &'a dyn Fn() -> Trust,
+    pub limits: RunLimits,
+    pub start_timeout: Duration,
+}
+
+/// Fails if another run of this member is unfinished.
+pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), Failure> {
+    state.refuse_during_recovery()?;
+    if state.peek()?.is_some_and(|seen| seen.state.unfinished()) {
+        return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name))
+            .hint("continue it with `runner resume`, or undo it with `runner rollback`"));
+    }
+    Ok(())
+}
+
+/// Founds the cluster, or starts its member again. Returns whether the member was started.
+pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
+    let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout } = founding;
+    let launcher = chosen.clone().expect_certificates().build(None, |_| {});
+    let launcher = launcher.as_ref();
+    let before = launcher.data_dir().await.map_err(Failure::launch)?;
+    let has_data = matches!(before, DataDir::Member { .. });
+    let installation = chosen.installation();
+    if let Some(finding) = installation.as_ref().and_then(Installation::find_unapplied_flags) {
+        host.warn(&finding.message);
+    }
+    let known = state.member_runs()?.into_iter().next().map(|run| run.state);
+    if let Some((plan, config)) = known.as_ref().and_then(|known| RunConfig::of_state(known).ok()) {
+        forbid_bootstraps(&state, (&plan, &config), PodRestart::IfSafe, host).await;
+    }
+    if let DataDir::Incomplete { what, owner } = &before {
+        let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
+        return Err(Failure::bad_input(blocker.message).hint(blocker.remedy));
+    }
+    if let Some(installation) = installation.as_ref().filter(|_| !has_data) {
+        refuse_second_founding(installation, known.as_ref(), &state)?;
+    }
+    if let DataDir::Foreign { what } = &before {
+        // If the data is that of a package's etcd, another directory alone does not help.
+        if let ChosenLauncher::Systemd(config) = &chosen {
+            SystemdLauncher::new(config.clone()).check_unit_name().await.map_err(|e| e.ends(Outcome::BadInput))?;
+        }
+        let path = launcher.data_dir_name();
+        let aside = Remedy::move_aside(&path, Only::NotInUse);
+        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
+            "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+        )));
+    }
+    launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
+    if !has_data {
+        for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
+            let remedy = finding.remedy.unwrap_or_default();
+            if finding.severity == Severity::Error {
+                return Err(Failure::bad_input(finding.message).hint(remedy));
+            }
+            host.warn(&format!("{}; {remedy}", finding.message));
+        }
+    }
+    // All that the arguments name was read: only now is something written.
+    if let Some(pki) = &pki {
+        check_new_ca(cacert, pki)?;
+        if pki.ensure_ca().map_err(|e| pki_failure(&e))? {
+            host.say(&format!("made a private CA: {}", pki.ca_cert().display()));
+        }
+        for made in pki.issue_node(&planned.node_names()).map_err(|e| pki_failure(&e))? {
+            host.say(&format!("made {}", made.display()));
+        }
+    }
+    let cluster = trust().cluster()?;
+    if let Some(warning) = launcher.version().and_then(|text| Version::parse(&text)?.warn_if_untested()) {
+        host.warn(&warning);
+    }
+    let spec = MemberSpec {
+        identity: None,
+        started: false,
+        seeded: false,
+        name: planned.name.clone(),
+        peer_urls: planned.peer_urls.clone(),
+        client_urls: planned.client_urls.clone(),
+        initial_cluster: planned.peer_urls.iter().map(|url| (planned.name.clone(), url.clone())).collect(),
+        existing: false,
+    };
+    let interrupt = host.listen();
+    let began = tokio::time::Instant::now();
+    let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
+    let started = match has_data {
+        false => launcher.start(&spec).await.map_err(Failure::launch)?,
+        // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
+        // one.
+        true => {
+            let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
+            match start::from_data(launcher, &*cluster, &plan, &known).await? {
+                true => Started::Now,
+                false => Started::Already,
+            }
+        }
+    };
+    let client = planned.client_urls.first().cloned().unwrap_or_default();
+    let run_config = RunConfig::of(trust(), chosen.clone());
+    if let Err(failure) = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await {
+        return Err(if has_data || started == Started::Already {
+            if has_data {
+                forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
+            }
+            runs_on(&planned.name, failure)
+        } else {
+            undo(launcher, &before, failure).await
+        });
+    }
+    let list = cluster.member_list(&client).await;
+    let known = match list {
+        Ok(list) => match launcher.data_dir().await {
+            Ok(dir) => remember(plan, run_config, &state, list, dir),
+            Err(error) => Err(Failure::launch(error)),
+        },
+        Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
+    };
+    if let Err(failure) = known {
+        host.warn(&format!("`runner start` will not be able to start this member: {}", failure.message));
+    }
+
+    // After the journal, so that any later command finishes this if `init` is killed here.
+    if let Some(installation) = &installation {
+        let forbidden = installation.forbid_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
+        let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
+        match interrupt.undo.run_until_cancelled(forbidden).await {
+            None => return Err(unfinished(Failure::interrupted())),
+            Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
+                return Err(unfinished(problem.ends(Outcome::Stuck)));
+            }
+            Some(Err(problem)) => warn_uncorrected(installation, problem, host),
+            Some(Ok(_)) => {}
+        }
+        let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await;
+        serves.map_err(|failure| runs_on(&planned.name, failure))?;
+    }
+    host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
+    Ok(started == Started::Now)
+}
+
+/// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
+/// new one would have the same address and even the same id.
+fn refuse_second_founding(
+    installation: &Installation,
+    known: Option<&JournalState>,
+    state: &MemberState,
+) -> Result<(), Failure> {
+    let has_joined = known.is_some_and(|known| matches!(known.finished, Some(Outcome::Joined | Outcome::StandingBy)));
+    let file = installation.own_path().filter(|_| !installation.can_bootstrap());
+    let Some(evidence) = file.or_else(|| has_joined.then(|| state.folder().to_owned())) else { return Ok(()) };
+    let text = format!(
+        "this node has a member already ({}), but {} does not hold its data: runner does not found a second cluster",
+        evidence.display(),
+        installation.launcher().data_dir_name()
+    );
+    Err(Failure::bad_input(text)
+        .hint("if a disk of this node is not mounted, mount it")
+        .hint("if the data is lost and the cluster has other members, run `runner leave`, and then `runner join`")
+        .hint(format!(
+            "if that whole cluster is gone for good: {}; then remove {}, and run the same command again",
+            installation.manual_stop(),
+            state.folder().display()
+        )))
+}
+
+/// Writes the journal of a finished run, so that `runner start` knows the member.
+fn remember(
+    plan: JoinPlan,
+    run_config: RunConfig,
+    state: &MemberState,
+    before: MemberList,
+    data_dir: DataDir,
+) -> Result<(), Failure> {
+    let Some(founder) = identity(&data_dir) else {
+        return Err(Failure::bad_input("its data directory has no member"));
+    };
+    let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(founder.member_id)) {
+        None => (plan, run_config),
+        // Only the connection is updated: etcd's users are created after the first `init`.
+        Some(run) => match RunConfig::of_state(&run.state)? {
+            (_, stored) if run.state.start_intended || stored.trust == run_config.trust => return Ok(()),
+            (first, stored) => (JoinPlan { run: plan.run, ..first }, RunConfig { trust: run_config.trust, ..stored }),
+        },
+    };
+    let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
+    record_founding(&mut state.fresh_journal()?, plan, run_config, before, founder)
+}
+
+fn identity(dir: &DataDir) -> Option<Identity> {
+    match dir {
+        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id: *cluster_id, member_id: *member_id }),
+        _ => None,
+    }
+}
+
+/// Completes the failure of a member that had data or ran before. Such a member is never stopped: the others may need
+/// its vote, and it may wait for theirs.
+fn runs_on(name: &str, mut failure: Failure) -> Failure {
+    failure.message.push_str("; runner did not stop it");
+    failure.hints.insert(
+        0,
+        format!("{name} has a cluster's data: it can serve only while a majority of that cluster's members is running"),
+    );
+    failure
+}
+
+/// Stops the member that was started, and removes its data. There was no data before.
+async fn undo(launcher: &dyn Launcher, before: &DataDir, mut failure: Failure) -> Failure {
+    // A member without a log has no ids yet. Ids that no member has stand for them.
+    let nobody = Identity { cluster_id: 0, member_id: MemberId(0) };
+    let how = Discard { folder: *before == DataDir::Absent, keep: false };
+    let undone = async {
+        let whose = identity(&launcher.data_dir().await?).unwrap_or(nobody);
+        match launcher.stop(&whose).await? {
+            Guarded::Done(()) => launcher.discard_data(&whose, how).await,
+            Guarded::NotOurs(theirs) => Ok(Guarded::NotOurs(theirs)),
+        }
+    };
+    match undone.await {
+        Ok(Guarded::Done(aside)) => {
+            failure.message.push_str("; undone");
+            failure.hints.extend(aside.map(|aside| format!("its data was moved to {}", aside.display())));
+        }
+        Ok(Guarded::NotOurs(theirs)) => {
+            failure.outcome = Outcome::Stuck;
+            failure.hints.push(format!("left as it is: {theirs}"));
+        }
+        Err(error) => {
+            failure.outcome = Outcome::Stuck;
+            failure.hints.push(format!("the undo failed, too: {}", error.message));
+            failure.hints.extend(error.hints);
+        }
+    }
+    failure
+}
+/// Fails if a new CA would sign the first member's certificates, although `--cacert` names
+/// another one: runner would not trust the member that it starts.
+fn check_new_ca(cacert: Option<PathBuf>, pki: &Pki) -> Result<(), Failure> {
+    let own = pki.ca_cert();
+    match cacert.map(absolute) {
+        Some(ca) if ca != own && !own.exists() && !pki.has_given_files() => {
+            Err(Failure::bad_input(format!("--cacert is {}, but the member has no certificate of that CA", ca.display()))
+                .hint(MEMBER_FILES_HINT)
+                .hint("or omit --cacert and ETCDCTL_CACERT: runner then creates a CA"))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,359 @@
+//! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
+
+use std::path::PathBuf;
+
+use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
+use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
+use runner_launch::kubeadm::{
+    CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
+};
+use tokio_util::sync::CancellationToken;
+
+use self::arguments::JoinArguments;
+use self::purpose::NodePurpose;
+use super::join::{Prepared, execute_run};
+use super::reset;
+use crate::defaults::Defaults;
+use crate::defaults::documents::layered;
+use crate::host::Host;
+use crate::kubeadm_config_map;
+use crate::setup::resumed_policy::{self, GivenPolicy};
+use crate::setup::run_config::RunConfig;
+use crate::setup::trust::Trust;
+use crate::state::MemberState;
+
+pub mod arguments;
+mod hidden_phases;
+pub mod purpose;
+
+/// The folder that kubeadm writes to; it is hard-coded in kubeadm.
+const KUBERNETES: &str = "/etc/kubernetes";
+
+/// What the operator asks for.
+pub struct NodeOrder<'a> {
+    pub purpose: NodePurpose,
+    pub secrets: &'a Secrets,
+    pub documents: Documents,
+    pub program: Program,
+    pub input: PlanInput<'a>,
+    /// The arguments of each of kubeadm's parts.
+    pub kubeadm_arguments: &'a [String],
+    /// The arguments with which `runner kubeadm-join` goes on after a failure.
+    pub typed: Vec<String>,
+    pub state: MemberState,
+    pub has_endpoints: bool,
+    /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
+    pub needs_image: bool,
+}
+
+/// A join of this node, with everything that is known before the first command runs.
+struct NodeJoin<'a> {
+    join: &'a dyn JoinArguments,
+    purpose: NodePurpose,
+    secrets: &'a Secrets,
+    documents: Documents,
+    program: Program,
+    folder: Folder,
+    state: MemberState,
+    /// Whether kubeadm's files existed when the command began.
+    prepared_before: bool,
+    /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
+    needs_image: bool,
+    /// Whether `documents` has the cluster's own ClusterConfiguration.
+    has_config_map: bool,
+    /// The replacement to which the operator has agreed.
+    confirmed: Option<Replaced>,
+    typed: Vec<String>,
+    defaults: Defaults,
+    host: &'a dyn Host,
+}
+
+/// Runs the parts of the join that are not done yet.
+pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, Failure> {
+    let NodeOrder {
+        purpose,
+        secrets,
+        documents,
+        program,
+        input,
+        kubeadm_arguments,
+        typed,
+        state,
+        has_endpoints,
+        needs_image,
+    } = order;
+    let defaults = host.defaults().clone();
+    let folder = Folder { kubernetes: PathBuf::from(KUBERNETES), record: state.kubeadm_record() };
+    let mut done = folder.done();
+    let has = |file: &str| folder.kubernetes.join(file).exists();
+    let finds = has_endpoints || has("admin.conf");
+    // A node that stood by may have waited for longer than its bootstrap token was valid: the kubelet gets the one that
+    // the configuration names now.
+    let stood_by = state.peek()?.is_some_and(|seen| seen.state.finished == Some(Outcome::StandingBy));
+    done.kubelet_started &= !stood_by || purpose.standby || has("kubelet.conf");
+    // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
+    let trusted = join.trust(&layered(&defaults, &documents)).lost().is_none();
+    let can_check = trusted && has("manifests") && finds;
+    let plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
+    let mut node_join = NodeJoin {
+        join,
+        purpose,
+        secrets,
+        documents,
+        program,
+        folder,
+        state,
+        prepared_before: done.prepared,
+        needs_image,
+        has_config_map: false,
+        confirmed: None,
+        typed,
+        defaults,
+        host,
+    };
+    node_join.tell(&done);
+    node_join.go(&plan).await
+}
+
+impl NodeJoin<'_> {
+    /// Prints kubeadm's version, and which of its parts are left out because they are done.
+    fn tell(&self, done: &Done) {
+        self.host.say(&format!("{} is kubeadm {}", self.program.path.display(), self.program.version));
+        let cluster = self.documents.cluster.as_ref();
+        if let Some(notice) = cluster.and_then(|c| c.learner_gate_notice(&self.documents.path, self.program.version.minor)) {
+            self.host.warn(&notice.to_string());
+        }
+        let local = self.program.known.local_mode(cluster.and_then(|c| c.kubelet_local_mode));
+        self.host.say(match local {
+            true => "its kubelet registers the node through this node's own API server, after etcd has joined",
+            false => "its kubelet registers the node before etcd joins",
+        });
+        if done.begun {
+            let seen = done.seen.join(", ");
+            self.host.say(&format!(
+                "kubeadm has already started on this node ({seen}): skipping its preflight, which would fail because of that"
+            ));
+        }
+        if done.prepared {
+            self.host.say("certificates, kubeconfigs and manifests are already written: kubeadm does not write them again");
+        }
+        if done.kubelet_started {
+            self.host.say("the kubelet is already started: kubeadm does not start it again");
+        }
+    }
+
+    async fn go(&mut self, plan: &Plan) -> Result<Outcome, Failure> {
+        let all = plan.lines.len();
+        for (i, line) in plan.lines.iter().enumerate() {
+            self.host.check_interrupt()?;
+            self.host.say(&format!("[{}/{all}] {}", i + 1, line.part.title()));
+            match line.part {
+                Part::Prepare | Part::Kubelet if self.program.is_untested() => {
+                    let is_checked = plan.lines[..i].iter().any(|earlier| earlier.part == Part::Check);
+                    self.run_untested_part(line, is_checked).await?;
+                }
+                Part::Prepare | Part::Kubelet | Part::Finish => self.kubeadm(line).await?,
+                Part::Check => match self.check().await? {
+                    Outcome::Accepted => {}
+                    refused => return Ok(refused),
+                },
+                Part::Member => match self.member().await? {
+                    Outcome::Joined => {}
+                    Outcome::StandingBy => {
+                        self.say_what_completes_the_node();
+                        return Ok(Outcome::StandingBy);
+                    }
+                    other => {
+                        self.say_how_kubeadm_stands();
+                        return Ok(other);
+                    }
+                },
+            }
+            if let Err(error) = self.folder.finished(line.part) {
+                let path = self.folder.record.display();
+                self.host.warn(&format!(
+                    "{path} cannot be written ({error}): the next run can tell only from kubeadm's files what is done"
+                ));
+            }
+        }
+        self.folder.forget();
+        self.host.say("the node has joined the control plane, and its etcd member is a voter");
+        Ok(Outcome::Joined)
+    }
+
+    /// Runs one of kubeadm's parts.
+    async fn kubeadm(&self, line: &CommandLine) -> Result<(), Failure> {
+        let interrupt = CancellationToken::new();
+        let listener = tokio::spawn(listen(interrupt.clone(), self.host.announcer()));
+        let (secrets, announce) = (self.secrets, self.host.announcer());
+        let tell = move |words: &str| announce(format!("kubeadm: {}", secrets.redact(words)));
+        let ended = Driver { tell: &tell, interrupt }.run(line).await;
+        listener.abort();
+        let again = format!("runner kubeadm-join {}", shell(&self.typed));
+        ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
+    }
+
+    async fn check(&mut self) -> Result<Outcome, Failure> {
+        self.load_cluster_settings().await?;
+        self.host.check_interrupt()?;
+        // Never removes a voter. If one has lost its data, the check says what to do.
+        if self.state.peek()?.is_some_and(|seen| !seen.state.promoted) {
+            self.undo_what_was_reset().await?;
+        }
+        self.state.peek()?.map_or(Ok(()), |seen| self.purpose.continues(&seen.state))?;
+        let mut prepared = self.join.prepare(false, &self.defaults).await?;
+        self.choose_purpose(&mut prepared).await?;
+        let checked = self.join.check(prepared).await;
+        self.host.end_run();
+        checked
+    }
+
+    /// Joins the member, or resumes an interrupted join.
+    async fn member(&mut self) -> Result<Outcome, Failure> {
+        let joined = self.joined().await;
+        self.host.end_run();
+        joined
+    }
+
+    async fn joined(&mut self) -> Result<Outcome, Failure> {
+        self.load_cluster_settings().await?;
+        let mut prepared = self.join.prepare(true, &self.defaults).await?;
+        self.host.check_interrupt()?;
+        self.undo_what_was_reset().await?;
+        let journal = prepared.state.journal()?;
+        self.purpose.continues(journal.state())?;
+        if journal.state().unfinished() {
+            self.host.say("an earlier join of this member is unfinished: resuming it");
+            let (plan, mut run_config) = RunConfig::of_journal(&journal)?;
+            let given = GivenPolicy {
+                files: prepared.run_config.policies.iter().map(|policy| policy.file.clone()).collect(),
+                override_reason: prepared.run_config.plugin_input.override_reason.clone(),
+            };
+            resumed_policy::apply(given, &mut run_config, journal.state(), &self.defaults)?;
+            let ended = execute_run(Operation::Resume, plan, &run_config, journal, &prepared.state, self.host).await?;
+            if ended != Outcome::StandingBy || self.purpose.standby {
+                return Ok(ended);
+            }
+            // The node joins as a whole now, so its learner gets its vote.
+            self.host.end_run();
+        } else {
+            drop(journal);
+        }
+        self.choose_purpose(&mut prepared).await?;
+        prepared.join(self.host).await
+    }
+
+    /// Adds to the plan what becomes of the member, and whom it replaces.
+    async fn choose_purpose(&mut self, prepared: &mut Prepared) -> Result<(), Failure> {
+        let earlier = self.state.peek()?.map(|seen| seen.state);
+        self.purpose.apply(prepared, earlier, &mut self.confirmed, self.join, self.host).await
+    }
+
+    /// Reads the cluster's ClusterConfiguration as soon as this node has a kubeconfig, and asks
+    /// kubeadm which etcd image it would use with it. Its choice changes with every patch release.
+    async fn load_cluster_settings(&mut self) -> Result<(), Failure> {
+        if self.has_config_map {
+            return Ok(());
+        }
+        // Warnings are printed where the documents are applied to the defaults.
+        if let Some(api) = self.join.api()?
+            && let Some((cluster, _)) = kubeadm_config_map::read(&api).await?
+        {
+            self.documents.cluster = Some(cluster);
+            self.has_config_map = true;
+        }
+        if self.needs_image {
+            self.defaults.node.image = image(&self.program, self.documents.cluster.as_ref()).await?;
+        }
+        Ok(())
+    }
+
+    /// Undoes an earlier run if the node was reset since.
+    ///
+    /// kubeadm has to write its files again after a reset, which deletes them with the manifest and the data. If the
+    /// files already existed when this command began, only the run of a promoted member is looked at: that member
+    /// certainly had data, so without data the run cannot be resumed. The check has already looked whether the member
+    /// still votes.
+    async fn undo_what_was_reset(&self) -> Result<(), Failure> {
+        let promoted = self.state.peek()?.is_some_and(|seen| seen.state.promoted);
+        if self.prepared_before && !promoted {
+            return Ok(());
+        }
+        reset::undo(&self.state, self.trust(), self.host).await?;
+        self.host.end_undisturbed_run()
+    }
+
+    /// Returns the certificates for asking etcd. kubeadm has already written them.
+    fn trust(&self) -> Trust {
+        self.join.trust(&layered(&self.defaults, &self.documents))
+    }
+
+    /// Whether this node has the manifest or the data of any etcd member.
+    fn etcd_is_here(&self) -> bool {
+        let data = self.join.data_dir(&layered(&self.defaults, &self.documents)).join("member");
+        let manifest = self.folder.kubernetes.join("manifests/etcd.yaml");
+        [data, manifest].iter().any(|path| path.symlink_metadata().is_ok())
+    }
+
+    fn say_what_completes_the_node(&self) {
+        let again: Vec<String> = self.typed.iter().filter(|argument| *argument != "--standby").cloned().collect();
+        self.host.say("the node stands by: its API server works once its etcd member has a vote");
+        self.host.say(&format!(
+            "`runner kubeadm-join {}` gives it the vote and completes the node, also if `runner watch` has promoted it; a token in \
+             --config must be valid then",
+            self.secrets.redact(&shell(&again))
+        ));
+        self.host.say(&self.host.complete(
+            "`runner leave` removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
+        ));
+    }
+
+    fn say_how_kubeadm_stands(&self) {
+        let again = self.secrets.redact(&shell(&self.typed));
+        let goes_on = format!("run `runner kubeadm-join {again}` to continue from here");
+        let peeked = self.state.peek().ok().flatten();
+        let state = peeked.map(|seen| seen.state).filter(JournalState::unfinished);
+        // `kubeadm reset` removes the member from the cluster only if the node is registered, but always deletes the
+        // member's certificates and data.
+        if state.as_ref().is_some_and(|state| state.promoted || state.promote_intended) {
+            self.host.say(&format!(
+                "{goes_on}; do not `kubeadm reset` this node: its etcd member votes or may vote, and the cluster counts on it"
+            ));
+            return;
+        }
+        if state.is_some() {
+            self.host.say(&format!(
+                "{goes_on}; to undo the join instead, run `runner rollback`, and `kubeadm reset` only after that has succeeded"
+            ));
+        } else if self.etcd_is_here() {
+            self.host.say(&format!("{goes_on}; {DO_NOT_RESET}"));
+        } else {
+            self.host.say("kubeadm's part is still in place: the kubelet runs and waits for etcd on this node");
+            self.host.say(&format!("{goes_on}; `kubeadm reset` undoes kubeadm's part"));
+        }
+    }
+}
+
+/// Returns the etcd image that kubeadm would choose for this cluster, or `None` if the ClusterConfiguration sets the
+/// image's tag.
+pub async fn image(program: &Program, cluster: Option<&ClusterDocument>) -> Result<Option<String>, Failure> {
+    if cluster.is_some_and(|cluster| cluster.etcd_image_tag.is_some()) {
+        return Ok(None);
+    }
+    let numbered = cluster.and_then(|c| c.kubernetes_version.as_ref()).filter(|version| version.minor.is_some());
+    let version = numbered.map_or(&program.version.text, |version| &version.text);
+    let repository = cluster.and_then(|c| c.etcd_image_repository.as_deref().or(c.image_repository.as_deref()));
+    program.etcd_image(version, repository.unwrap_or(IMAGE_REPOSITORY)).await.map(Some)
+}
+
+/// Waits for the first interrupt, prints that, and cancels the token.
+async fn listen(interrupt: CancellationToken, announce: Box<dyn Fn(String) + Send + Sync>) {
+    use tokio::signal::unix::{SignalKind, signal};
+    let (Ok(mut int), Ok(mut term)) = (signal(SignalKind::interrupt()), signal(SignalKind::terminate())) else { return };
+    tokio::select! {
+        _ = int.recv() => {}
+        _ = term.recv() => {}
+    }
+    announce("interrupted: stopping kubeadm".to_owned());
+    interrupt.cancel();
+}

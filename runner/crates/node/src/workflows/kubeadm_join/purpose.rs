@@ -1,0 +1,104 @@
+//! What becomes of the node's etcd member.
+
+use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
+use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement, plan_standby};
+
+use super::arguments::JoinArguments;
+use crate::host::Host;
+use crate::workflows::join::Prepared;
+
+/// The member's place in the cluster.
+#[derive(Default)]
+pub struct NodePurpose {
+    pub standby: bool,
+    /// The name or id of the member that leaves for it.
+    pub replace: Option<String>,
+    /// Whether the operator has agreed to that already.
+    pub yes: bool,
+}
+
+impl NodePurpose {
+    /// Checks that an unfinished run of this node does what these arguments ask for: it is about to go on.
+    pub(crate) fn continues(&self, earlier: &JournalState) -> Result<(), Failure> {
+        let role = if self.standby { Role::Standby } else { Role::Voter };
+        check_continuation(earlier, role, self.replace.as_deref())
+    }
+
+    /// Adds to the plan what these arguments ask for, and asks before a member is replaced. `earlier` is this node's
+    /// last run, `confirmed` what the operator has agreed to in this command.
+    pub(crate) async fn apply(
+        &self,
+        prepared: &mut Prepared,
+        earlier: Option<JournalState>,
+        confirmed: &mut Option<Replaced>,
+        arguments: &dyn JoinArguments,
+        host: &dyn Host,
+    ) -> Result<(), Failure> {
+        if self.standby {
+            prepared.plan = plan_standby(prepared.plan.clone());
+        }
+        let Some(old) = &self.replace else { return Ok(()) };
+        let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
+        match earlier.map_or(RepeatedReplacement::New, |earlier| continue_replacement(&earlier, &view, old)) {
+            RepeatedReplacement::Continues(replaces) => {
+                prepared.plan.replaces = replaces;
+                return Ok(());
+            }
+            RepeatedReplacement::AlreadyVoter => {
+                let text = "this node's member is a voter already, and replaces no other; `runner remove` removes a member";
+                host.say(text);
+                return Ok(());
+            }
+            RepeatedReplacement::AlreadyLeft(member) => {
+                host.say(&format!("{} has left already", member.label()));
+                return Ok(());
+            }
+            RepeatedReplacement::New => {}
+        }
+        let same = |now: &Replaced| {
+            confirmed.as_ref().is_some_and(|before| (before.member.id, before.first) == (now.member.id, now.first))
+        };
+        let replaced = arguments.agree(prepared, &view, old, &|now| self.yes || same(now)).await?;
+        *confirmed = Some(replaced.clone());
+        prepared.plan.replaces = Some(replaced);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::defaults::Defaults;
+    use crate::setup::planned::{Planned, RunLimits, plan};
+    use runner_core::cluster::{Member, MemberId};
+
+    /// Returns what is wrong with these arguments while a run that replaces this member is unfinished.
+    fn wrong(replaces: Option<&str>, purpose: NodePurpose) -> Option<String> {
+        let mut plan = plan(Planned::nobody("n4".to_owned()), Vec::new(), RunLimits::of(&Defaults::built_in()));
+        plan.replaces = replaces.map(|name| {
+            let (id, name) = (MemberId(42), name.to_owned());
+            let member = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
+            Replaced { member, first: true }
+        });
+        let earlier = JournalState { begun: Some((plan, serde_json::Value::Null)), ..JournalState::default() };
+        let failure = purpose.continues(&earlier).err()?;
+        Some(format!("{}; {}", failure.message, failure.hints.join("; ")))
+    }
+
+    #[test]
+    fn an_unfinished_join_goes_on_only_as_it_began() {
+        let replacing = |old: &str| NodePurpose { replace: Some(old.to_owned()), ..NodePurpose::default() };
+        assert_eq!(wrong(None, NodePurpose::default()), None);
+        assert_eq!(wrong(Some("n3"), replacing("n3")), None);
+        assert_eq!(wrong(Some("n3"), replacing("2a")), None);
+        for (replaces, purpose, said) in [
+            (Some("n3"), replacing("n2"), "replaces n3"),
+            (Some("n3"), NodePurpose::default(), "--replace 2a"),
+            (None, replacing("n2"), "without --replace"),
+            (None, NodePurpose { standby: true, ..NodePurpose::default() }, "without --standby"),
+        ] {
+            let wrong = wrong(replaces, purpose).expect(said);
+            assert!(wrong.contains(said), "{wrong}");
+        }
+    }
+}

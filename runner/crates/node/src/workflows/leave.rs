@@ -1,0 +1,283 @@
+//! Takes this node out of its cluster.
+
+use async_trait::async_trait;
+use runner_core::Problem;
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record, read_membership};
+use runner_launch::{Installation, PodRestart};
+use runner_recovery::{FormerMember, Recovery, read_holdings};
+
+use crate::host::Host;
+use crate::member::installed::{choose_launcher, forbid_bootstraps};
+use crate::member::own_member::read_stored_members;
+use crate::setup::launcher::ChosenLauncher;
+use crate::setup::run_config::RunConfig;
+use crate::setup::trust::Trust;
+use crate::state::{MemberJournal, MemberState, StateDir};
+
+/// What to do with an etcd that runner does not start. The order matters.
+const MANUAL_STEPS: &str = "first make sure that nothing starts its etcd again: take its manifest out of the \
+    kubelet's folder (kubeadm's is /etc/kubernetes/manifests/etcd.yaml), or disable and stop its unit; \
+    only when that etcd has ended, move its data directory aside";
+
+/// This node's member, as the state folder describes it.
+struct OwnMember {
+    identity: Identity,
+    plan: JoinPlan,
+    config: RunConfig,
+    is_founder: bool,
+    /// `None` if something other than runner starts it.
+    installation: Option<Installation>,
+    recoveries: Vec<Recovery>,
+    /// Whether the operator gives up writes that only this member has.
+    ignores_newer: bool,
+}
+
+/// The cluster that the member leaves, as the command line names it.
+#[async_trait(?Send)]
+pub trait Departure {
+    fn trust(&self) -> &Trust;
+
+    fn has_endpoints(&self) -> bool;
+
+    fn requires_kubernetes(&self) -> bool;
+
+    fn has_policy(&self) -> bool;
+
+    /// Returns the given endpoints, or else those that Kubernetes knows.
+    async fn find(&mut self) -> Result<Vec<String>, Failure>;
+
+    /// Removes the member at these peer URLs as `runner remove` does.
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure>;
+
+    /// Reports that the member needs no removal.
+    fn report_gone(&self, message: String);
+}
+
+/// A member that is about to leave. No other command works on it meanwhile.
+pub struct Leaving {
+    state: MemberState,
+    held: MemberJournal,
+    member: OwnMember,
+}
+
+impl Leaving {
+    /// Finds the member of this name, or the only one. Returns `None` if it has left.
+    pub fn open(folder: &StateDir, name: Option<String>, ignores_newer: bool) -> Result<Option<Self>, Failure> {
+        let Some(state) = choose_member(folder, name)? else { return Ok(None) };
+        let held = state.member_journal()?;
+        let member = OwnMember::read(&state, &held.journal, ignores_newer)?;
+        Ok(Some(Self { state, held, member }))
+    }
+
+    /// Returns the connection that the member was set up with.
+    pub fn trust(&self) -> &Trust {
+        &self.member.config.trust
+    }
+
+    /// Removes the member, and then cleans up this node. Returns [`Outcome::Removed`] if both are done.
+    pub async fn run(self, cluster: &mut dyn Departure, after_recovery: bool, host: &dyn Host) -> Result<Outcome, Failure> {
+        let Self { state, mut held, member } = self;
+        if member.config.has_policy() && !cluster.has_policy() && !after_recovery {
+            host.warn(
+                "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
+            );
+        }
+        let removed = match after_recovery {
+            true => member.check_superseded(cluster, &held.journal, host).await,
+            false => member.remove(cluster, &mut held.journal, host).await,
+        };
+        let left = match removed {
+            Ok(Outcome::Removed) => member.uninstall(host).await.map(|()| Outcome::Removed),
+            other => other,
+        };
+        if left != Ok(Outcome::Removed) {
+            forbid_bootstraps(&state, (&member.plan, &member.config), PodRestart::Never, host).await;
+            return left;
+        }
+
+        state.mark_left(held)?;
+        left
+    }
+}
+
+/// Returns the folder of the member that is to leave, or `None` if it has left.
+fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<MemberState>, Failure> {
+    let is_meant = |other: &String| name.as_ref().is_none_or(|name| name == other);
+    for other in folder.members().into_iter().filter(is_meant) {
+        if folder.member(&other).peek()?.is_some_and(|seen| seen.state.unfinished()) {
+            return Err(Failure::bad_input(format!("a join of {other} is unfinished on this node"))
+                .hint("undo it with `runner rollback`, or finish it with `runner resume`")
+                .hint(
+                    "if its member is a voter that cannot run, close the run with `runner rollback --abandon`, then leave",
+                ));
+        }
+    }
+
+    let installed = folder.installed_members();
+    if !installed.iter().any(is_meant) && folder.former_members().iter().any(is_meant) {
+        return Ok(None);
+    }
+    if installed.is_empty() {
+        let text = format!("runner has set up no member on this node ({})", folder.path.display());
+        return Err(Failure::bad_input(text)
+            .hint("if it has, give the --state-dir that it used; if `runner init` was killed, repeat that first")
+            .hint("if kubeadm or another tool has, remove the member with `runner remove MEMBER`")
+            .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")));
+    }
+    Ok(Some(folder.member(&folder.the_member(name)?)))
+}
+
+impl OwnMember {
+    fn read(state: &MemberState, journal: &Journal, ignores_newer: bool) -> Result<Self, Failure> {
+        let (mut plan, config) = RunConfig::of_journal(journal)?;
+        plan.endpoints.extend(state.last_endpoints()?);
+        let identity = journal.state().identity().ok_or_else(|| Failure::bad_input("the journal names no member"))?;
+        let runs = state.member_runs()?;
+        // Only `init` finishes without the steps of a join.
+        let is_founder = runs.iter().any(|run| !run.state.start_intended && run.state.finished == Some(Outcome::Joined));
+        // A recovered member is alone on purpose, and has the data that counts.
+        let is_founder = is_founder && Recovery::list_files(state.folder()).is_empty();
+        let installation =
+            choose_launcher(&runs).map(ChosenLauncher::follow_manifest).and_then(|launcher| launcher.installation());
+        Ok(Self {
+            identity,
+            plan,
+            config,
+            is_founder,
+            installation,
+            recoveries: Recovery::list_recovered(state.folder()),
+            ignores_newer,
+        })
+    }
+
+    fn describe_as_former(&self, journal: &Journal) -> FormerMember<'_> {
+        let installation = self.installation.as_ref();
+        let mut members = installation.map(read_stored_members).unwrap_or_default();
+        members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        let holdings = installation.and_then(|installation| read_holdings(installation, &self.recoveries, true));
+        FormerMember { identity: self.identity, plan: &self.plan, members, holdings }
+    }
+
+    /// Checks that the cluster at the given endpoints was recovered without this member.
+    async fn check_superseded(
+        &self,
+        cluster: &mut dyn Departure,
+        journal: &Journal,
+        host: &dyn Host,
+    ) -> Result<Outcome, Failure> {
+        let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
+        // A refused run may have been given another cluster's endpoints.
+        let member = FormerMember { plan: &RunConfig::of_journal(journal)?.0, ..self.describe_as_former(journal) };
+        let client = cluster.trust().cluster()?;
+        if let Some(sides) = runner_recovery::check_superseded(&*client, &endpoints, &member, self.ignores_newer).await? {
+            host.say_cleaned(&sides);
+        }
+        cluster.report_gone(format!("{} is not in the recovered cluster", self.plan.name));
+        Ok(Outcome::Removed)
+    }
+
+    /// Removes the member if it is listed. Returns [`Outcome::Removed`] if it is known to be gone.
+    async fn remove(&self, cluster: &mut dyn Departure, journal: &mut Journal, host: &dyn Host) -> Result<Outcome, Failure> {
+        let id = self.identity.member_id;
+        let has_data = match &self.installation {
+            Some(installation) => installation.check_owner(&self.identity).await.map_err(refuse_other_member)?,
+            None => false,
+        };
+        let Membership { list, endpoints, .. } = self.find_cluster(cluster, journal).await?;
+        if let Some(other) = list.using_peer_url(&self.plan.peer_urls).filter(|other| other.id != id)
+            && !has_data
+            && self.installation.as_ref().and_then(Installation::own_path).is_none()
+        {
+            let text = format!("member {} ({}) now has this node's peer URL", other.label(), other.id);
+            return Err(refuse_other_member(text.into()));
+        }
+
+        let is_listed = list.get(id).is_some();
+        if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
+            let member = self.describe_as_former(journal);
+            runner_recovery::check_not_dropped(&*cluster.trust().cluster()?, endpoint, &member, self.ignores_newer).await?;
+        }
+        // A repeated command can ask neither this member nor its database for the other members.
+        // A full disk must not keep the member from leaving.
+        if journal.state().members.as_ref() != Some(&list)
+            && let Err(error) = journal.write(Record::Seen { list })
+        {
+            host.warn(&error.to_string());
+        }
+        if !is_listed {
+            cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.plan.name));
+            return Ok(Outcome::Removed);
+        }
+        cluster.remove(id, &self.plan.peer_urls, endpoints).await
+    }
+
+    /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.
+    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, Failure> {
+        let given =
+            if cluster.has_endpoints() || cluster.requires_kubernetes() { cluster.find().await? } else { Vec::new() };
+        let client = cluster.trust().cluster()?;
+        let known = self.known_endpoints(journal);
+        let read = async |given: &[String]| read_membership(&*client, self.identity, self.is_founder, given, &known).await;
+
+        let mut found = read(&given).await;
+        if found.is_err()
+            && given.is_empty()
+            && let Ok(discovered) = cluster.find().await
+        {
+            found = read(&discovered).await;
+        }
+        found.map_err(|mut failure| {
+            failure.message.push_str("; the member may still have a vote, so runner did not stop it");
+            if failure.outcome == Outcome::Unreachable {
+                failure.hints.push(format!("only if the whole cluster is gone for good, {MANUAL_STEPS}"));
+            }
+            failure
+        })
+    }
+
+    /// Returns the client URLs in the journal and in the member's database. Only the database has
+    /// the members that joined later.
+    fn known_endpoints(&self, journal: &Journal) -> Vec<String> {
+        let stored = self.installation.as_ref().map(read_stored_members);
+        let mut urls: Vec<String> = stored.into_iter().flatten().flat_map(|member| member.client_urls).collect();
+        urls.extend(journal.state().endpoints().chain(&self.plan.endpoints).chain(&self.plan.client_urls).cloned());
+        urls.sort();
+        urls.dedup();
+        urls
+    }
+
+    async fn uninstall(&self, host: &dyn Host) -> Result<(), Failure> {
+        let name = &self.plan.name;
+        let Some(installation) = &self.installation else {
+            host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
+            return Ok(());
+        };
+
+        let file = installation.own_path();
+        host.end_run();
+        let uninstalled = tokio::select! {
+            uninstalled = installation.uninstall(&self.identity) => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
+            () = host.wait_for_interrupt() => Err(Failure::interrupted()),
+        };
+        let places = uninstalled.map_err(|mut failure| {
+            failure.message = format!("{name} has left the cluster, but this node is not cleaned up: {}", failure.message);
+            failure.hint("to finish, run the same command again: it moves the data aside once nothing starts etcd")
+        })?;
+
+        if let Some(file) = file {
+            host.say(&format!("removed {}", file.display()));
+        }
+        for place in places {
+            host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
+        }
+        host.say(&format!("{name} has left: its etcd is stopped, and this node can join again"));
+        Ok(())
+    }
+}
+
+fn refuse_other_member(problem: Problem) -> Failure {
+    problem
+        .hint("runner takes away only the member that it has set up; `runner status` shows the cluster's members")
+        .ends(Outcome::CheckRefused)
+}

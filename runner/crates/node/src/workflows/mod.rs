@@ -1,0 +1,11 @@
+//! The commands that work on this node's member.
+
+pub mod init;
+pub mod join;
+pub mod kubeadm_join;
+pub mod leave;
+pub mod record;
+pub mod recover;
+pub mod reset;
+pub mod resume;
+pub mod start;

@@ -1,0 +1,136 @@
+//! Connects a recovery to this node's state folder.
+
+use std::time::Duration;
+
+use runner_core::pipeline::Failure;
+use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
+
+use self::messages::Messages;
+use crate::host::Host;
+use crate::member::known::{Connection, KnownMember, connect, use_connection};
+use crate::state::{MemberState, StateDir};
+use crate::urls::endpoint;
+
+mod clues;
+mod messages;
+
+/// How long each start of etcd may take, unless the operator says otherwise.
+const START_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+
+/// What the operator asks for.
+pub struct Order<'a> {
+    /// The member's name, or `None` for the only one.
+    pub name: Option<String>,
+    /// Its endpoints are as the operator has typed them.
+    pub request: Request,
+    pub programs: GivenPrograms,
+    pub start_timeout: Option<Duration>,
+    pub connection: Connection<'a>,
+    /// Fails unless the operator agrees.
+    pub confirm: &'a dyn Fn(&Proposal) -> Result<(), Failure>,
+}
+
+/// How far a recovery has got.
+pub struct Ending {
+    pub recovery: Recovery,
+    /// False if it had been finished before.
+    pub is_changed: bool,
+    pub ended: Result<(), Failure>,
+}
+
+/// Begins a recovery, or goes on with the unfinished one.
+pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, Failure> {
+    let snapshot = args.request.snapshot.clone();
+    let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
+    if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
+        let (journal, mut recovery) = open_unfinished(&state)?;
+        if recovery.request.snapshot != snapshot {
+            let mut failure = recovery.refuse_other_command();
+            failure.message.push_str(", and it began with other data");
+            return Err(failure);
+        }
+        use_connection(&mut recovery.setup, args.connection)?;
+        return continue_recovery(&state, &journal, recovery, timeout, host).await;
+    }
+
+    let known = KnownMember::find(folder, args.name.clone(), args.connection, host)?;
+    let state = folder.member(&known.plan.name);
+    let no_join_meanwhile = state.journal()?;
+    let journal = RecoveryJournal::lock(state.folder())?;
+    let local = connect(&known.plan, &known.setup)?;
+    if let Some(done) = Recovery::find_repeated(state.folder(), &local, snapshot.as_ref()).await? {
+        let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
+        return Ok(Ending { recovery: done, is_changed: false, ended: settled });
+    }
+
+    let urls = args.request.endpoints.iter().filter(|url| !url.trim().is_empty());
+    let endpoints = urls.map(|url| endpoint(url, known.is_insecure)).collect::<Result<_, _>>()?;
+    let request = Request { endpoints, ..args.request };
+    let clues = clues::collect(&state, &known, host.defaults()).await;
+    let proposal = Proposal::make(&local, request, args.programs, &clues, &journal).await?;
+    (args.confirm)(&proposal)?;
+    let recovery = proposal.accept(&local, &journal, known.setup).await?;
+    drop(no_join_meanwhile);
+    continue_recovery(&state, &journal, recovery, timeout, host).await
+}
+
+/// Returns the folder of the member whose recovery is unfinished, if there is one.
+pub fn find_unfinished(folder: &StateDir, name: Option<&str>) -> Result<Option<MemberState>, Failure> {
+    for member in folder.members_with_recoveries().iter().filter(|member| name.is_none_or(|name| name == *member)) {
+        let state = folder.member(member);
+        if Recovery::find_unfinished(state.folder())?.is_some() {
+            return Ok(Some(state));
+        }
+    }
+    Ok(None)
+}
+
+/// Continues an unfinished recovery.
+pub async fn resume(state: &MemberState, host: &dyn Host) -> Result<Ending, Failure> {
+    let (journal, recovery) = open_unfinished(state)?;
+    continue_recovery(state, &journal, recovery, START_TIMEOUT, host).await
+}
+
+/// Undoes an unfinished recovery.
+pub async fn roll_back(state: &MemberState, host: &dyn Host) -> Result<Recovery, Failure> {
+    let (journal, mut recovery) = open_unfinished(state)?;
+    let local = connect(&recovery.plan, &recovery.setup)?;
+    let messages = Messages::new(state, &recovery, host);
+    let ended = runner_recovery::roll_back(&local, &journal, &mut recovery).await;
+    messages.write_record(&recovery, &ended);
+    ended.map(|()| recovery)
+}
+
+/// Closes an unfinished recovery that can no longer be undone, and starts nothing.
+pub async fn abandon(state: &MemberState, host: &dyn Host) -> Result<(), Failure> {
+    let (journal, mut recovery) = open_unfinished(state)?;
+    let local = connect(&recovery.plan, &recovery.setup)?;
+    let messages = Messages::new(state, &recovery, host);
+    runner_recovery::abandon(&local, &journal, &mut recovery, &messages).await?;
+    host.say(&format!("closed the recovery: {} has the new data, and was not started", recovery.plan.name));
+    for place in &recovery.old_data {
+        host.say(&format!("its old data is in {}; it holds the cluster's secrets", place.display()));
+    }
+    Ok(())
+}
+
+fn open_unfinished(state: &MemberState) -> Result<(RecoveryJournal, Recovery), Failure> {
+    let journal = RecoveryJournal::lock(state.folder())?;
+    let recovery = Recovery::find_unfinished(state.folder())?;
+    Ok((journal, recovery.ok_or_else(|| Failure::bad_input("another runner process has just ended the recovery"))?))
+}
+
+async fn continue_recovery(
+    state: &MemberState,
+    journal: &RecoveryJournal,
+    mut recovery: Recovery,
+    timeout: Duration,
+    host: &dyn Host,
+) -> Result<Ending, Failure> {
+    let local = connect(&recovery.plan, &recovery.setup)?;
+    let interrupt = host.listen();
+    let messages = Messages::new(state, &recovery, host);
+    let ended = runner_recovery::run(&local, journal, &mut recovery, timeout, &interrupt, &messages).await;
+    messages.write_record(&recovery, &ended);
+    Ok(Ending { recovery, is_changed: true, ended })
+}

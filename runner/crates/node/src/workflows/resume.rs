@@ -1,0 +1,96 @@
+//! Goes on with an unfinished join, undoes it, or closes it.
+
+use runner_core::Problem;
+use runner_core::close::{self, NodeFiles as _};
+use runner_core::pipeline::{Failure, JournalState, Operation, Outcome};
+use runner_launch::UNFINISHED;
+
+use super::join::execute_run;
+use super::reset::{RunFiles, print_notice};
+use crate::host::Host;
+use crate::policy::{builtins, profile_rules};
+use crate::setup::resumed_policy::{self, GivenPolicy};
+use crate::setup::run_config::RunConfig;
+use crate::state::{MemberState, StateDir};
+use crate::urls::endpoint;
+
+/// Which run is meant.
+pub struct WhichRun {
+    pub folder: StateDir,
+    /// The name of its member, or `None` for the only unfinished run.
+    pub name: Option<String>,
+    /// Client URLs to try first.
+    pub endpoints: Vec<String>,
+}
+
+/// Closes the run without undoing it.
+pub fn abandon(args: &WhichRun, host: &dyn Host) -> Result<(), Failure> {
+    let (name, state) = chosen(args)?;
+    let mut journal = state.unfinished_journal()?;
+    let discard_copy = |state: &JournalState| {
+        let config = RunConfig::of_state(state).map_err(|failure| failure.problem);
+        config.and_then(|(_, config)| RunFiles(&config).discard_copy(state)).map_err(|problem| {
+            Problem::new(problem.message).hint(format!("remove `{UNFINISHED}` in the member's data directory"))
+        })
+    };
+    close::abandon(&mut journal, &name, discard_copy, &|notice| print_notice(host, notice))
+}
+
+/// Finds the run by its member's name. Refuses a name without a run, as opening its journal would create one.
+fn chosen(args: &WhichRun) -> Result<(String, MemberState), Failure> {
+    let folder = &args.folder;
+    let name = match &args.name {
+        Some(name) => name.clone(),
+        None => only_one(folder)?,
+    };
+    let state = folder.member(&name);
+    if !state.journal_path().is_file() {
+        return Err(Failure::bad_input(format!("there is no run of {name} in {}", folder.path.display())));
+    }
+    Ok((name, state))
+}
+
+/// Resumes the run with what the command says about its policy, or without that undoes the run.
+pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) -> Result<Outcome, Failure> {
+    let operation = if policy.is_some() { Operation::Resume } else { Operation::Rollback };
+    let (_, state) = chosen(args)?;
+    let mut journal = state.unfinished_journal()?;
+    let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
+    builtins::restore_versions(&mut run_config.plugins, state.folder(), |text| host.warn(text));
+    let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
+    plan.endpoints.splice(0..0, given?);
+    let judged = journal.state().promoted || journal.state().undo_intended;
+    if operation == Operation::Resume && !judged {
+        profile_rules::check_resumed(host.defaults(), &run_config.plugins)?;
+    }
+    if let Some(lost) = run_config.trust.lost() {
+        let notify = |notice| print_notice(host, notice);
+        let files = RunFiles(&run_config);
+        return close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await;
+    }
+    match policy {
+        Some(policy) => resumed_policy::apply(policy, &mut run_config, journal.state(), host.defaults())?,
+        None => run_config = run_config.without_absent(&host.defaults().distribution, |text| host.warn(text)),
+    }
+    execute_run(operation, plan, &run_config, journal, &state, host).await
+}
+
+/// Returns the only member with an unfinished run.
+fn only_one(state: &StateDir) -> Result<String, Failure> {
+    let mut unfinished = Vec::new();
+    for name in state.members() {
+        // A journal that cannot be read is an error, as its run may be unfinished.
+        if state.member(&name).peek()?.is_some_and(|seen| seen.state.unfinished()) {
+            unfinished.push(name);
+        }
+    }
+    match unfinished.as_slice() {
+        [name] => Ok(name.clone()),
+        [] => Err(Failure::bad_input(format!("no run in {} is unfinished", state.path.display()))
+            .hint("there is nothing to resume or to undo; `runner status` shows the members")),
+        names => {
+            Err(Failure::bad_input(format!("several runs are unfinished: {}", names.join(", ")))
+                .hint("choose one with --name"))
+        }
+    }
+}

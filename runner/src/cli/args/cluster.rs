@@ -1,0 +1,328 @@
+//! Arguments about the cluster and its certificates: etcdctl's flags and variables, or a pki folder in kubeadm's
+//! layout.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use runner_node::defaults::Defaults;
+use runner_node::discovery::{Found, answers, discovered};
+use runner_node::member::own_member::OwnCluster;
+use runner_node::paths::absolute;
+use runner_node::setup::etcd_user::User;
+use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust, pki_failure, tls_failure};
+use runner_node::urls::endpoint;
+use tempfile::TempDir;
+
+use super::certificate::CertificateArgs;
+use super::kubernetes::KubernetesArgs;
+use super::state::StateArgs;
+use crate::cluster::etcd::EtcdCluster;
+use crate::config::clusters::ClusterEntry;
+use crate::kubernetes::KubernetesSettings;
+use crate::pipeline::Failure;
+use crate::pki::{GivenFiles, Pki};
+use crate::tls::ClientTls;
+
+/// Arguments about the cluster.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = "Cluster")]
+pub(crate) struct ClusterArgs {
+    /// Client URLs of the cluster's members, for example `https://10.0.0.1:2379,https://10.0.0.2:2379`
+    /// [default: those of etcd's pods, found through the Kubernetes API; except for a join, else those that this node's
+    /// member knows]
+    #[arg(long, env = "ETCDCTL_ENDPOINTS", value_delimiter = ',', value_name = "URL")]
+    pub(crate) endpoints: Vec<String>,
+    #[command(flatten)]
+    pub(crate) trust: TrustArgs,
+    #[command(flatten)]
+    pub(crate) kubernetes: KubernetesArgs,
+    #[arg(skip)]
+    pub(crate) own: Option<Box<OwnCluster>>,
+}
+
+/// Arguments about certificates.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = "Certificates")]
+pub(crate) struct TrustArgs {
+    /// The folder with `etcd/ca.crt` and the other certificates, in kubeadm's layout [default: /etc/kubernetes/pki]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) pki_dir: Option<PathBuf>,
+    /// The CA that signed the members' server certificates, instead of the one in the pki folder
+    #[arg(long, env = unless_empty("ETCDCTL_CACERT"), value_name = "FILE")]
+    pub(crate) cacert: Option<PathBuf>,
+    /// The client certificate, instead of the one in the pki folder
+    #[arg(long, env = unless_empty("ETCDCTL_CERT"), value_name = "FILE", requires = "key")]
+    pub(crate) cert: Option<PathBuf>,
+    /// The client certificate's key
+    #[arg(long, env = unless_empty("ETCDCTL_KEY"), value_name = "FILE", requires = "cert")]
+    pub(crate) key: Option<PathBuf>,
+    /// etcd's user, if etcd asks for one, as etcdctl's ETCDCTL_USER; the password is in ETCDCTL_PASSWORD or
+    /// --password-file
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
+    /// The file with the password of etcd's user
+    #[arg(long, value_name = "FILE", requires = "user")]
+    password_file: Option<PathBuf>,
+    /// Use no TLS: everybody on the network can read and write all data. With `=peers` or `=clients`, only the
+    /// connections between members, or only those of clients, use none
+    #[arg(
+        long,
+        value_name = "WHICH",
+        value_enum,
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "all",
+        hide_possible_values = true
+    )]
+    insecure: Option<Insecure>,
+    /// etcdctl's flag. It is known only to be refused, because clap would suggest --insecure
+    #[arg(long, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    insecure_skip_tls_verify: Option<bool>,
+    #[command(flatten)]
+    pub(crate) member_files: CertificateArgs,
+}
+
+/// The connections that use no TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Insecure {
+    All,
+    Peers,
+    Clients,
+}
+
+/// Whether the connections of each kind use plain HTTP.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Plain {
+    /// Those between members.
+    pub(crate) peers: bool,
+    /// Those of clients, runner included.
+    pub(crate) clients: bool,
+}
+
+impl Plain {
+    /// Whether no connection uses TLS, so that no certificates are needed.
+    pub(crate) fn all(self) -> bool {
+        self.peers && self.clients
+    }
+
+    /// Returns the warning for the operator, or `None` if all connections use TLS.
+    pub(crate) fn warning(self) -> Option<&'static str> {
+        match self {
+            Self { clients: true, .. } => {
+                Some("--insecure: no TLS; everybody on the network can read and write everything in this cluster")
+            }
+            Self { peers: true, .. } => Some(
+                "--insecure=peers: no TLS between members; everybody on the network can read all data, and pretend to be a member",
+            ),
+            _ => None,
+        }
+    }
+}
+
+impl ClusterArgs {
+    /// Returns the arguments for one cluster of a list. Of these arguments, only `--insecure` applies to it.
+    pub(crate) fn of_entry(&self, entry: &ClusterEntry) -> Self {
+        let trust = TrustArgs {
+            pki_dir: entry.pki_dir.clone(),
+            cacert: entry.cacert.clone(),
+            cert: entry.cert.clone(),
+            key: entry.key.clone(),
+            user: entry.user.clone(),
+            password_file: entry.password_file.clone(),
+            insecure: self.trust.insecure,
+            insecure_skip_tls_verify: self.trust.insecure_skip_tls_verify,
+            member_files: CertificateArgs::default(),
+        };
+        Self {
+            endpoints: entry.endpoints.clone(),
+            trust,
+            kubernetes: KubernetesArgs::only(entry.kubeconfig.clone()),
+            own: None,
+        }
+    }
+
+    /// Whether the operator has named the cluster, so that it is not looked for through Kubernetes.
+    pub(crate) fn has_endpoints(&self) -> bool {
+        self.endpoints.iter().any(|endpoint| !endpoint.trim().is_empty())
+    }
+
+    /// Takes the connection of this node's member, unless the arguments or Kubernetes lead to another cluster.
+    pub(crate) async fn use_own_member(&mut self, state: &StateArgs, defaults: &Defaults) -> Result<(), Failure> {
+        let Ok(folder) = state.resolve(defaults) else { return Ok(()) };
+        let mut clusters = if self.has_endpoints() { Vec::new() } else { OwnCluster::read_all(&folder) };
+        if !clusters.is_empty()
+            && let Some(settings) = self.kubernetes.settings(defaults, "", false)?
+        {
+            match discovered(Some(&settings), self.trust.plain().clients).await {
+                Ok(found) => clusters.retain(|own| found.endpoints.iter().any(|url| own.has_endpoint(url))),
+                // Any other kubeconfig may be that of another cluster, with members of the same names.
+                Err(_) if settings.kubeconfig.as_ref() == Some(&defaults.kubeconfig) => {}
+                Err(_) => return Ok(()),
+            }
+        }
+        if clusters.len() > 1 {
+            let text = format!("{} has members of several clusters", folder.path.display());
+            return Err(Failure::bad_input(text).hint("choose one with --endpoints"));
+        }
+        if let Some(mut own) = clusters.pop() {
+            self.trust.fall_back_to(&own.trust);
+            own.trust = self.trust.trust(defaults);
+            self.own = Some(Box::new(own));
+        }
+        Ok(())
+    }
+
+    /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
+    pub(crate) async fn found(&self, kubernetes: Option<&KubernetesSettings>) -> Result<Found, Failure> {
+        self.trust.check()?;
+        let given: Vec<&String> = self.endpoints.iter().filter(|e| !e.trim().is_empty()).collect();
+        if let Some(settings) = kubernetes.filter(|k| k.required) {
+            answers(settings).await?;
+        }
+        if let Some(own) = &self.own {
+            return Ok(Found { endpoints: own.find_endpoints().await?, ..Found::default() });
+        }
+        if given.is_empty() {
+            return discovered(kubernetes, self.trust.plain().clients).await;
+        }
+        let endpoints: Result<Vec<_>, _> = given.into_iter().map(|e| endpoint(e, self.trust.plain().clients)).collect();
+        Ok(Found { endpoints: endpoints?, ..Found::default() })
+    }
+}
+
+impl TrustArgs {
+    /// Takes what the arguments do not say from the connection that a journal has kept.
+    pub(crate) fn fall_back_to(&mut self, stored: &Trust) {
+        if let (None, Some(user)) = (User::named(self.user.as_deref(), None), &stored.user) {
+            self.user = Some(user.name().to_owned());
+            self.password_file.clone_from(&user.password_file);
+        }
+        if self.pki_dir.is_some() || self.member_files.is_given() || self.plain().clients {
+            return;
+        }
+        if stored.insecure && self.cacert.is_none() && self.cert.is_none() {
+            self.insecure.get_or_insert(Insecure::Clients);
+        }
+        if self.cacert.is_none() {
+            self.cacert.clone_from(&stored.ca);
+        }
+        if self.cert.is_none() {
+            self.cert.clone_from(&stored.cert);
+            self.key.clone_from(&stored.key);
+        }
+    }
+
+    /// Returns which connections use plain HTTP.
+    pub(crate) fn plain(&self) -> Plain {
+        let is = |one: Insecure| self.insecure.is_some_and(|which| which == Insecure::All || which == one);
+        Plain { peers: is(Insecure::Peers), clients: is(Insecure::Clients) }
+    }
+
+    /// Refuses certificates for connections that use none.
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        if self.insecure_skip_tls_verify == Some(true) {
+            return Err(Failure::bad_input(
+                "--insecure-skip-tls-verify is not supported: runner always verifies the members",
+            )
+            .hint("give --cacert with the members' CA, or with their own certificates if those are self-signed"));
+        }
+        if self.plain().all() && self.member_files.is_given() {
+            return Err(Failure::bad_input("--insecure cannot be used with certificates for the member")
+                .hint("omit --insecure, or say which URLs are http: --insecure=peers or --insecure=clients"));
+        }
+        let given = [("--cacert", &self.cacert), ("--cert", &self.cert), ("--key", &self.key)];
+        match given.iter().find(|(_, file)| file.is_some()) {
+            Some((flag, _)) if self.plain().clients => {
+                let variable = format!("ETCDCTL_{}", flag[2..].to_uppercase());
+                let origin = std::env::var_os(&variable).map(|_| format!(", which {variable} sets")).unwrap_or_default();
+                Err(Failure::bad_input(format!("--insecure cannot be used with {flag}{origin}"))
+                    .hint("omit --insecure, or use --insecure=peers if only the members' peer URLs are http"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the certificates' absolute paths, so that `resume` works from any folder.
+    pub(crate) fn trust(&self, defaults: &Defaults) -> Trust {
+        self.trust_in(&self.pki(defaults))
+    }
+
+    /// Does the same, with this pki folder.
+    pub(crate) fn trust_in(&self, pki: &Pki) -> Trust {
+        let user = User::named(self.user.as_deref(), self.password_file.clone().map(absolute));
+        if self.plain().clients {
+            return Trust { insecure: true, ca: None, cert: None, key: None, user };
+        }
+        let mut folder = pki.client_tls();
+        // As for etcdctl, a CA is enough where the members ask for no client certificate.
+        let is_ca_alone = self.cacert.is_some() && self.pki_dir.is_none() && !pki.has_given_files();
+        if is_ca_alone && folder.cert.take_if(|cert| !cert.exists()).is_some() {
+            folder.key = None;
+        }
+        // A client certificate belongs to its key: both are given, or both are the folder's.
+        let (cert, key) =
+            if self.cert.is_some() { (self.cert.clone(), self.key.clone()) } else { (folder.cert, folder.key) };
+        let ca = self.cacert.clone().or(folder.ca);
+        Trust { insecure: false, ca: ca.map(absolute), cert: cert.map(absolute), key: key.map(absolute), user }
+    }
+
+    /// Creates a client for a command that only reads. If the node has only the CA and its key, as before its join, the
+    /// client has a certificate that is kept nowhere.
+    pub(crate) fn reader(&self, defaults: &Defaults) -> Result<Arc<EtcdCluster>, Failure> {
+        let pki = self.pki(defaults);
+        let has = pki.client_tls().cert.is_some_and(|cert| cert.exists());
+        if self.plain().clients || self.cert.is_some() || has || !pki.can_issue() {
+            return self.trust_in(&pki).cluster();
+        }
+        // The client has read the files when the folder is removed.
+        let (pki, _folder) = aside(pki)?;
+        pki.issue_client().map_err(|e| pki_failure(&e))?;
+        self.trust_in(&pki).cluster()
+    }
+
+    /// Fails if `--cacert` is given and cannot be used. The CA of the pki folder is not read here: it may not exist yet.
+    pub(crate) fn check_ca(&self, pki: Option<&Pki>) -> Result<(), Failure> {
+        let ca = self.cacert.clone().map(absolute).filter(|ca| pki.is_none_or(|pki| *ca != pki.ca_cert()));
+        if ca.is_none() {
+            return Ok(());
+        }
+        ClientTls { ca, cert: None, key: None, server_name: None }.load().map(drop).map_err(|e| tls_failure(&e))
+    }
+
+    /// Fails if etcd's user has no password, or has it among the arguments.
+    pub(crate) fn check_user(&self) -> Result<(), Failure> {
+        let user = User::named(self.user.as_deref(), self.password_file.clone().map(absolute));
+        user.map_or(Ok(()), |user| user.password().map(drop))
+    }
+
+    /// Returns the pki folder, with the certificates for the connections that use TLS.
+    pub(crate) fn pki(&self, defaults: &Defaults) -> Pki {
+        let plain = self.plain();
+        let of_profile = if self.pki_dir.is_some() { GivenFiles::default() } else { defaults.pki_files.clone() };
+        Pki::with_layout(absolute(self.pki_dir(defaults).to_owned()), defaults.pki_layout.clone())
+            .with_files(self.member_files.merge(of_profile, self.cacert.as_deref()))
+            .only_for(!plain.peers, !plain.clients)
+    }
+
+    fn pki_dir<'a>(&'a self, defaults: &'a Defaults) -> &'a Path {
+        self.pki_dir.as_deref().unwrap_or(&defaults.pki_dir)
+    }
+}
+
+/// Returns a variable's name for clap, or `None` if it is set to nothing, which etcdctl ignores.
+fn unless_empty(variable: &'static str) -> Option<&'static str> {
+    std::env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
+}
+
+/// Leaves a pki folder as it is: certificates that it lacks are created in a temporary folder, which is also returned.
+pub(crate) fn aside(pki: Pki) -> Result<(Pki, TempDir), Failure> {
+    let private = Permissions::from_mode(0o700);
+    let folder = tempfile::Builder::new().prefix(TEMPORARY_FOLDER_PREFIX).permissions(private).tempdir();
+    let folder = folder.map_err(|error| {
+        Failure::bad_input(format!("cannot create a temporary folder for certificates: {error}"))
+            .hint("set TMPDIR to a folder that this user can write to")
+    })?;
+    Ok((pki.with_missing_in(folder.path()), folder))
+}

@@ -1,0 +1,228 @@
+//! The arguments of a join, and how they become a run.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use runner_node::defaults::Defaults;
+use runner_node::discovery::Found;
+use runner_node::kubeadm_config_map;
+use runner_node::policy::choice::Chosen;
+use runner_node::setup::launcher::ChosenLauncher;
+use runner_node::setup::planned::{Planned, RunLimits, plan};
+use runner_node::setup::run_config::{Certificates, RunConfig, run_config};
+use runner_node::setup::trust::pki_failure;
+use runner_node::urls::host;
+use runner_node::workflows::join::Prepared;
+use tokio::net::lookup_host;
+use tokio::time::timeout;
+
+use super::cluster::{ClusterArgs, aside};
+use super::kubeadm::KubeadmArgs;
+use super::launcher::LauncherArgs;
+use super::limit::LimitArgs;
+use super::member::MemberArgs;
+use super::plugin::PluginArgs;
+use super::seed::SeedArgs;
+use super::state::StateArgs;
+use crate::cli::invocation::context::Context;
+use crate::config::kubeadm::NodeKind;
+use crate::kubernetes::Api;
+use crate::launch::{ClusterQuota, ExternalConfig, source_toward};
+use crate::pipeline::Failure;
+use crate::terms::LauncherKind;
+
+/// How long to look up an endpoint's host name for its certificate.
+const LOOKUP: Duration = Duration::from_secs(2);
+
+/// Arguments of `runner join` and `runner check`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct JoinArgs {
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArgs,
+    #[command(flatten)]
+    pub(crate) kubeadm: KubeadmArgs,
+    #[command(flatten)]
+    pub(crate) member: MemberArgs,
+    #[command(flatten)]
+    plugins: PluginArgs,
+    #[command(flatten)]
+    pub(crate) state: StateArgs,
+    #[command(flatten)]
+    limits: LimitArgs,
+    #[command(flatten)]
+    pub(crate) launcher: LauncherArgs,
+    #[command(flatten)]
+    seed: SeedArgs,
+    /// Once the member is a verified voter, label and taint this node as a control-plane node, as kubeadm does
+    #[arg(long, help_heading = "Kubernetes")]
+    mark_control_plane: bool,
+}
+
+pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
+    if let Some(warning) = args.cluster.trust.plain().warning() {
+        context.printer.print_warning(warning);
+    }
+}
+
+impl JoinArgs {
+    /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
+    /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
+    /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
+    pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
+        let api = self.cluster.kubernetes.api(&context.defaults)?;
+        let defaults = &self.resolve_defaults(api.as_ref(), context).await?;
+        let plain = self.cluster.trust.plain();
+        let member = self.member.resolve(defaults, plain)?;
+        let kubernetes = self.cluster.kubernetes.settings(defaults, &member.planned.name, self.mark_control_plane)?;
+        let external = self.launcher.kind(defaults) == LauncherKind::External;
+        let (chosen, limits) = self.resolve_limits(defaults, external)?;
+        let state = self.state.resolve(defaults)?.member(&member.planned.name);
+        let mut pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
+        let mut certificates = None;
+        if let Some(lacking) = pki.take_if(|pki| !joins && !external && pki.lacks_any()) {
+            let (other, folder) = aside(lacking)?;
+            let peer = (!plain.peers).then(|| other.peer_tls());
+            (pki, certificates) = (Some(other), Some(Certificates { folder: Arc::new(folder), peer }));
+        }
+        let (mut launcher, mut notes) = self.launcher.resolve(defaults, &member, pki.as_ref(), state.log_file(), true)?;
+        self.seed.check(limits.seed, &launcher)?;
+        notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
+        self.cluster.trust.check_ca(pki.as_ref())?;
+        let found = self.cluster.found(kubernetes.as_ref()).await?;
+        // All that the arguments name was read: only now is something written.
+        if let Some(pki) = pki.as_ref().filter(|pki| !external && (joins || certificates.is_some() || pki.has_given_files()))
+        {
+            let mut names = member.planned.node_names();
+            names.peer.extend(sources(&found.endpoints).await);
+            pki.issue_node(&names).map_err(|e| pki_failure(&e))?;
+        } else if let Some(pki) = pki.as_ref().filter(|pki| pki.ca_cert().exists()) {
+            // Even if runner does not start the member, the certificates must fit before the cluster is changed.
+            pki.check(&member.planned.node_names()).map_err(|e| pki_failure(&e))?;
+        }
+        // Only now, as the client certificate may be one of those that were just issued.
+        let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
+        let quotas = trust.cluster()?.voter_quotas(&found.endpoints).await;
+        notes.extend(found.notes);
+        notes.extend(launcher.find_unapplied_flags());
+        notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
+        if let Some(api) = api.filter(|_| !self.uses_config_map()) {
+            notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
+        }
+        launcher.run_as_the_others(found.images);
+        let run_config = RunConfig {
+            notes,
+            copy_rate: self.seed.copy_rate(),
+            certificates,
+            ..run_config(defaults, trust, launcher, chosen, kubernetes)
+        };
+        Ok(Prepared { plan: plan(member.planned, found.endpoints, limits), run_config, state })
+    }
+
+    /// Whether the etcd to join is known to be that of the Kubernetes cluster.
+    fn uses_config_map(&self) -> bool {
+        self.kubeadm.is_given() || !self.cluster.has_endpoints()
+    }
+
+    /// Returns the defaults with kubeadm's documents applied, from the file and from the cluster.
+    async fn resolve_defaults(&self, api: Option<&Api>, context: &Context) -> Result<Defaults, Failure> {
+        let api = api.filter(|_| self.uses_config_map());
+        let resolved = self.kubeadm.on_top_of(&context.defaults, NodeKind::Join, api, context).await;
+        if resolved.is_err() && !self.kubeadm.is_given() {
+            // A wrong argument, or an etcd that cannot be found at all, is the more useful error.
+            let mut defaults = context.defaults.clone();
+            defaults.node.advertise_address = Some(std::net::Ipv4Addr::UNSPECIFIED.into());
+            let member = self.member.resolve(&defaults, self.cluster.trust.plain())?;
+            let kubernetes = self.cluster.kubernetes.settings(&context.defaults, &member.planned.name, false)?;
+            self.cluster.found(kubernetes.as_ref()).await?;
+        }
+        resolved
+    }
+
+    /// Checks the arguments and files that concern the cluster. Arguments about a member are not needed.
+    pub(crate) async fn prepare_for_worker(&self, defaults: &Defaults) -> Result<Prepared, Failure> {
+        let name = self.member.name(defaults)?;
+        let kubernetes = self.cluster.kubernetes.settings(defaults, &name, false)?;
+        let (chosen, limits) = self.resolve_limits(defaults, false)?;
+        let trust = self.cluster.trust.trust(defaults);
+        trust.cluster()?;
+        let Found { endpoints, notes, .. } = self.cluster.found(kubernetes.as_ref()).await?;
+        // No member is started, so neither the launcher nor the seed matters.
+        let launcher = ChosenLauncher::External(ExternalConfig::default());
+        let run_config = RunConfig { notes, ..run_config(defaults, trust, launcher, chosen, kubernetes) };
+        let state = self.state.resolve(defaults)?.member(&name);
+        Ok(Prepared { plan: plan(Planned::nobody(name), endpoints, limits), run_config, state })
+    }
+
+    /// Reads the plugins and the policy, and merges the policy's limits with those of the command line.
+    fn resolve_limits(&self, defaults: &Defaults, external: bool) -> Result<(Chosen, RunLimits), Failure> {
+        let mut chosen = self.plugins.chosen(defaults)?;
+        let limits = self.limits.resolve(self.seed.seed, defaults, &mut chosen, external)?;
+        Ok((chosen, limits))
+    }
+}
+
+/// Returns the addresses that this node connects from to reach the endpoints. A member accepts a peer only from an address
+/// that the peer's certificate names, which need not be the one that the new member advertises.
+async fn sources(endpoints: &[String]) -> Vec<String> {
+    let source = async |url: &String| {
+        let addresses = timeout(LOOKUP, lookup_host((host(url), 0))).await.ok()?.ok()?;
+        Some(addresses.filter_map(|address| source_toward(address.ip()).ok()).map(|ip| ip.to_string()).collect())
+    };
+    let found: Vec<Option<Vec<String>>> = join_all(endpoints.iter().map(source)).await;
+    found.into_iter().flatten().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::invocation::context::{Global, Output};
+    use crate::pki::Pki;
+    use crate::report::{ColorChoice, Printer};
+    use runner_node::defaults::Defaults;
+
+    #[derive(Debug, Parser)]
+    struct Line {
+        #[command(flatten)]
+        join: JoinArgs,
+    }
+
+    /// Prepares a join of a node whose files are below this folder.
+    async fn prepared(folder: &Path, more: &[&str]) -> Result<Prepared, Failure> {
+        let below = |flag: &str, name: &str| format!("--{flag}={}", folder.join(name).display());
+        let paths = [below("pki-dir", "pki"), below("state-dir", "state"), below("data-dir", "data")];
+        let fixed =
+            ["--name=n1", "--advertise-address=127.0.0.1", "--etcd=/bin/sh", "--kubernetes=off", "--endpoints=127.0.0.1:1"];
+        let line =
+            std::iter::once("runner").chain(paths.iter().map(String::as_str)).chain(fixed).chain(more.iter().copied());
+        let global = Global { output: Output::Text, color: ColorChoice::Never, verbose: 0 };
+        let context = Context {
+            global,
+            printer: Printer::detect(ColorChoice::Never),
+            defaults: Defaults::built_in(),
+            commands: Default::default(),
+            telemetry: Default::default(),
+        };
+        Line::parse_from(line).join.prepare(true, &context).await
+    }
+
+    #[tokio::test]
+    async fn certificates_are_written_once_all_else_was_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let pki = Pki::at(folder.path().join("pki"));
+        pki.ensure_ca().unwrap();
+        std::fs::write(folder.path().join("garbage.pem"), "garbage").unwrap();
+        let garbage = format!("--cacert={}", folder.path().join("garbage.pem").display());
+        for wrong in [garbage.as_str(), "--plugins=/nowhere.wasm", "--image=etcd:3.6.5-0"] {
+            assert!(prepared(folder.path(), &[wrong]).await.is_err(), "{wrong}");
+            assert!(!pki.server().0.exists(), "certificates were written in spite of {wrong}");
+        }
+        // The client's certificate is among those that are issued, and the run uses it.
+        let trust = prepared(folder.path(), &[]).await.map_err(|e| e.problem).unwrap().run_config.trust;
+        assert!(trust.cert.is_some_and(|cert| cert.ends_with("etcd/healthcheck-client.crt")));
+    }
+}

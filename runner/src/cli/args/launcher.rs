@@ -1,0 +1,167 @@
+//! Arguments about the launcher, which starts the member's etcd.
+
+use std::path::{Path, PathBuf};
+
+use runner_node::defaults::Defaults;
+use runner_node::paths::absolute;
+use runner_node::setup::launcher::ChosenLauncher;
+
+use super::member::MemberSettings;
+use super::word::word;
+use crate::kubeadm::DefaultAddress;
+use crate::launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
+use crate::pipeline::{Failure, Finding, Severity};
+use crate::pki::Pki;
+use crate::terms::LauncherKind;
+
+/// Arguments about the launcher.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "Launcher")]
+pub(crate) struct LauncherArgs {
+    /// Who starts the member's etcd [default: process]
+    #[arg(long, value_parser = word::<LauncherKind>(&[
+        "runner, as a separate process that outlives it",
+        "The kubelet, as a static pod with a manifest like kubeadm's",
+        "systemd, as a unit",
+        "You or another program: runner prints the exact flags and waits for the member to appear",
+    ]))]
+    launcher: Option<LauncherKind>,
+    /// The image of a static pod's etcd, for example registry.k8s.io/etcd:3.6.5-0
+    #[arg(long, value_name = "REF")]
+    image: Option<String>,
+    /// The version of etcd that will be started, if neither the program nor the image's tag shows it
+    #[arg(long, value_name = "VERSION")]
+    etcd_version: Option<String>,
+    /// The folder in which the kubelet looks for static pods [default: what the kubelet's configuration says, or
+    /// /etc/kubernetes/manifests]
+    #[arg(long, value_name = "DIR")]
+    manifests_dir: Option<PathBuf>,
+    /// The kubelet's configuration, read for its folders [default: /var/lib/kubelet/config.yaml]
+    #[arg(long, value_name = "FILE")]
+    kubelet_config: Option<PathBuf>,
+    /// The name of the systemd unit [default: etcd]
+    #[arg(long, value_name = "NAME")]
+    unit_name: Option<String>,
+    /// The folder for the systemd unit [default: /etc/systemd/system]
+    #[arg(long, value_name = "DIR")]
+    unit_dir: Option<PathBuf>,
+}
+
+impl LauncherArgs {
+    /// Returns the kind of launcher.
+    pub(crate) fn kind(&self, defaults: &Defaults) -> LauncherKind {
+        self.launcher.unwrap_or(defaults.launcher)
+    }
+
+    /// Whether the command line names an image.
+    pub(crate) fn image_given(&self) -> bool {
+        self.image.is_some()
+    }
+
+    /// Returns the launcher with its configuration, merged from the arguments and the defaults. Refuses options that
+    /// are for another launcher. `existing` says whether the member joins a cluster. Also returns what the
+    /// operator should know.
+    pub(crate) fn resolve(
+        &self,
+        defaults: &Defaults,
+        member: &MemberSettings,
+        pki: Option<&Pki>,
+        log_file: PathBuf,
+        existing: bool,
+    ) -> Result<(ChosenLauncher, Vec<Finding>), Failure> {
+        let kind = self.kind(defaults);
+        self.refuse_strangers(kind)?;
+        if kind == LauncherKind::External {
+            let version = self.etcd_version.clone();
+            let config = ExternalConfig { version, ..member.external(pki)? };
+            let notes =
+                member.chosen_address.iter().map(DefaultAddress::to_finding).chain(defaults.node.warn_if_unused(kind));
+            return Ok((ChosenLauncher::External(config), notes.collect()));
+        }
+        let mut config = member.config(pki);
+        if kind == LauncherKind::StaticPod {
+            config.listen_client_urls = config.listen_client_urls.map(|urls| listen_client_urls(&urls));
+        }
+        let mut notes = member.add_args(&mut config, existing)?;
+        notes.extend(config.find_ignored_variables());
+        notes.extend(defaults.node.warn_if_unused(kind));
+        notes.extend(pki.and_then(|pki| defaults.node.warn_if_certificates_differ(pki, existing)));
+        notes.extend(member.chosen_address.iter().map(DefaultAddress::to_finding));
+        notes.extend(link(&config.data_dir));
+        let launcher = match kind {
+            LauncherKind::StaticPod => {
+                let startup_timeout = defaults.node.startup_timeout;
+                ChosenLauncher::StaticPod(StaticPodConfig {
+                    image: self.image.clone().or_else(|| defaults.node.image.clone()).unwrap_or_default(),
+                    etcd_version: self.etcd_version.clone(),
+                    manifests_dir: self.manifests_dir.clone().map(absolute).or_else(|| defaults.manifests_dir.clone()),
+                    kubelet_config: self.kubelet_config.clone().map_or_else(|| defaults.kubelet_config.clone(), absolute),
+                    startup_timeout: startup_timeout.unwrap_or(StaticPodConfig::default().startup_timeout),
+                    patches: defaults.node.read_patches()?,
+                    member: config,
+                })
+            }
+            LauncherKind::Systemd => ChosenLauncher::Systemd(SystemdConfig {
+                etcd: member.program()?,
+                unit: self.unit_name.clone().unwrap_or_else(|| defaults.unit_name.clone()),
+                unit_dir: self.unit_dir.clone().map_or_else(|| defaults.unit_dir.clone(), absolute),
+                member: config,
+            }),
+            LauncherKind::Process | LauncherKind::External => {
+                ChosenLauncher::Process(ProcessConfig { etcd: member.program()?, log_file, member: config })
+            }
+        };
+        Ok((launcher, notes))
+    }
+
+    fn refuse_strangers(&self, kind: LauncherKind) -> Result<(), Failure> {
+        use LauncherKind::{External, StaticPod, Systemd};
+        let rules: [(&str, bool, &[LauncherKind]); 6] = [
+            ("--image", self.image.is_some(), &[StaticPod]),
+            ("--manifests-dir", self.manifests_dir.is_some(), &[StaticPod]),
+            ("--kubelet-config", self.kubelet_config.is_some(), &[StaticPod]),
+            ("--etcd-version", self.etcd_version.is_some(), &[StaticPod, External]),
+            ("--unit-name", self.unit_name.is_some(), &[Systemd]),
+            ("--unit-dir", self.unit_dir.is_some(), &[Systemd]),
+        ];
+        match rules.iter().find(|(_, given, of)| *given && !of.contains(&kind)) {
+            None => Ok(()),
+            Some((flag, _, of)) => {
+                let names: Vec<_> = of.iter().map(|kind| format!("--launcher {}", kind.name())).collect();
+                Err(Failure::bad_input(format!("{flag} works only with {}", names.join(" or ")))
+                    .hint(format!("omit {flag}, or choose a launcher that it works with")))
+            }
+        }
+    }
+}
+
+/// Says where the data directory is if it is a link.
+fn link(data_dir: &Path) -> Option<Finding> {
+    let target = resolved(data_dir);
+    let message = format!("etcd's data directory {} is a link to {}", data_dir.display(), target.display());
+    (target != data_dir && data_dir.is_symlink()).then(|| Finding {
+        severity: Severity::Info,
+        code: "data-dir-is-a-link".to_owned(),
+        message,
+        remedy: None,
+        member: None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_of_another_launcher_are_refused() {
+        let args = LauncherArgs { image: Some("etcd:3.6.5-0".into()), ..LauncherArgs::default() };
+        assert_eq!(
+            args.refuse_strangers(LauncherKind::Process).unwrap_err().problem.message,
+            "--image works only with --launcher static-pod"
+        );
+        assert!(args.refuse_strangers(LauncherKind::StaticPod).is_ok());
+        let args = LauncherArgs { etcd_version: Some("3.6.5".into()), ..LauncherArgs::default() };
+        let said = args.refuse_strangers(LauncherKind::Process).unwrap_err().problem.message;
+        assert_eq!(said, "--etcd-version works only with --launcher static-pod or --launcher external");
+    }
+}

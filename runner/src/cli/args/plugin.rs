@@ -1,0 +1,131 @@
+//! Arguments about the plugins: which are asked, with which settings, and what happens to the join when one fails.
+
+use std::path::{Path, PathBuf};
+
+use runner_node::defaults::Defaults;
+use runner_node::policy::choice::{Chosen, PluginChoice, PluginInput, is_policy};
+use runner_node::policy::chosen_plugin::ChosenPlugin;
+
+use super::policy::PolicyArgs;
+use super::store::StoreArgs;
+use crate::pipeline::Failure;
+
+/// Arguments about plugins.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "Plugins")]
+pub(crate) struct PluginArgs {
+    /// A policy file (`.yaml`), or plugins; these are `builtin:NAME`, `.wasm` components, folders of them, and accepted
+    /// plugins by name or as oci://…; may be given several times
+    #[arg(long, value_name = "PATH", num_args = 1.., value_delimiter = ',')]
+    plugins: Vec<PathBuf>,
+    #[command(flatten)]
+    store: StoreArgs,
+    /// A plugin's settings as a JSON object, or `@FILE` with one; NAME is the plugin's file name without `.wasm`.
+    /// Replaces all settings that a policy gives the plugin, which the run reports
+    #[arg(long, value_name = "NAME=JSON", value_parser = pair)]
+    plugin_settings: Vec<(String, String)>,
+    /// What to do if a plugin fails to answer: `fail` (the default for checks and promotion) or `ignore` (the default
+    /// for notifiers). Overrides the policy, which the run reports
+    #[arg(long, value_name = "NAME=POLICY", value_parser = pair)]
+    plugin_failure: Vec<(String, String)>,
+    #[command(flatten)]
+    pub(crate) policy: PolicyArgs,
+}
+
+impl PluginArgs {
+    /// Returns the same arguments with this policy in the place of theirs, if one is given.
+    pub(crate) fn with_policy(&self, policy: Option<&Path>) -> Self {
+        let kept = self.plugins.iter().filter(|path| policy.is_none() || !is_policy(path));
+        Self {
+            plugins: kept.cloned().chain(policy.map(Path::to_owned)).collect(),
+            policy: if policy.is_some() { self.policy.without_file() } else { self.policy.clone() },
+            ..self.clone()
+        }
+    }
+
+    /// Finds the files, reads the policy and the settings. Loads no component.
+    pub(crate) fn chosen(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
+        let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));
+        let mut overrides = Vec::new();
+        let source = self.policy.choose_source(&policies, &self.store, defaults, &mut overrides);
+        let mut files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
+        let override_reason = self.policy.override_policy.clone();
+
+        let choice = PluginChoice {
+            store: self.store.to_absolute(),
+            plugin_settings: self.plugin_settings.clone(),
+            plugin_failure: self.plugin_failure.clone(),
+        };
+        let mut chosen = match choice.read(&files, paths.clone(), overrides.clone(), defaults) {
+            // A mistake in a policy must not stand in the way in an emergency.
+            Err(failure) if override_reason.is_some() && !files.is_empty() => {
+                overrides.push(format!("the policy is left out, with its backup and its notifiers: {}", failure.message));
+                let alone = PluginChoice::with_store(self.store.to_absolute());
+                files.retain(|file| alone.read(std::slice::from_ref(file), Vec::new(), Vec::new(), defaults).is_ok());
+                let read_rest = |files: &[PathBuf]| choice.read(files, paths.clone(), overrides.clone(), defaults);
+                read_rest(&files).or_else(|_| read_rest(&[])).map_err(|_| failure)?
+            }
+            read => read?,
+        };
+        if override_reason.is_some() {
+            chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        }
+        let input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
+        Ok(Chosen { source: source.following(&chosen.plugins), input, ..chosen })
+    }
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("write it as NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn args(settings: &str) -> PluginArgs {
+        PluginArgs { plugin_settings: vec![pair(settings).unwrap()], ..PluginArgs::default() }
+    }
+
+    #[test]
+    fn bad_settings_say_what_and_where() {
+        insta::assert_snapshot!(args("steady-sync=[1]").chosen(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
+        insta::assert_snapshot!(args("steady-sync={").chosen(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
+        insta::assert_snapshot!(args("steady={}").chosen(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
+    }
+
+    #[test]
+    fn a_policy_and_further_plugins_stand_in_their_order() {
+        let folder = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        ["late.wasm", "first.wasm", "extra.wasm"].iter().for_each(|name| write(name, "x"));
+        write(
+            "policy.yaml",
+            "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: p}\nspec:\n  plugins:\n  - {source: late.wasm, \
+             order: 9, failurePolicy: Fail}\n  - {source: ./first.wasm, order: -1, name: erste, grants: {secrets: {hook: {file: \
+             hook.txt}}}}\n",
+        );
+        let args = PluginArgs {
+            plugins: vec![folder.path().join("extra.wasm"), folder.path().join("policy.yaml")],
+            plugin_settings: vec![pair("erste={\"a\":1}").unwrap()],
+            plugin_failure: vec![pair("late=ignore").unwrap()],
+            store: StoreArgs::at(folder.path().join("no-store")),
+            policy: PolicyArgs::default(),
+        };
+        let chosen = args.chosen(&Defaults::built_in()).unwrap();
+        let names: Vec<&str> = chosen.plugins.iter().map(|p| p.name.as_str()).collect();
+        assert_eq!(names, ["erste", "extra", "late"]);
+        assert_eq!(
+            chosen.overrides,
+            [
+                "--plugin-failure: a failure of late is ignored, whatever the policy says",
+                "--plugin-settings: erste has other settings than in the policy",
+            ]
+        );
+        // The journal's text is enough to resume the run, and has only the location of a secret.
+        let kept = serde_json::to_string(&chosen.plugins).unwrap();
+        assert_eq!(serde_json::from_str::<Vec<ChosenPlugin>>(&kept).unwrap(), chosen.plugins);
+        assert!(kept.contains(&format!("{}/hook.txt", folder.path().display())), "{kept}");
+    }
+}

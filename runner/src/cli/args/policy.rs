@@ -1,0 +1,200 @@
+//! Arguments that choose a run's policy, and say what it is to know about the run.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::builder::{OsStringValueParser, TypedValueParser as _};
+use runner_core::change::Labels;
+use runner_node::defaults::Defaults;
+use runner_node::paths::{absolute, is_same_file};
+use runner_node::policy::policy_source::PolicySource;
+use runner_node::setup::resumed_policy::GivenPolicy;
+
+use super::store::StoreArgs;
+use crate::pipeline::Failure;
+
+/// The variable that names a policy.
+const POLICY_VARIABLE: &str = "RUNNER_POLICY";
+
+/// The most characters of a label's key or value, and of the reason for an override.
+const MAX_TEXT_LENGTH: usize = 512;
+
+/// Arguments about the policy as a whole.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "Plugins")]
+pub(crate) struct PolicyArgs {
+    /// The policy; if it is given several times, all must allow the change [default: /etc/runner/policy.yaml, if it exists]
+    #[arg(long, value_name = "FILE", env = POLICY_VARIABLE, value_parser = OsStringValueParser::new().try_map(parse_path))]
+    policy: Vec<PathBuf>,
+    /// A label of this run and of the member that joins, for the policy; may be given several times, or as a list with commas
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_labels)]
+    label: Vec<Vec<(String, String)>>,
+    /// In an emergency, go on whatever the policy's plugins say. The reason is recorded, and notifiers are told.
+    /// runner's own checks and a profile's mandatory plugins still apply
+    #[arg(long, value_name = "REASON", value_parser = parse_reason)]
+    pub(crate) override_policy: Option<String>,
+}
+
+/// Arguments about the policy of a run that is resumed.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "Plugins")]
+pub(crate) struct ResumedPolicyArgs {
+    /// A policy that must allow the change, beside the run's own as it was and as it is today; may be given several times
+    #[arg(long, value_name = "FILE", env = POLICY_VARIABLE, value_parser = OsStringValueParser::new().try_map(parse_path))]
+    policy: Vec<PathBuf>,
+    /// In an emergency, go on whatever the policy's plugins say. The reason is recorded, and notifiers are told.
+    /// runner's own checks and a profile's mandatory plugins still apply
+    #[arg(long, value_name = "REASON", value_parser = parse_reason)]
+    override_policy: Option<String>,
+}
+
+impl From<ResumedPolicyArgs> for GivenPolicy {
+    fn from(args: ResumedPolicyArgs) -> Self {
+        Self { files: args.policy.into_iter().map(absolute).collect(), override_reason: args.override_policy }
+    }
+}
+
+/// Returns where a command without `--policy` finds its policy on this node.
+pub(crate) fn find_own_source(store: &StoreArgs, defaults: &Defaults) -> PolicySource {
+    let policy = std::env::var_os(POLICY_VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from);
+    let args = PolicyArgs { policy: policy.into_iter().collect(), ..PolicyArgs::default() };
+    args.choose_source(&[], store, defaults, &mut Vec::new())
+}
+
+impl PolicyArgs {
+    /// Returns the run's policy files: those of `--policy` and among `--plugins`, else that of the variable, else the node's.
+    /// Adds a sentence to `overrides` if others take the place of the node's.
+    pub(crate) fn choose_source(
+        &self,
+        among_plugins: &[PathBuf],
+        store: &StoreArgs,
+        defaults: &Defaults,
+        overrides: &mut Vec<String>,
+    ) -> PolicySource {
+        let of_variable = std::env::var_os(POLICY_VARIABLE).map(PathBuf::from);
+        let is_displaced = !among_plugins.is_empty() && self.policy.as_slice() == of_variable.as_slice();
+        let mut files: Vec<PathBuf> = Vec::new();
+        for file in among_plugins.iter().chain(self.policy.iter().filter(|_| !is_displaced)).cloned().map(absolute) {
+            if !files.iter().any(|other| is_same_file(other, &file)) {
+                files.push(file);
+            }
+        }
+
+        if let Some((first, of_node)) = files.first().zip(defaults.find_node_policy())
+            && !files.iter().any(|file| is_same_file(file, &of_node))
+        {
+            overrides.push(format!("{} is used in place of this node's policy, {}", first.display(), of_node.display()));
+        }
+        let node_policy = defaults.node_policy.clone().filter(|_| files.is_empty());
+        let source = PolicySource { files, node_policy, store: store.to_absolute(), ..PolicySource::default() };
+        PolicySource { stamp: Some(source.take_stamp()), ..source }
+    }
+
+    /// Returns the same arguments without a policy.
+    pub(crate) fn without_file(&self) -> Self {
+        Self { policy: Vec::new(), ..self.clone() }
+    }
+
+    /// Returns the run's labels. Fails if a key has two values.
+    pub(crate) fn collect_labels(&self) -> Result<Labels, Failure> {
+        let mut labels = Labels::new();
+        for (key, value) in self.label.iter().flatten() {
+            if labels.insert(key.clone(), value.clone()).is_some_and(|earlier| earlier != *value) {
+                return Err(Failure::bad_input(format!("--label: {key} has two values")).hint("give each key once"));
+            }
+        }
+        Ok(labels)
+    }
+}
+
+/// An empty value is an unset variable in a script, and no wish to go without a policy.
+fn parse_path(text: OsString) -> Result<PathBuf, String> {
+    if text.is_empty() { Err(format!("name a file, or unset {POLICY_VARIABLE}")) } else { Ok(text.into()) }
+}
+
+/// A comma begins another label if `KEY=` follows it, as in the kubelet's `--node-labels`. Any other comma belongs to the value.
+fn parse_labels(text: &str) -> Result<Vec<(String, String)>, String> {
+    let mut labels: Vec<String> = Vec::new();
+    for part in text.split(',') {
+        match labels.last_mut() {
+            Some(last) if !part.split_once('=').is_some_and(|(key, _)| is_key(key.trim())) => last.extend([",", part]),
+            _ => labels.push(part.to_owned()),
+        }
+    }
+    labels.iter().map(|label| parse_label(label.trim_end_matches([',', ' ']))).collect()
+}
+
+fn is_key(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
+}
+
+fn parse_label(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text.split_once('=').ok_or("write it as KEY=VALUE, for example ticket=CHG0012345")?;
+    let (key, value) = (key.trim(), value.trim_matches(' '));
+    if !is_key(key) {
+        return Err("a key consists of letters, digits, `-`, `_`, `.` and `/`".to_owned());
+    }
+    Ok((check_text(key)?, check_text(value)?))
+}
+
+fn parse_reason(text: &str) -> Result<String, String> {
+    if text.trim().is_empty() {
+        return Err("say why, for example \"INC-4711: cp-2 has burnt down\"".to_owned());
+    }
+    check_text(text.trim_matches(['\r', '\n', '\t']))
+}
+
+fn check_text(text: &str) -> Result<String, String> {
+    if text.chars().count() > MAX_TEXT_LENGTH || text.contains(char::is_control) {
+        return Err(format!("give one line of at most {MAX_TEXT_LENGTH} characters"));
+    }
+    Ok(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nodes_policy_applies_unless_another_is_given_which_is_reported() {
+        let folder = tempfile::tempdir().unwrap();
+        let of_node = folder.path().join("policy.yaml");
+        let other = folder.path().join("other.yaml");
+        let defaults = Defaults { node_policy: Some(of_node.clone()), ..Defaults::built_in() };
+        let choose = |policy: Option<&PathBuf>, among_plugins: &[PathBuf]| {
+            let mut overrides = Vec::new();
+            let args = PolicyArgs { policy: policy.into_iter().cloned().collect(), ..PolicyArgs::default() };
+            let source = args.choose_source(among_plugins, &StoreArgs::default(), &defaults, &mut overrides);
+            (source.list_files(), overrides.len())
+        };
+        assert_eq!(choose(None, &[]), (vec![], 0));
+
+        let short = of_node.with_extension("yml");
+        std::fs::write(&short, "").unwrap();
+        assert_eq!(choose(None, &[]), (vec![short], 0));
+
+        // A link to nothing is a policy that cannot be read, not the absence of one.
+        std::os::unix::fs::symlink(folder.path().join("target.yaml"), &of_node).unwrap();
+        assert_eq!(choose(None, &[]), (vec![of_node.clone()], 0));
+
+        std::fs::write(&of_node, "").unwrap();
+        std::fs::write(&other, "").unwrap();
+        assert_eq!(choose(Some(&of_node), &[]), (vec![of_node.clone()], 0));
+        assert_eq!(choose(Some(&other), &[]), (vec![other.clone()], 1));
+        assert_eq!(choose(None, std::slice::from_ref(&other)), (vec![other.clone()], 1));
+        assert_eq!(choose(Some(&of_node), std::slice::from_ref(&other)), (vec![other, of_node], 0));
+    }
+
+    #[test]
+    fn labels_and_reasons_are_one_short_line() {
+        assert_eq!(parse_label("a.io/b=x=y"), Ok(("a.io/b".to_owned(), "x=y".to_owned())));
+        let split =
+            |text| parse_labels(text).unwrap().iter().map(|(key, value)| format!("{key}:{value}")).collect::<Vec<_>>();
+        assert_eq!(split("zone=a,ticket=CHG1, rack = 2,"), ["zone:a", "ticket:CHG1", "rack:2"]);
+        assert_eq!(split("note=one, two,by=me"), ["note:one, two", "by:me"]);
+        for wrong in ["ticket", "=1", "a b=1", "a=1\n2", &format!("a={}", "x".repeat(513))] {
+            assert!(parse_label(wrong).is_err(), "{wrong}");
+        }
+        assert!(parse_reason(" ").is_err() && parse_reason("\u{1b}[31m").is_err());
+    }
+}

@@ -1,0 +1,25 @@
+//! Arguments about the state folder.
+
+use std::path::PathBuf;
+
+use runner_node::defaults::Defaults;
+use runner_node::paths::absolute;
+use runner_node::state::StateDir;
+
+use crate::pipeline::Failure;
+
+/// Arguments about the state folder.
+#[derive(Clone, Debug, clap::Args)]
+#[command(next_help_heading = "This node")]
+pub(crate) struct StateArgs {
+    /// Where runs keep their journal, log and record [default: /var/lib/runner, or ~/.local/state/runner if not root]
+    #[arg(long, value_name = "DIR", env = "RUNNER_STATE_DIR")]
+    state_dir: Option<PathBuf>,
+}
+
+impl StateArgs {
+    /// Returns the state folder: the one given, else the default.
+    pub(crate) fn resolve(&self, defaults: &Defaults) -> Result<StateDir, Failure> {
+        self.state_dir.clone().map_or_else(|| defaults.state_dir(), Ok).map(|path| StateDir { path: absolute(path) })
+    }
+}

@@ -1,0 +1,216 @@
+//! The demo's steps: a cluster of one member, data, a client that writes, two joins, and one that is refused.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::child::Children;
+use super::fill::fill;
+use super::record::Record;
+use super::stage::{Node, Stage};
+use super::summary::{Join, Summary};
+use super::writer::{self, Writer};
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cluster::View;
+use crate::pipeline::{Failure, Interrupt, Outcome};
+use crate::report::{human, status};
+
+/// Settings that make steady-sync refuse every candidate: it wants 600 samples, which take half a minute, and gives up
+/// after one second. The join is refused at the promotion and not at the checks, so that there is a started learner to
+/// undo.
+const REFUSING: &str = r#"steady-sync={"samples": 600, "forMs": 1, "rejectAfterMs": 1000}"#;
+
+/// The running demo.
+pub(super) struct Play<'a> {
+    context: &'a Context,
+    stage: Stage,
+    plugins: Vec<PathBuf>,
+    children: Children,
+    interrupt: Interrupt,
+    writer: Option<Writer>,
+}
+
+impl<'a> Play<'a> {
+    /// Prepares the demo. Starts nothing yet.
+    pub(super) fn new(
+        context: &'a Context,
+        stage: Stage,
+        plugins: Vec<PathBuf>,
+        interrupt: Interrupt,
+    ) -> Result<Self, Failure> {
+        let children = Children::new(context, stage.folder().join("cache"), interrupt.clone())?;
+        Ok(Self { context, stage, plugins, children, interrupt, writer: None })
+    }
+
+    /// Runs the whole demo and prints the summary to stdout. Fails if anything went wrong.
+    pub(super) async fn all(&mut self, megabytes: u64) -> CommandResult {
+        self.init().await?;
+        self.fill(megabytes).await?;
+        let before = self.view().await?;
+        let mut joins = vec![self.join_well().await?, self.join_well().await?];
+        let (refused, mut problems) = self.join_refused().await?;
+        joins.push(refused);
+        let after = self.view().await?;
+        let writes = match self.writer.take() {
+            Some(writer) => writer.stop().await,
+            None => Default::default(),
+        };
+        let found = self.read_back().await?;
+        let summary = Summary { megabytes, before: before.list(), after: after.list(), joins, writes, found };
+        problems.extend(summary.problems());
+        let printer = self.context.printer;
+        printer.say("");
+        let text = match self.context.global.output {
+            Output::Text => summary.text(printer.stdout.style),
+            Output::Json => summary.json(problems.is_empty()).to_string(),
+        };
+        let _ = printer.data(&text);
+        if problems.is_empty() {
+            Ok(ExitStatus::Success)
+        } else {
+            Err(Failure::new(Outcome::RolledBack, problems.join("; ")))
+        }
+    }
+
+    /// Stops the client, and returns what has to be cleaned up.
+    pub(super) async fn over(self) -> Stage {
+        if let Some(writer) = self.writer {
+            writer.stop().await;
+        }
+        self.stage
+    }
+
+    async fn init(&mut self) -> Result<(), Failure> {
+        self.heading("a cluster of one member: runner init");
+        let node = self.stage.add_node()?;
+        let mut args: Vec<OsString> = vec!["init".into()];
+        args.extend(self.stage.member_args(&node));
+        match self.children.run(args, false).await? {
+            Some(0) => Ok(()),
+            status => Err(ended("init", status)),
+        }
+    }
+
+    async fn fill(&mut self, megabytes: u64) -> Result<(), Failure> {
+        self.heading(&format!("{megabytes} MB of data, and a client that writes from now on"));
+        let client = self.stage.client(&self.stage.nodes[0]).await?;
+        let began = Instant::now();
+        unless_interrupted(&self.interrupt.undo, fill(&client, megabytes, &self.context.printer)).await?;
+        let took = began.elapsed();
+        let rate = human::rate(megabytes as f64 * 1e6 / took.as_secs_f64());
+        self.context.printer.say(&format!("wrote {megabytes} MB in {}: {rate}", human::duration(took)));
+        self.writer = Some(Writer::start(&client));
+        Ok(())
+    }
+
+    /// Runs a join that must succeed.
+    async fn join_well(&mut self) -> Result<Join, Failure> {
+        let node = self.stage.add_node()?;
+        self.heading(&format!("{} joins: runner join, judged by {} plugins", node.name, self.plugins.len()));
+        match self.join(&node, None).await? {
+            (Some(0), join) => Ok(join),
+            (status, _) => Err(ended(&format!("join of {}", node.name), status)),
+        }
+    }
+
+    /// Runs a join that must be refused. Returns also a sentence for each thing that went wrong.
+    async fn join_refused(&mut self) -> Result<(Join, Vec<String>), Failure> {
+        let node = self.stage.add_node()?;
+        self.heading(&format!("{} tries to join, and a plugin refuses", node.name));
+        let before = self.view().await?;
+        self.show("before:", &before);
+        let (status, join) = self.join(&node, Some(REFUSING)).await?;
+        let after = self.view().await?;
+        self.context.printer.say("");
+        self.show("after:", &after);
+        let mut problems = Vec::new();
+        if status != Some(Outcome::PluginRefused.exit_status()) {
+            problems
+                .push(ended(&format!("join of {}, which a plugin should have refused,", node.name), status).problem.message);
+        }
+        if before.list() != after.list() {
+            problems.push(format!("the member list is not the same as before the refused join of {}", node.name));
+        }
+        if node.data_dir().exists() {
+            problems.push(format!("{} still exists", node.data_dir().display()));
+        }
+        Ok((join, problems))
+    }
+
+    async fn join(&mut self, node: &Node, settings: Option<&str>) -> Result<(Option<u8>, Join), Failure> {
+        let mut args: Vec<OsString> = vec!["join".into()];
+        args.extend(self.stage.member_args(node));
+        let others = self.stage.nodes.iter().filter(|n| n.name != node.name);
+        args.extend(["--endpoints".into(), others.map(Node::client_url).collect::<Vec<_>>().join(",").into()]);
+        // The demo must not use this machine's own Kubernetes.
+        args.extend(["--kubernetes".into(), "off".into()]);
+        if let Some(settings) = settings {
+            args.extend(["--plugin-settings".into(), settings.into()]);
+        }
+        // Nor this node's policy, whose notifiers would tell real people.
+        if self.context.defaults.find_node_policy().is_some() {
+            let path = self.stage.folder().join("policy.yaml");
+            let empty = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: demo}\nspec: {}\n";
+            std::fs::write(&path, empty)
+                .map_err(|error| Failure::new(Outcome::RolledBack, format!("cannot write {}: {error}", path.display())))?;
+            args.extend(["--policy".into(), path.into()]);
+        }
+        args.push("--plugins".into());
+        args.extend(self.plugins.iter().map(|path| path.clone().into_os_string()));
+        // Discards what was counted before this join.
+        self.writer.as_ref().map(Writer::stretch);
+        let status = self.children.run(args, self.context.global.output == Output::Json).await?;
+        let writes = self.writer.as_ref().map(Writer::stretch).unwrap_or_default();
+        // A join that ended early (bad input, a crash) has no record. Its exit status tells why.
+        let record = Record::of(&node.run_dir()).unwrap_or_default();
+        Ok((status, Join { name: node.name.clone(), record, writes }))
+    }
+
+    async fn view(&self) -> Result<View, Failure> {
+        let endpoints: Vec<String> =
+            self.stage.nodes.iter().filter(|n| n.data_dir().exists()).map(Node::client_url).collect();
+        let cluster = self.stage.cluster()?;
+        View::observe(&cluster, &endpoints).await.map_err(|e| Failure::cluster("cannot read the cluster", &e))
+    }
+
+    /// Counts how many of the client's writes can be read through the member that joined last.
+    async fn read_back(&self) -> Result<u64, Failure> {
+        let failed = |e: etcd_client::Error| Failure::new(Outcome::RolledBack, format!("cannot read the writes back: {e}"));
+        let Some(last) = self.stage.nodes.iter().rfind(|n| n.data_dir().exists()) else { return Ok(0) };
+        let mut client = self.stage.client(last).await?;
+        writer::found(&mut client).await.map_err(failed)
+    }
+
+    fn heading(&self, text: &str) {
+        let printer = self.context.printer;
+        printer.say(&format!("\n{}", printer.stderr.style.bold(text)));
+    }
+
+    fn show(&self, title: &str, view: &View) {
+        let printer = self.context.printer;
+        let table = status::text(view, printer.stderr.style, printer.stderr.width);
+        printer.say(&format!("{title}\n{table}\n"));
+    }
+}
+
+fn ended(what: &str, status: Option<u8>) -> Failure {
+    let how = status.map_or_else(|| "was killed by a signal".to_owned(), |code| format!("ended with exit status {code}"));
+    let outcome = if status == Some(Outcome::BadInput.exit_status()) { Outcome::BadInput } else { Outcome::RolledBack };
+    Failure::new(outcome, format!("the {what} {how}"))
+        .hint("run it again with --keep to keep the cluster and its files for inspection")
+}
+
+/// Runs `work`, or fails as soon as the demo is interrupted.
+async fn unless_interrupted<T>(
+    undo: &CancellationToken,
+    work: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    tokio::select! {
+        biased;
+        () = undo.cancelled() => Err(Failure::interrupted()),
+        done = work => done,
+    }
+}

@@ -1,0 +1,78 @@
+//! `runner init`
+
+use std::time::Duration;
+
+use runner_node::setup::planned::RunLimits;
+use runner_node::workflows::init::{self, Founding};
+
+use crate::cli::args::cluster::TrustArgs;
+use crate::cli::args::kubeadm::KubeadmArgs;
+use crate::cli::args::launcher::LauncherArgs;
+use crate::cli::args::member::MemberArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::config::kubeadm::NodeKind;
+use crate::pipeline::Failure;
+use crate::terms::LauncherKind;
+
+/// Arguments of `runner init`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    kubeadm: KubeadmArgs,
+    #[command(flatten)]
+    member: MemberArgs,
+    #[command(flatten)]
+    trust: TrustArgs,
+    #[command(flatten)]
+    state: StateArgs,
+    #[command(flatten)]
+    launcher: LauncherArgs,
+    /// Time for the member to serve its first read
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "1m", help_heading = "Limits")]
+    start_timeout: Duration,
+}
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    if args.launcher.kind(&context.defaults) == LauncherKind::External {
+        return Err(Failure::bad_input("runner must start the first member of a cluster itself")
+            .hint("give --launcher process, static-pod or systemd"));
+    }
+    let defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
+    args.trust.check()?;
+    let plain = args.trust.plain();
+    let member = args.member.resolve(&defaults, plain)?;
+    let planned = &member.planned;
+    if let Some(warning) = plain.warning() {
+        context.printer.print_warning(warning);
+    }
+    let state = args.state.resolve(&defaults)?.member(&planned.name);
+    init::refuse_unfinished(&state, planned)?;
+    let pki = (!plain.all()).then(|| planned.require_hosts(args.trust.pki(&defaults)));
+    let (chosen, notes) = args.launcher.resolve(&defaults, &member, pki.as_ref(), state.log_file(), false)?;
+    notes.iter().for_each(|note| context.printer.print_warning(&note.message));
+    args.trust.check_ca(pki.as_ref())?;
+    let founding = Founding {
+        planned,
+        state,
+        chosen,
+        pki,
+        cacert: args.trust.cacert.clone(),
+        trust: &|| args.trust.trust(&defaults),
+        limits: RunLimits::of(&defaults),
+        start_timeout: args.start_timeout,
+    };
+    let is_started = init::run(founding, context).await?;
+
+    let data = match context.global.output {
+        Output::Text => planned.client_urls.first().cloned().unwrap_or_default(),
+        Output::Json => serde_json::json!({
+            "name": planned.name, "clientUrls": planned.client_urls, "peerUrls": planned.peer_urls,
+            "changed": is_started,
+        })
+        .to_string(),
+    };
+    let _ = context.printer.data(&data);
+    Ok(ExitStatus::Success)
+}

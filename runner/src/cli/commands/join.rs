@@ -1,0 +1,50 @@
+//! `runner join`
+
+use runner_core::workflow::plan_standby;
+use runner_node::member::process::supervise;
+use runner_node::setup::launcher::ChosenLauncher;
+
+use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::signals;
+use crate::launch::MemberExit;
+use crate::pipeline::{Failure, Outcome};
+use crate::terms::LauncherKind;
+
+/// Arguments of `runner join`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    join: JoinArgs,
+    /// After the join, stay in the foreground as the member's parent and exit when it exits; for a process supervisor
+    #[arg(long, help_heading = "Member")]
+    supervise: bool,
+    /// Leave the member a learner, which keeps up and has no vote until `runner promote`
+    #[arg(long, help_heading = "Member", conflicts_with = "mark_control_plane")]
+    standby: bool,
+}
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    if args.supervise && args.join.launcher.kind(&context.defaults) != LauncherKind::Process {
+        return Err(Failure::bad_input("--supervise works only with --launcher process")
+            .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
+    }
+    warn_insecure(&args.join, context);
+    let mut prepared = args.join.prepare(true, context).await?;
+    if args.standby {
+        prepared.plan = plan_standby(prepared.plan);
+    }
+    let outcome = prepared.join(context).await?;
+    if let (Outcome::Joined | Outcome::StandingBy, true, ChosenLauncher::Process(config)) =
+        (outcome, args.supervise, prepared.run_config.launcher)
+    {
+        signals::hand_over();
+        context.printer.say("staying in the foreground until the member ends");
+        let ended = supervise(config).await?;
+        context.printer.say(match ended {
+            MemberExit::Code(0) | MemberExit::Unknown => "the member has exited",
+            MemberExit::Code(_) | MemberExit::Signal(_) => "the member has exited with an error or was killed by a signal",
+        });
+    }
+    Ok(outcome.into())
+}

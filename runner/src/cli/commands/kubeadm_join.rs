@@ -1,0 +1,167 @@
+//! `runner kubeadm-join`
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use async_trait::async_trait;
+use runner_node::defaults::Defaults;
+use runner_node::defaults::documents::layered;
+use runner_node::setup::trust::Trust;
+use runner_node::workflows::join::Prepared;
+use runner_node::workflows::kubeadm_join::arguments::{Agrees, JoinArguments};
+use runner_node::workflows::kubeadm_join::{self, NodeOrder, image};
+
+use self::printing::{given, own_arguments, print, typed_words};
+use super::replace::agreed;
+use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::args::kubeadm::no_documents;
+use crate::cli::args::kubeadm_line::JoinLine;
+use crate::cli::args::purpose::PurposeArgs;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::signals;
+use crate::cli::wiring::trial::{NodeRole, check};
+use crate::cluster::View;
+use crate::config::kubeadm::{Documents, NodeKind};
+use crate::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
+use crate::kubernetes::Api;
+use crate::pipeline::{Failure, Outcome, Replaced};
+use crate::terms::LauncherKind;
+
+mod printing;
+
+/// Arguments of `runner kubeadm-join`: those of a join, and kubeadm itself.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    line: JoinLine,
+    #[command(flatten)]
+    join: JoinArgs,
+    /// The kubeadm program: a path, or a name to be looked up on the PATH
+    #[arg(long, value_name = "FILE", default_value = "kubeadm", help_heading = "kubeadm")]
+    kubeadm: PathBuf,
+    /// Print the three equivalent commands instead of running them
+    #[arg(long, visible_alias = "dry-run", help_heading = "kubeadm")]
+    print: bool,
+    #[command(flatten)]
+    purpose: PurposeArgs,
+}
+
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    let secrets = args.line.read_secrets()?;
+    join_node(&mut args, &secrets, context).await.map_err(|failure| secrets.redact_failure(failure))
+}
+
+async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
+    args.line.check(args.join.kubeadm.config.is_some())?;
+    let mut implied = args.line.apply_to(&mut args.join)?;
+    // Before kubeadm changes the node, and before the arguments are shown.
+    args.join.cluster.trust.check_user()?;
+    let documents = read_documents(&args.join)?;
+    let program = Program::ask(&args.kubeadm).await?;
+    if program.is_untested() {
+        context.printer.print_warning(&format!(
+            "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",
+            program.version
+        ));
+    }
+
+    let name = program.path.display().to_string();
+    let mut defaults = context.defaults.clone();
+    defaults.launcher = LauncherKind::StaticPod;
+    defaults.node.advertise_address = Some(Ipv4Addr::UNSPECIFIED.into());
+    let member = args.join.member.resolve(&layered(&defaults, &documents), args.join.cluster.trust.plain())?;
+    let mut own = args.line.remove_from(own_arguments(typed_words()));
+    if let Some(chosen) = &member.chosen_address {
+        context.printer.say(&chosen.to_finding().message);
+        if !own.iter().any(|word| word.starts_with("--advertise-address")) {
+            implied.push(format!("--advertise-address={}", chosen.ip));
+        }
+    }
+    own.extend(implied.iter().cloned());
+    // The printed `runner join` names kubeadm's choice of image if the file has a ClusterConfiguration or `--endpoints`
+    // is given. Otherwise the join finds the image through etcd's pods, as kubeadm's choice may differ from what all
+    // other members run.
+    let by_endpoints = args.join.cluster.has_endpoints();
+    let untold = documents.cluster.is_some() || by_endpoints;
+    let named_image = args.join.launcher.image_given() || args.join.launcher.kind(&defaults) != LauncherKind::StaticPod;
+    if args.print && untold && !named_image {
+        own.extend(image(&program, documents.cluster.as_ref()).await?.map(|image| format!("--image={image}")));
+    }
+    // As in kubeadm, the flag replaces the file's list.
+    let skipped = args.line.skipped_phases().or_else(|| Some(documents.node.as_ref()?.skip_phases.clone()));
+    let arguments = args.line.to_kubeadm_arguments(&args.join);
+    let input = PlanInput {
+        program: &name,
+        known: program.known,
+        config: "",
+        skipped_by_file: skipped.as_deref().unwrap_or_default(),
+        replaces: args.purpose.replace.as_deref(),
+        runner: &own,
+    };
+    if args.print {
+        return print(&Plan::documented(&input).with_kubeadm_arguments(&arguments), args.purpose.standby, secrets, context);
+    }
+    // Unreadable patches are refused before kubeadm has written anything.
+    defaults.node.patches.clone_from(&args.join.kubeadm.patches);
+    defaults.node.read_patches()?;
+    signals::begin();
+    warn_insecure(&args.join, context);
+    let state = args.join.state.resolve(&defaults)?.member(&member.planned.name);
+    let context = Context { defaults, commands: context.commands.with_flags(&implied), ..context.clone() };
+    let order = NodeOrder {
+        purpose: args.purpose.resolve(),
+        secrets,
+        documents,
+        program: program.clone(),
+        input,
+        kubeadm_arguments: &arguments,
+        typed: given(typed_words()).collect(),
+        state,
+        has_endpoints: !args.join.cluster.endpoints.is_empty(),
+        needs_image: !named_image && context.defaults.node.image.is_none(),
+    };
+    Ok(kubeadm_join::run(order, &Arguments { join: &args.join, context: &context }, &context).await?.into())
+}
+
+/// Reads the documents of `--config`, which must describe a joining node.
+fn read_documents(join: &JoinArgs) -> Result<Documents, Failure> {
+    let Some(documents) = join.kubeadm.documents(NodeKind::Join)? else { return Ok(no_documents()) };
+    if documents.node.is_none() {
+        return Err(Failure::bad_input(format!("{} has no JoinConfiguration", documents.path.display()))
+            .hint("add one with a section `controlPlane`: `kubeadm join` needs it"));
+    }
+    Ok(documents)
+}
+
+/// The arguments of the member's join.
+struct Arguments<'a> {
+    join: &'a JoinArgs,
+    context: &'a Context,
+}
+
+#[async_trait(?Send)]
+impl JoinArguments for Arguments<'_> {
+    fn api(&self) -> Result<Option<Api>, Failure> {
+        self.join.cluster.kubernetes.api(&self.context.defaults)
+    }
+
+    fn trust(&self, defaults: &Defaults) -> Trust {
+        self.join.cluster.trust.trust(defaults)
+    }
+
+    fn data_dir(&self, defaults: &Defaults) -> PathBuf {
+        self.join.member.data_dir(defaults)
+    }
+
+    async fn prepare(&self, joins: bool, defaults: &Defaults) -> Result<Prepared, Failure> {
+        self.join.prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() }).await
+    }
+
+    async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure> {
+        check(prepared, NodeRole::ControlPlane, self.context).await
+    }
+
+    async fn agree(&self, prepared: &Prepared, view: &View, old: &str, agrees: Agrees<'_>) -> Result<Replaced, Failure> {
+        agreed(prepared, view, old, agrees, self.context).await
+    }
+}

@@ -1,0 +1,103 @@
+//! `runner leave`
+
+use async_trait::async_trait;
+use runner_node::setup::trust::Trust;
+use runner_node::workflows::leave::{Departure, Leaving};
+
+use super::remove;
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::plugin::PluginArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::output::print_result;
+use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
+use crate::cluster::MemberId;
+use crate::pipeline::{Failure, Outcome};
+
+/// Arguments of `runner leave`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// The member's name; needed only if this node has several members
+    #[arg(long)]
+    name: Option<String>,
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
+    #[arg(long)]
+    after_recovery: bool,
+    /// Go on although this node has writes that the recovered cluster lacks, or may have
+    #[arg(long)]
+    ignore_newer: bool,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    plugins: PluginArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+On the node that leaves, or whose member was removed or replaced:
+  runner leave
+
+If the member is still listed, it is removed as by `runner remove`. Only then does runner stop its \
+etcd, take away its own unit or manifest, and move the data aside. No data is deleted, and the \
+command can be repeated. Endpoints and certificates are those that the node knows, unless given.";
+
+/// The cluster as the arguments name it.
+struct NamedCluster<'a> {
+    cluster: Promotions,
+    has_endpoints: bool,
+    yes: bool,
+    context: &'a Context,
+}
+
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    let folder = args.state.resolve(&context.defaults)?;
+    let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer)? else {
+        print_result(Outcome::Removed, "this node's member has already left".to_owned(), false, context);
+        return Ok(ExitStatus::Success);
+    };
+
+    args.cluster.trust.fall_back_to(leaving.trust());
+    let has_endpoints = args.cluster.has_endpoints();
+    let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
+    Ok(leaving.run(&mut cluster, args.after_recovery, context).await?.into())
+}
+
+#[async_trait(?Send)]
+impl Departure for NamedCluster<'_> {
+    fn trust(&self) -> &Trust {
+        &self.cluster.trust
+    }
+
+    fn has_endpoints(&self) -> bool {
+        self.has_endpoints
+    }
+
+    fn requires_kubernetes(&self) -> bool {
+        self.cluster.kubernetes.as_ref().is_some_and(|settings| settings.required)
+    }
+
+    fn has_policy(&self) -> bool {
+        self.cluster.has_policy()
+    }
+
+    async fn find(&mut self) -> Result<Vec<String>, Failure> {
+        self.cluster.find().await.map(|()| self.cluster.endpoints.clone())
+    }
+
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure> {
+        self.cluster.endpoints = endpoints;
+        self.cluster.own_peer_urls = peer_urls.to_vec();
+        remove::remove_member(&self.cluster, &id.to_string(), self.yes, self.context).await
+    }
+
+    fn report_gone(&self, message: String) {
+        print_result(Outcome::Removed, message, true, self.context);
+    }
+}

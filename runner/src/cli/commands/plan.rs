@@ -1,0 +1,138 @@
+//! `runner plan`
+
+use runner_core::diagnosis::{Links, find_out_of_reach};
+
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
+use crate::cluster::{MemberView, View};
+use crate::pipeline::{Failure, Outcome};
+use crate::report::plan;
+
+/// Arguments of `runner plan`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// Remove this member, by name or id
+    #[arg(long, value_name = "MEMBER")]
+    remove: Vec<String>,
+    /// Promote this learner, by name or id
+    #[arg(long, value_name = "MEMBER")]
+    promote: Vec<String>,
+    /// Add a learner and promote it, after the other changes; the default if no change is given
+    #[arg(long)]
+    join: bool,
+    /// Assume that this member is down, by name or id
+    #[arg(long, value_name = "MEMBER")]
+    down: Vec<String>,
+    /// A peer URL of the member that joins
+    #[arg(long, value_name = "URL", default_value = "https://new-member:2380")]
+    peer_url: Vec<String>,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+Examples:
+  runner plan                          can a member join now, and what does the cluster survive then?
+  runner plan --down cp-2              and if cp-2 were down?
+  runner plan --remove cp-2 --join     replace cp-2: is that the right order?
+
+Exit status: 0 if etcd accepts every change, 10 if it refuses one.";
+
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
+    let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
+    let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
+    let cluster = args.cluster.trust.reader(&context.defaults)?;
+    let view = View::observe(&*cluster, &endpoints)
+        .await
+        .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
+    for voter in view.voters().filter(|voter| voter.status.is_ok() && !voter.healthy()) {
+        context.printer.print_warning(&format!(
+            "{} answers but does not work with the leader: it counts as down here, although etcd may count it as connected",
+            voter.member.label()
+        ));
+    }
+    let down = args.down.iter().map(|who| member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
+    let (links, out_of_reach) = tokio::join!(Links::observe(&*cluster, &view), find_out_of_reach(&*cluster, &view));
+    let mut situation = Situation::of(&view);
+    for peer in situation.members.iter_mut().filter(|peer| out_of_reach.contains(&peer.member.id)) {
+        peer.link = Link::Settled;
+        context.printer.print_warning(&format!(
+            "{} takes part in the cluster, but does not answer this machine: runner's own proof of a change cannot count on it",
+            peer.member.label()
+        ));
+    }
+    let mut forecasts = forecasts(situation.without(&down), &links, &args.changes(&view)?);
+    let commands = context.commands.for_run(&endpoints, &args.cluster.trust.trust(&context.defaults));
+    for fix in forecasts.iter_mut().filter_map(|forecast| forecast.fix.as_mut()) {
+        *fix = commands.complete(fix);
+    }
+    let shown = match context.global.output {
+        Output::Text => plan::text(&forecasts, context.printer.stdout.style),
+        Output::Json => format!("{:#}", plan::json(&forecasts)),
+    };
+    // It is not an error if nothing reads stdout any more.
+    let _ = context.printer.data(&shown);
+    Ok(if forecasts.iter().all(Forecast::accepted) { ExitStatus::Success } else { Outcome::CheckRefused.into() })
+}
+
+impl Args {
+    /// Returns the changes to forecast, in the safe order: removals, promotions, then the join.
+    fn changes(&self, view: &View) -> Result<Vec<Change>, Failure> {
+        let removes = self.remove.iter().map(|who| member(view, who).map(|m| Change::Remove(m.member.id)));
+        let promotes = self.promote.iter().map(|who| member(view, who).map(|m| Change::Promote(m.member.id)));
+        let mut changes = removes.chain(promotes).collect::<Result<Vec<_>, _>>()?;
+        if self.join || changes.is_empty() {
+            changes.extend([Change::AddLearner(self.peer_url.clone()), Change::Promote(NEWCOMER)]);
+        }
+        Ok(changes)
+    }
+}
+
+/// Forecasts each change in the situation that the previous one leaves. Stops after a refusal.
+fn forecasts(mut situation: Situation, links: &Links, changes: &[Change]) -> Vec<Forecast> {
+    let mut told = Vec::new();
+    for change in changes {
+        let forecast = links.forecast(&situation, change);
+        let accepted = forecast.accepted();
+        told.push(forecast);
+        if !accepted {
+            break;
+        }
+        situation = situation.after(change);
+    }
+    told
+}
+
+/// Whether any member has this name or id. An id also counts in the forms that runner does not take,
+/// such as the decimal one of etcdctl's JSON, so that its member is not reported as gone. So does a member's node.
+pub(crate) fn is_listed(view: &View, who: &str) -> bool {
+    let ids = [u64::from_str_radix(who.trim_start_matches("0x"), 16), who.parse()];
+    view.members.iter().any(|seen| seen.member.is_on_node(who) || ids.contains(&Ok(seen.member.id.0)))
+}
+
+/// Finds the member with this name or id.
+pub(crate) fn member<'a>(view: &'a View, who: &str) -> Result<&'a MemberView, Failure> {
+    if let Some(member) = who.parse().ok().and_then(|id| view.get(id)) {
+        return Ok(member);
+    }
+    let ids = |members: &[&MemberView]| {
+        members.iter().map(|m| format!("{} ({})", m.member.label(), m.member.id)).collect::<Vec<_>>().join(", ")
+    };
+    // A member that has not started has no name.
+    let named: Vec<_> = view.members.iter().filter(|m| !who.is_empty() && m.member.name == who).collect();
+    match named.as_slice() {
+        [member] => Ok(member),
+        [] => Err(Failure::bad_input(format!("no member has the name or id {who:?}"))
+            .hint(format!("the members are {}", ids(&view.members.iter().collect::<Vec<_>>())))),
+        several => {
+            Err(Failure::bad_input(format!("several members are called {who}: {}", ids(several))).hint("give the id"))
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! `runner plugin build`
+
+use std::path::PathBuf;
+
+use runner_core::Problem;
+
+use crate::authoring::{self, Project};
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::pipeline::Failure;
+
+/// Arguments of `runner plugin build`.
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Args {
+    /// The project's folder
+    #[arg(default_value = ".")]
+    dir: PathBuf,
+    /// Where to write the component [default: build/NAME.wasm in the project]
+    #[arg(long, value_name = "FILE")]
+    to: Option<PathBuf>,
+    /// Fetch nothing: say what is missing instead of installing it
+    #[arg(long)]
+    offline: bool,
+}
+
+pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
+    let project = Project::load(&args.dir).map_err(Failure::bad_input)?;
+    let printer = &context.printer;
+    let say = |line: &str| printer.say(line);
+    args.to.iter().try_for_each(|path| crate::cli::invocation::output_file::COMPONENT.check_replaceable(path))?;
+    let place = args.to.clone().unwrap_or_else(|| project.component());
+    let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)
+        .map_err(|problem| Failure::bad_input(print_tool_output(problem, context)))?;
+    let shown = match context.global.output {
+        Output::Text => built.to_string(),
+        Output::Json => serde_json::to_string_pretty(&built).unwrap_or_default(),
+    };
+    printer.say(&format!(
+        "built in {:.1} s, compiled in {:.1} s; the compiled code is cached",
+        built.took.as_secs_f64(),
+        built.compiled.as_secs_f64()
+    ));
+    let _ = printer.data(shown.trim_end());
+    Ok(ExitStatus::Success)
+}
+
+/// Prints a failed tool's output line by line, and returns the rest of the problem. An error is
+/// shown as one line, which would make a compiler's messages unreadable.
+fn print_tool_output(problem: Problem, context: &Context) -> Problem {
+    let (Output::Text, Some((summary, output))) = (context.global.output, problem.message.split_once(":\n")) else {
+        return problem;
+    };
+    for line in output.lines() {
+        context.printer.say(&context.printer.stderr.style.clean(line));
+    }
+    Problem { message: format!("{summary}; its output is above"), hints: problem.hints }
+}

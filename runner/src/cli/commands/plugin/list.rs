@@ -1,0 +1,65 @@
+//! `runner plugin list`
+
+use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::plugins::Builtin;
+use crate::supply::{Entry, Store};
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Args {
+    /// List the built-in plugins instead, each with what it is for
+    #[arg(long)]
+    builtin: bool,
+    #[command(flatten)]
+    store: StoreArgs,
+}
+
+pub(super) fn run(args: Args, context: &Context) -> CommandResult {
+    if args.builtin {
+        show_builtins(context);
+        return Ok(ExitStatus::Success);
+    }
+    let store = args.store.open(&context.defaults)?;
+    let lock = store.as_ref().map(Store::lock).transpose()?.unwrap_or_default();
+    show(context, &table(lock.entries()), &lock.entries());
+    // On stderr, because scripts take every row of stdout for an accepted plugin.
+    if context.global.output == Output::Text {
+        context.printer.say("\nbuilt in (`runner plugin inspect builtin:NAME` shows the settings):");
+        Builtin::all().iter().for_each(|builtin| context.printer.say(&format!("  {}", builtin.source())));
+    }
+    Ok(ExitStatus::Success)
+}
+
+fn show_builtins(context: &Context) {
+    let mut lines = Vec::new();
+    let mut entries = Vec::new();
+    for builtin in Builtin::all() {
+        let source = builtin.source();
+        let summary = builtin.manual.split("\n\n").nth(1).unwrap_or_default().replace('\n', " ");
+        lines.push(format!("{source}\n    {summary}"));
+        entries.push(serde_json::json!({
+            "name": builtin.name, "source": source, "digest": builtin.component.digest(), "summary": summary,
+        }));
+    }
+    show(context, &lines.join("\n"), &entries);
+}
+
+fn table(entries: &[Entry]) -> String {
+    if entries.is_empty() {
+        return "no plugin is accepted yet; add one with `runner plugin add SOURCE`".to_owned();
+    }
+    let signer = |entry: &Entry| entry.signer.as_ref().map_or_else(|| "-".to_owned(), |signer| signer.key.short());
+    let row = |entry: &Entry| {
+        [entry.name.clone(), entry.digest.short(), entry.contract.clone(), signer(entry), entry.source.clone()]
+    };
+    let heading = ["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"].map(str::to_owned);
+    let rows: Vec<[String; 5]> = std::iter::once(heading).chain(entries.iter().map(row)).collect();
+    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
+    let widths = [0, 1, 2, 3].map(width);
+    let line = |row: &[String; 5]| {
+        let cells = widths.iter().zip(row).map(|(width, cell)| format!("{cell:width$}  "));
+        cells.collect::<String>() + &row[4]
+    };
+    rows.iter().map(line).collect::<Vec<_>>().join("\n")
+}

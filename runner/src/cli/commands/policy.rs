@@ -1,0 +1,221 @@
+//! `runner policy`
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Subcommand;
+use runner_core::change::ChangeKind;
+use runner_core::requirement::PolicyId;
+use runner_node::defaults::Defaults;
+use runner_node::distribution::Distribution;
+use runner_node::paths::absolute;
+use runner_node::policy::chosen_plugin::ChosenPlugin;
+use runner_node::policy::profile_rules::{self, Mandatory};
+use serde::Serialize;
+
+use crate::capabilities::OfflineProvider;
+use crate::cli::args::store::StoreArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
+use crate::event::EventKind;
+use crate::pipeline::{Failure, Mode, PolicyEngine};
+use crate::plugins::{MISTAKE_CODE, Plugins, Role};
+use crate::report::Buffer;
+use crate::supply::Store;
+use crate::terms::Word as _;
+
+mod require;
+mod test;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Check everything in a policy that needs no cluster: its syntax, that its components exist and match their
+    /// digests, that their imports are granted, and that they accept their settings
+    Check {
+        /// The policy, a `.yaml` file
+        file: PathBuf,
+        #[command(flatten)]
+        store: StoreArgs,
+    },
+    /// Test a whole policy against scenario files: a change in, the expected decision out, no cluster
+    Test(test::Args),
+    /// Make the cluster refuse every change of its members without this policy; or show, change or lift that
+    Require(Box<require::Args>),
+    /// Print the JSON Schema of policy files, for editors
+    Schema,
+}
+
+/// The result of checking a policy.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Checked {
+    policy: String,
+    file: PathBuf,
+    digest: String,
+    plugins: Vec<CheckedPlugin>,
+    passed_over: Vec<String>,
+    warnings: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct CheckedPlugin {
+    name: String,
+    roles: Vec<String>,
+    /// The changes that it is asked about, or a notifier told of.
+    operations: Vec<ChangeKind>,
+    mode: Mode,
+    /// The profile that makes the plugin mandatory, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mandatory: Option<String>,
+    digest: String,
+    pinned: bool,
+    waivers: usize,
+    notes: Vec<String>,
+}
+
+pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
+    let shown = match command {
+        Command::Test(args) => return test::run(&args, context).await,
+        Command::Require(args) => return require::run(*args, context).await,
+        Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
+        Command::Check { file, store } => {
+            let checked = check(file, store.open(&context.defaults)?, &context.defaults).await?;
+            checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
+            match context.global.output {
+                Output::Text => checked.text(),
+                Output::Json => serde_json::to_string_pretty(&checked).unwrap_or_default(),
+            }
+        }
+    };
+    let _ = context.printer.data(shown.trim_end());
+    Ok(ExitStatus::Success)
+}
+
+/// Reads a policy. Returns it with its plugins and the profile's mandatory ones, in the order of reports.
+fn read_policy(
+    path: PathBuf,
+    store: Option<&Store>,
+    defaults: &Defaults,
+) -> Result<(PolicyFile, Vec<ChosenPlugin>, PolicyId), Failure> {
+    let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
+    let mut mandatory = Mandatory::of(defaults, store)?;
+    let (own, id) = mandatory.apply_policy(&file, store)?;
+    profile_rules::check_floors(defaults, Gate::default(), Some(&file))?;
+    let mut chosen = mandatory.plugins;
+    chosen.extend(own);
+    chosen.sort_by_key(|plugin| plugin.order);
+    Ok((file, chosen, id))
+}
+
+async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
+    let (file, chosen, id) = read_policy(path, store.as_ref(), defaults)?;
+    let told = Arc::new(Buffer::default());
+    let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
+    let provider = Arc::new(OfflineProvider::default());
+    let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
+    loaded.ready().await.map_err(Failure::bad_input)?;
+    refuse_mistakes(&told)?;
+    let events = told.events();
+    let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
+    let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
+    Ok(Checked {
+        policy: id.name,
+        digest: id.digest,
+        warnings: chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect(),
+        plugins,
+        passed_over: file.passed_over.iter().map(other).collect(),
+        file: file.path,
+    })
+}
+
+/// Fails if the plugins have reported a mistake in a rule while they were loaded.
+fn refuse_mistakes(told: &Buffer) -> Result<(), Failure> {
+    let mut mistakes = told.events().into_iter().filter_map(|event| match event.kind {
+        EventKind::Finding { code, message, .. } if code == MISTAKE_CODE => Some(message),
+        _ => None,
+    });
+    let Some(first) = mistakes.next() else { return Ok(()) };
+    Err(mistakes.fold(Failure::bad_input(first), |failure, other| failure.hint(format!("also, {other}"))))
+}
+
+/// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.
+fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<String> {
+    let settings = plugin.settings.to_string();
+    let mentions = |words: &[&str]| words.iter().any(|word| settings.contains(word));
+    let name = &plugin.name;
+    if !plugin.is_judge(program) {
+        None
+    } else if plugin.triggers.is_asked_about(ChangeKind::Remove) {
+        let text = format!("{name} has `remove` among its `operations`, but only promotion rules, which no removal asks");
+        (!plugin.has_role(Role::HealthCheck, program)).then_some(text)
+    } else {
+        // Whoever has listed the operations may mean only the member that a replacement removes.
+        let is_about_removals = mentions(&[r#"\"remove\""#, "'remove'"])
+            || (plugin.triggers.operations.is_none() && mentions(&["leaving", "votersAfter"]));
+        is_about_removals.then(|| {
+            format!("{name} has a rule about members that leave, but no removal asks it: add `remove` to its `operations`")
+        })
+    }
+}
+
+impl CheckedPlugin {
+    fn of(plugin: &ChosenPlugin, events: &[crate::event::Event], provider: &OfflineProvider) -> Self {
+        let loaded = events.iter().find_map(|event| match &event.kind {
+            EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {
+                Some((roles.clone(), digest.clone(), notes.clone()))
+            }
+            _ => None,
+        });
+        let (roles, digest, mut notes) = loaded.unwrap_or_default();
+        notes.extend(provider.list_notes(&plugin.name));
+        let (pinned, waivers) = (plugin.digest.is_some(), plugin.waivers.len());
+        let is_involved = |change: &ChangeKind| match roles == [Role::Notifier.name()] {
+            true => plugin.triggers.operations.as_ref().is_none_or(|chosen| chosen.contains(change)),
+            false => plugin.triggers.is_asked_about(*change),
+        };
+        Self {
+            name: plugin.name.clone(),
+            operations: ChangeKind::ALL.iter().copied().filter(is_involved).collect(),
+            roles,
+            mode: plugin.mode,
+            mandatory: plugin.mandatory.clone(),
+            digest,
+            pinned,
+            waivers,
+            notes,
+        }
+    }
+}
+
+impl Checked {
+    fn text(&self) -> String {
+        let count = match self.plugins.len() {
+            1 => "1 plugin".to_owned(),
+            n => format!("{n} plugins"),
+        };
+        let mut lines = vec![format!("policy {} can be used: {count}", self.policy)];
+        for plugin in &self.plugins {
+            let mode = if plugin.mode == Mode::Monitor { ", monitored" } else { "" };
+            let waivers = match plugin.waivers {
+                0 => String::new(),
+                1 => ", 1 waiver".to_owned(),
+                n => format!(", {n} waivers"),
+            };
+            let mandatory =
+                plugin.mandatory.as_ref().map(|by| format!(", mandatory in the profile {by}")).unwrap_or_default();
+            lines.push(format!("  {} ({}){mode}{waivers}{mandatory}", plugin.name, plugin.roles.join(", ")));
+            let operations: Vec<_> = plugin.operations.iter().map(ToString::to_string).collect();
+            lines.push(format!("    operations: {}", operations.join(", ")));
+            let pinned = if plugin.pinned { "pinned" } else { "not pinned: any component at its source is accepted" };
+            lines.push(format!("    {}, {pinned}", plugin.digest));
+            lines.extend(plugin.notes.iter().map(|note| format!("    note: {note}")));
+        }
+        if !self.passed_over.is_empty() {
+            lines.push(format!("skipped documents: {}", self.passed_over.join(", ")));
+        }
+        lines.push(format!("the policy's digest is {}", self.digest));
+        lines.join("\n")
+    }
+}

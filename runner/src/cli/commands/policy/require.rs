@@ -1,0 +1,108 @@
+//! `runner policy require`
+
+use std::path::PathBuf;
+
+use runner_core::requirement::{PolicyId, Requirement};
+use serde_json::json;
+
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::wiring::inquiry::Inquiry;
+use crate::cli::wiring::requirement_status::RequirementStatus;
+use crate::cluster::etcd::EtcdCluster;
+use crate::pipeline::{Failure, Outcome, observe_led};
+
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(in crate::cli) struct Args {
+    /// The policies, of which one must apply to every change from now on; without any, the requirement is shown
+    #[arg(value_name = "POLICY")]
+    files: Vec<PathBuf>,
+    /// Accept these policies beside those that are accepted already
+    #[arg(long, requires = "files")]
+    add: bool,
+    /// Require no policy any more
+    #[arg(long, conflicts_with = "files")]
+    lift: bool,
+    #[command(flatten)]
+    store: StoreArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+To roll out a new policy:
+  runner policy require --add new.yaml     accepts the old and the new one
+  runner policy require new.yaml           once every node and watcher has the new one
+
+etcd gets only the policy's name and digest. This guards against mistakes, and not against etcdctl or an older runner.";
+
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+    let defaults = &context.defaults;
+    let mut policies = Vec::new();
+    for file in args.files {
+        // Nobody could meet a requirement of a policy that cannot be used.
+        let checked = super::check(file, args.store.open(defaults)?, defaults).await?;
+        checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
+        policies.push(PolicyId::new(checked.policy, checked.digest));
+    }
+
+    let inquiry = Inquiry::prepare(args.cluster, &args.state, defaults).await?;
+    inquiry.unreached.map_or(Ok(()), Err)?;
+    let client = &*inquiry.client;
+    let view = observe_led(client, &inquiry.known.endpoints).await?;
+    let endpoint = view.membership_endpoint().map_err(|error| Failure::cluster("cannot read the cluster", &error))?;
+    let (requirement, is_changed) = if args.lift {
+        let deleted = client.delete_requirement(endpoint).await;
+        (None, deleted.map_err(|error| Failure::cluster("cannot lift the requirement", &error))?)
+    } else if policies.is_empty() {
+        (read(client, endpoint).await?.map(|(requirement, _)| requirement), false)
+    } else {
+        store(client, endpoint, policies, args.add).await?
+    };
+
+    let status = requirement.map(|requirement| RequirementStatus::judge(requirement, &args.store, defaults));
+    let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
+    show(context, &text, &json!({ "requirement": status, "changed": is_changed }));
+    Ok(ExitStatus::Success)
+}
+
+async fn read(client: &EtcdCluster, endpoint: &str) -> Result<Option<(Requirement, i64)>, Failure> {
+    client
+        .read_versioned_requirement(endpoint)
+        .await
+        .map_err(|error| Failure::cluster("cannot read the requirement", &error))
+}
+
+/// Returns the requirement afterwards, and whether it has changed.
+async fn store(
+    client: &EtcdCluster,
+    endpoint: &str,
+    policies: Vec<PolicyId>,
+    adds: bool,
+) -> Result<(Option<Requirement>, bool), Failure> {
+    let before = match read(client, endpoint).await {
+        Err(_) if !adds => None,
+        before => before?,
+    };
+    let kept = before.iter().filter(|_| adds).flat_map(|(requirement, _)| requirement.policies.clone());
+    let after = Requirement::new(kept.chain(policies));
+    let revision = adds.then(|| before.as_ref().map_or(0, |(_, revision)| *revision));
+    if let Some((unchanged, _)) = before.filter(|(before, _)| before.policies == after.policies) {
+        return Ok((Some(unchanged), false));
+    }
+
+    let written = client.write_requirement(endpoint, &after, revision).await;
+    match written.map_err(|error| Failure::cluster("cannot store the requirement", &error))? {
+        true => Ok((Some(after), true)),
+        false => {
+            Err(Failure::new(Outcome::Overtaken, "somebody else has just changed the requirement")
+                .hint("run the command again"))
+        }
+    }
+}

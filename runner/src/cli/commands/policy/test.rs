@@ -1,0 +1,99 @@
+//! `runner policy test`: a whole policy against scenario files, without a cluster.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use runner_node::defaults::Defaults;
+use runner_node::policy::chosen_plugin::ChosenPlugin;
+
+use crate::capabilities::NoCapabilities;
+use crate::cli::args::scenario::{ScenarioArgs, show_report};
+use crate::cli::args::store::StoreArgs;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::pipeline::{Failure, PolicyEngine};
+use crate::plugins::{PluginConfig, Plugins, StandalonePlugin};
+use crate::report::Buffer;
+use crate::scenario::{self, PolicyPlugin, Report, Scenario, Subject};
+
+/// The flag that a scenario's `overrideReason` stands for.
+const OVERRIDE_FLAG: &str = "--override-policy";
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Args {
+    /// The policy, a `.yaml` file
+    #[arg(value_name = "POLICY")]
+    file: PathBuf,
+    /// Scenario files and folders of them [default: the folder `scenarios` beside the policy]
+    scenarios: Vec<PathBuf>,
+    #[command(flatten)]
+    test: ScenarioArgs,
+    #[command(flatten)]
+    store: StoreArgs,
+}
+
+pub(super) async fn run(args: &Args, context: &Context) -> CommandResult {
+    args.test.finish(&args.file, play_all(args, context).await, context)
+}
+
+async fn play_all(args: &Args, context: &Context) -> Result<Vec<Report>, Failure> {
+    let defaults = &context.defaults;
+    let (_, chosen, _) = super::read_policy(args.file.clone(), args.store.open(defaults)?.as_ref(), defaults)?;
+    let scenarios = args.test.read(Subject::Policy, &args.scenarios, args.file.with_file_name("scenarios"))?;
+    refuse_banned_override(&scenarios, defaults)?;
+    let plugins = load_plugins(chosen, defaults).await?;
+
+    let mut reports = Vec::new();
+    for (file, scenario) in &scenarios {
+        reports.push(show_report(scenario::play_policy(scenario, file, &plugins).await, context));
+    }
+    Ok(reports)
+}
+
+/// Fails if a scenario overrides the policy where no run can.
+fn refuse_banned_override(scenarios: &[(String, Scenario)], defaults: &Defaults) -> Result<(), Failure> {
+    let Some(profile) = &defaults.profile else { return Ok(()) };
+    let ban = profile.profile.banned.iter().find(|banned| banned.flag.0 == OVERRIDE_FLAG);
+    let overriding =
+        scenarios.iter().find(|(_, it)| it.change.as_ref().is_some_and(|change| change.override_reason.is_some()));
+    let Some((ban, (file, scenario))) = ban.zip(overriding) else { return Ok(()) };
+    let text = format!(
+        "{file}: {:?} has an `overrideReason`, but {OVERRIDE_FLAG} is banned by the profile {}: {}",
+        scenario.name,
+        profile.title(),
+        ban.reason.0
+    );
+    Err(Failure::bad_input(text).hint("omit that scenario under this profile"))
+}
+
+async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<Vec<PolicyPlugin>, Failure> {
+    let cache = defaults.plugin_cache();
+    let configs: Vec<PluginConfig> =
+        chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
+    // What a run refuses at load is refused here in the same words: digests, grants, settings. The nodes' secrets and
+    // certificates need not exist on this machine.
+    let told = Arc::new(Buffer::default());
+    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), told.clone());
+    loaded.ready().await.map_err(Failure::bad_input)?;
+    super::refuse_mistakes(&told)?;
+    drop(loaded);
+
+    let loading = tokio::task::spawn_blocking(move || {
+        let load = |(plugin, config): (ChosenPlugin, PluginConfig)| {
+            let component = load_component(&config, cache.as_deref())?;
+            Ok(PolicyPlugin::new(component, config, plugin.triggers, plugin.mandatory.is_some()))
+        };
+        chosen.into_iter().zip(configs).map(load).collect()
+    });
+    loading.await.map_err(|error| Failure::bad_input(format!("the plugins could not be loaded: {error}")))?
+}
+
+fn load_component(config: &PluginConfig, cache: Option<&Path>) -> Result<StandalonePlugin, Failure> {
+    let load = |path: &Path| StandalonePlugin::load(path, Some(&config.name), cache).map_err(Failure::bad_input);
+    let Some(embedded) = config.embedded else { return load(&config.path) };
+    // A component that a vendor has built into the program has no file.
+    let copy = tempfile::NamedTempFile::new().and_then(|file| std::fs::write(&file, embedded.0).map(|()| file));
+    load(
+        copy.map_err(|error| Failure::bad_input(format!("cannot make a temporary copy of {}: {error}", config.name)))?
+            .path(),
+    )
+}

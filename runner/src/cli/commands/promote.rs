@@ -1,0 +1,92 @@
+//! `runner promote`
+
+use runner_core::change::ChangeKind;
+use runner_core::workflow::{Initiator, check_lost_voter, check_promotable, plan_promotion};
+
+use super::plan::member;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::invocation::signals;
+use crate::cli::print::confirm::confirm_departure;
+use crate::cli::print::output::print_result;
+use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
+use crate::cluster::{Cluster, Member, View};
+use crate::pipeline::{Failure, Outcome, observe_led};
+
+/// Arguments of `runner promote`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// The learner, by name or id
+    member: String,
+    /// Promote it in the place of this voter (a name or an id), which is down, and leaves the cluster for good right before
+    #[arg(long, value_name = "MEMBER")]
+    replace: Option<String>,
+    /// Do not ask before a voter is replaced
+    #[arg(long, short, requires = "replace")]
+    yes: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    promotion: PromotionArgs,
+}
+
+const EXAMPLES: &str = "\
+The learner may run on any machine, and may have been added by any tool:
+  runner promote cp-4 --endpoints https://10.0.0.1:2379
+  runner promote cp-4 --replace cp-2 --endpoints https://10.0.0.1:2379
+
+It becomes a voter once it has caught up, and has applied an entry that runner writes as a test. Until then, or until the voter that it replaces has left, Ctrl-C leaves everything as it is.";
+
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.promotion.use_own_member(context).await?;
+    let mut promotions = args.promotion.prepare(context)?;
+    promotions.is_dry_run = args.dry_run;
+    promotions.find().await?;
+    let cluster = promotions.trust.cluster()?;
+    let view = observe_led(&*cluster, &promotions.endpoints).await?;
+    let seen = member(&view, &args.member)?;
+    let learner = &seen.member;
+    check_promotable(learner, args.replace.is_some())?;
+    if learner.voter() {
+        print_result(Outcome::Joined, format!("{} is a voter already", learner.label()), false, context);
+        return Ok(ExitStatus::Success);
+    }
+    let lost_voter = match &args.replace {
+        Some(old) => Some(
+            choose_lost_voter(&*cluster, &view, old, learner, (!args.yes && !args.dry_run).then_some(&promotions), context)
+                .await?,
+        ),
+        None => None,
+    };
+
+    let plan = plan_promotion(promotions.new_plan(), seen, lost_voter, Initiator::Operator);
+    let version = seen.status.as_ref().ok().map(|status| status.version.clone());
+    Ok(promotions.promote(plan, version, |_| signals::listen_for_promotion(context.printer), context).await?.into())
+}
+
+/// Returns the voter of this name or id, if it may leave for the learner and the operator agrees.
+async fn choose_lost_voter(
+    cluster: &dyn Cluster,
+    view: &View,
+    who: &str,
+    learner: &Member,
+    to_confirm: Option<&Promotions>,
+    context: &Context,
+) -> Result<Member, Failure> {
+    let new = learner.label();
+    let seen = member(view, who).map_err(|missing| {
+        missing.hint(format!("if it has left already, run the command without --replace: {new} gets its vote"))
+    })?;
+    check_lost_voter(cluster, view, seen, learner).await?;
+
+    if let Some(promotions) = to_confirm {
+        promotions.print_policy_notes(ChangeKind::Replace, context);
+        let label = seen.member.label();
+        let question =
+            format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);
+        confirm_departure(context, &question, &label, "replace")?;
+    }
+    Ok(seen.member.clone())
+}

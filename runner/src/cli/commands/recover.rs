@@ -1,0 +1,112 @@
+//! `runner recover`
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use runner_node::paths::absolute;
+use runner_node::setup::trust::Trust;
+use runner_node::workflows::recover::{self, Order};
+use runner_recovery::{GivenPrograms, Proposal, Request, Snapshot};
+
+use crate::cli::args::cluster::TrustArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::print::confirm::confirmed;
+use crate::cli::print::recovery::print_ending;
+use crate::pipeline::Failure;
+
+/// Arguments of `runner recover`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// Restore this snapshot instead of using the member's own data
+    #[arg(long, value_name = "FILE")]
+    snapshot: Option<PathBuf>,
+    /// What is added to the revision; it must exceed the number of writes that are lost. Without --snapshot, 0 adds nothing
+    #[arg(long, value_name = "COUNT", default_value_t = 1_000_000_000)]
+    #[arg(value_parser = clap::value_parser!(u64).range(0..=1_000_000_000_000_000))]
+    bump_revision: u64,
+    /// Go on although a member that runs has newer data, or may have
+    #[arg(long)]
+    ignore_newer: bool,
+    /// The member that you have chosen among survivors whose data is equal or cannot be compared; every other node refuses
+    #[arg(long, value_name = "NAME")]
+    survivor: Option<String>,
+    /// Go on although this member runs and cannot be asked, or works in another cluster; may be given several times
+    #[arg(long = "ignore-member", value_name = "NAME")]
+    ignored_members: Vec<String>,
+    /// Do not ask; this accepts none of the risks that the other flags do
+    #[arg(long, short)]
+    yes: bool,
+    /// The member's name; needed only if this node has several members
+    #[arg(long)]
+    name: Option<String>,
+    /// The etcd program that prepares the data [default: the member's own]
+    #[arg(long, value_name = "FILE")]
+    etcd: Option<PathBuf>,
+    /// The program that restores the snapshot and raises the revision [default: etcdutl or etcdctl beside etcd, or etcdutl in
+    /// PATH]
+    #[arg(long, value_name = "FILE")]
+    etcdutl: Option<PathBuf>,
+    /// Time for each start of etcd [default: 5m]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, help_heading = "Limits")]
+    start_timeout: Option<Duration>,
+    /// Client URLs to ask for a quorum, besides those of the members that this node knows
+    #[arg(long, env = "ETCDCTL_ENDPOINTS", value_delimiter = ',', value_name = "URL", help_heading = "Cluster")]
+    endpoints: Vec<String>,
+    #[command(flatten)]
+    trust: TrustArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+Only if a majority of the voters has lost its data for good, and on one node only:
+  runner recover
+  runner recover --snapshot backup.db
+
+It refuses while a member that it can reach has a quorum, has newer data, or cannot be asked. Otherwise it says what \
+would be lost, and asks. It keeps the old data, and ends with the steps that bring the other nodes \
+back. If it is killed, run it again.";
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    if args.snapshot.is_some() && args.bump_revision == 0 {
+        return Err(Failure::bad_input("--bump-revision must be at least 1 with --snapshot").hint("omit it"));
+    }
+    let folder = args.state.resolve(&context.defaults)?;
+    let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));
+    args.trust.check()?;
+    let connection = |stored: Option<&Trust>| {
+        let mut trust = args.trust.clone();
+        stored.into_iter().for_each(|stored| trust.fall_back_to(stored));
+        trust.trust(&context.defaults)
+    };
+    let order = Order {
+        name: args.name,
+        request: Request {
+            snapshot,
+            ignores_newer: args.ignore_newer,
+            endpoints: args.endpoints,
+            survivor: args.survivor,
+            ignored_members: args.ignored_members,
+            revision_bump: args.bump_revision,
+        },
+        programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
+        start_timeout: args.start_timeout,
+        connection: &connection,
+        confirm: &|proposal| confirm(proposal, args.yes, context),
+    };
+    print_ending(recover::run(&folder, order, context).await?, context)
+}
+
+fn confirm(proposal: &Proposal, yes: bool, context: &Context) -> Result<(), Failure> {
+    for line in &proposal.risks {
+        context.printer.say(&context.printer.stderr.style.clean(line));
+    }
+    match yes.then_some(true).or_else(|| confirmed(context, "Make the new cluster?")) {
+        Some(true) => Ok(()),
+        Some(false) => Err(Failure::bad_input("not recovered; nothing was changed")),
+        None => Err(Failure::bad_input("not recovered: there is no terminal to ask on")
+            .hint("if all of the above is meant, give --yes")),
+    }
+}

@@ -1,0 +1,106 @@
+//! `runner remove`
+
+use runner_core::change::ChangeKind;
+use runner_core::diagnosis::{Links, explain_refused_removal};
+use runner_core::workflow::{RemovalCondition, choose_removal_condition, plan_removal};
+
+use super::plan::{is_listed, member};
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::plugin::PluginArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::signals;
+use crate::cli::print::confirm::confirm_departure;
+use crate::cli::print::output::print_result;
+use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
+use crate::cluster::oracle::{Change, Situation};
+use crate::pipeline::{Failure, Outcome, observe_led, removable};
+use crate::report::plan;
+
+/// Arguments of `runner remove`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// The member, by name or id
+    member: String,
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// Succeed if there is no such member
+    #[arg(long)]
+    if_present: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    plugins: PluginArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+To shrink the cluster:
+  runner remove cp-2
+  runner leave                         afterwards, on the node of cp-2
+
+To put another node in its place, use `runner replace`, which checks that node first.
+
+runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
+Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
+
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    args.cluster.use_own_member(&args.state, &context.defaults).await?;
+    let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.is_dry_run = args.dry_run;
+    cluster.find().await?;
+    // An empty name is an unset variable in a script.
+    if args.if_present && !args.member.is_empty() {
+        let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
+        if !is_listed(&view, &args.member) {
+            print_result(Outcome::Removed, format!("{} is not a member; nothing was changed", args.member), false, context);
+            return Ok(Outcome::Removed.into());
+        }
+    }
+    Ok(remove_member(&cluster, &args.member, args.yes, context).await?.into())
+}
+
+/// Removes the member of this name or id, after a question unless `yes`. `runner leave` uses it, too.
+pub(crate) async fn remove_member(
+    cluster: &Promotions,
+    who: &str,
+    yes: bool,
+    context: &Context,
+) -> Result<Outcome, Failure> {
+    let client = cluster.trust.cluster()?;
+    let view = observe_led(&*client, &cluster.endpoints).await?;
+    let seen = member(&view, who)?;
+    let id = seen.member.id;
+    if let Err(refusal) = removable(&view, id) {
+        let failure = explain_refused_removal(&*client, &view, id, refusal).await;
+        return Err(context
+            .commands
+            .for_run(&cluster.endpoints, &cluster.trust)
+            .complete_problem(&failure)
+            .ends(failure.outcome));
+    }
+    let forecast = Links::observe(&*client, &view).await.forecast(&Situation::of(&view), &Change::Remove(id));
+    let label = seen.member.label();
+    let condition = choose_removal_condition(&*client, &view, seen).await;
+
+    let printer = context.printer;
+    printer.say(&plan::text(&[forecast], printer.stderr.style));
+    if view.leader == Some(id) {
+        printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
+    }
+    if !yes && !cluster.is_dry_run {
+        cluster.print_policy_notes(ChangeKind::Remove, context);
+        let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
+        let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
+        confirm_departure(context, &question, &label, "remove")?;
+    }
+
+    let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
+    cluster.remove(plan, || signals::listen_for_removal(printer), context).await
+}

@@ -1,0 +1,96 @@
+//! `runner replace`
+
+use runner_core::change::ChangeKind;
+use runner_node::workflows::join::Prepared;
+
+use super::plan::{is_listed, member};
+use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::print::confirm::confirm_departure;
+use crate::cli::print::policy_notes::print_policy_notes;
+use crate::cli::wiring::trial::try_plan;
+use crate::cluster::View;
+use crate::pipeline::{Failure, Replaced, observe_led, plan_replacement};
+
+/// Arguments of `runner replace`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// The member that leaves, by name or id
+    #[arg(value_name = "MEMBER")]
+    old: String,
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// Only join if that member has left already; the command can then be repeated
+    #[arg(long)]
+    if_present: bool,
+    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    join: JoinArgs,
+}
+
+const EXAMPLES: &str = "\
+On the new node, with the arguments of `runner join`:
+  runner replace cp-2 --name cp-4 --advertise-address 10.0.0.4 --endpoints https://10.0.0.1:2379
+
+A voter that works leaves once the new one is a verified voter. Any other member leaves right before the new one is added; all \
+checks, and the copy of the database, come before that. A member that has left stays away, however the command ends.
+
+If the old member's data is corrupt, stop its etcd first: a running leader would send that data to the new one.";
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    warn_insecure(&args.join, context);
+    let mut prepared = args.join.prepare(!args.dry_run, context).await?;
+    let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
+    if args.if_present && has_left(&prepared, &view, &args.old)? {
+        context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));
+    } else {
+        prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes || args.dry_run, context).await?);
+    }
+    if args.dry_run {
+        return Ok(try_plan(prepared.plan, &prepared.run_config, None, context).await?.into());
+    }
+    Ok(prepared.join(context).await?.into())
+}
+
+/// Whether no member has this name or id, except for a successor of the same name on this node.
+fn has_left(prepared: &Prepared, view: &View, old: &str) -> Result<bool, Failure> {
+    let own = prepared.state.read_member_id()?;
+    let mut others = view.clone();
+    others.members.retain(|seen| !(Some(seen.member.id) == own && seen.member.name == old && seen.status.is_ok()));
+    Ok(!old.is_empty() && !is_listed(&others, old))
+}
+
+/// Finds the member that is to leave, and checks that it may. Then asks, unless the operator `agrees` already. Changes
+/// nothing.
+pub(crate) async fn agreed(
+    prepared: &Prepared,
+    view: &View,
+    old: &str,
+    agrees: impl Fn(&Replaced) -> bool,
+    context: &Context,
+) -> Result<Replaced, Failure> {
+    let cluster = prepared.run_config.cluster()?;
+    let seen = member(view, old)
+        .map_err(|missing| missing.hint("if it has left already, join this node without replacing a member"))?;
+    let (label, id, new) = (seen.member.label(), seen.member.id, &prepared.plan.name);
+    let replaced = plan_replacement(&*cluster, view, id).await?;
+    let state_of_it = match replaced.first {
+        _ if replaced.member.learner => "is a learner",
+        true if seen.status.is_ok() => "answers, but does not work with the leader",
+        true => "is down",
+        false if view.leader == Some(id) => "is running, and as the leader hands over before it leaves",
+        false => "is running",
+    };
+    let when =
+        if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
+    let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
+    if !agrees(&replaced) {
+        print_policy_notes(&prepared.run_config, ChangeKind::Replace, context);
+        confirm_departure(context, &question, &label, "replace")?;
+    }
+    Ok(replaced)
+}

@@ -1,0 +1,84 @@
+//! `runner snapshot`
+
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use runner_core::diagnosis::choose_snapshot_source;
+use runner_node::paths::absolute;
+
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::invocation::signals;
+use crate::cli::wiring::inquiry::Inquiry;
+use crate::pipeline::{Failure, Outcome};
+use crate::report::human;
+use crate::seed;
+
+/// How often the progress is shown.
+const TELL_EVERY: Duration = Duration::from_secs(2);
+
+/// Arguments of `runner snapshot`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(crate) struct Args {
+    /// The new file
+    file: PathBuf,
+    /// Save nothing and exit with 13 if no member has a quorum; for timers that rotate backups
+    #[arg(long)]
+    require_quorum: bool,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+Example:
+  runner snapshot before-the-upgrade.db
+
+The database comes from a healthy follower, or from the leader if there is none. Without a quorum it comes from the member \
+with the newest data that answers, and may lack writes. `etcdutl snapshot restore` reads the file, which holds every secret of the cluster.";
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    signals::begin();
+    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await?;
+    let chosen = choose_snapshot_source(&*cluster, &known).await?;
+    let source = chosen.source;
+    if !chosen.has_quorum && args.require_quorum {
+        let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
+        return Err(Failure::new(Outcome::Unreachable, text)
+            .hint("`runner status` says why; without --require-quorum, its data is saved"));
+    }
+    if !chosen.has_quorum {
+        context.printer.print_warning(&format!(
+            "{} has the newest data of the members that answer, but no quorum: the snapshot may lack committed writes",
+            source.name
+        ));
+    }
+    let (printer, file, began) = (context.printer, absolute(args.file), Instant::now());
+    let told = Mutex::new(began);
+    let tell = |bytes: u64, all: u64| {
+        if let Ok(mut told) = told.lock()
+            && told.elapsed() >= TELL_EVERY
+        {
+            *told = Instant::now();
+            printer.say(&format!("{} from {}", human::bytes_of(bytes, all), source.name));
+        }
+    };
+    let saved = tokio::select! {
+        biased;
+        () = signals::stop_requested() => return Err(Failure::interrupted()),
+        saved = seed::save(&cluster, &source, &file, &tell) => saved,
+    };
+    let bytes = saved.map_err(|problem| problem.ends(Outcome::RolledBack))?;
+    let (name, path) = (source.name, file.display());
+    if context.global.output == Output::Json {
+        let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.id, "hasQuorum": chosen.has_quorum });
+        let _ = context.printer.data(&format!("{said:#}"));
+    }
+    printer.say(&format!("saved {} of {name} in {path} after {}", human::bytes(bytes), human::duration(began.elapsed())));
+    Ok(ExitStatus::Success)
+}

@@ -1,0 +1,45 @@
+//! `runner start`
+
+use std::time::Duration;
+
+use runner_node::workflows::start;
+
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+
+/// Arguments of `runner start`.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    state: StateArgs,
+    /// The member's name; needed only if this node has several members
+    #[arg(long)]
+    name: Option<String>,
+    /// The data directory holds a snapshot that was restored by hand: take it as this node's member
+    #[arg(long)]
+    restored: bool,
+    /// Time for the member to serve a read; after it, the member keeps running and waits for the other members
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "10s", help_heading = "Limits")]
+    start_timeout: Duration,
+}
+
+const EXAMPLES: &str = "\
+After a power cut of all nodes, run this on each of them:
+  runner start
+
+It needs no quorum: it starts the member from this node's data, unless another member that it can \
+reach says that the member was replaced, and changes nothing in the cluster.
+
+If a majority of the voters has lost its data for good, see `runner recover`.";
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let folder = args.state.resolve(&context.defaults)?;
+    let name = folder.the_member(args.name)?;
+    let is_started = start::run(&folder.member(&name), &name, args.restored, args.start_timeout, context).await?;
+    if context.global.output == Output::Json {
+        let _ = context.printer.data(&serde_json::json!({ "name": name, "changed": is_started }).to_string());
+    }
+    Ok(ExitStatus::Success)
+}

@@ -1,0 +1,88 @@
+//! `runner status`
+
+use runner_node::state::unfinished::{Run, find_unfinished};
+
+use self::reading::Reading;
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::wiring::inquiry::Inquiry;
+use crate::pipeline::Severity;
+
+mod reading;
+mod watch;
+
+/// Arguments of `runner status`.
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXIT_STATUS)]
+pub(crate) struct Args {
+    /// End with an exit status for monitoring: 0 if all is well, 4 after a warning, 5 after an error
+    #[arg(long)]
+    check: bool,
+    /// Keep looking until Ctrl-C: redraw on a terminal, and otherwise print each change
+    #[arg(long, conflicts_with = "check")]
+    watch: bool,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXIT_STATUS: &str = "\
+It needs no quorum, changes nothing, and names the next step for each problem.
+
+Exit status: 0 if the endpoints lead to one cluster with a quorum, whatever else is wrong; otherwise 13. With --check: 0 if \
+nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost quorum, and 13 if no member can be read.";
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    // This node's own runs come first. They need neither etcd nor certificates, and matter most if etcd does not
+    // answer.
+    let (runs, unreadable) = find_unfinished(&args.state.resolve(&context.defaults)?);
+    unreadable.iter().for_each(|failure| context.printer.print_warning(&failure.message));
+    if args.watch {
+        return watch::run(&args, context).await;
+    }
+    let is_json = context.global.output == Output::Json;
+    for run in runs.iter().filter(|_| !is_json) {
+        context.printer.print_warning(&context.commands.complete(&describe_run(run)));
+    }
+
+    let inquiry = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await.inspect_err(|failure| {
+        if is_json {
+            let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": runs });
+            let _ = context.printer.data(&format!("{known:#}"));
+        }
+    })?;
+    let reading = Reading::take(&inquiry, runs, context).await;
+    let has_members = reading.diagnosis.view.is_some();
+    // It is not an error if nothing reads stdout any more.
+    if is_json {
+        let _ = context.printer.data(&format!("{:#}", reading.render_json()));
+    } else if has_members {
+        let _ = context.printer.data(&reading.render_text(context.printer.stdout, context));
+    }
+    if let Some(warning) = reading.describe_kubernetes_error() {
+        context.printer.print_warning(&warning);
+    }
+
+    if args.check && has_members {
+        return Ok(match reading.diagnosis.severity() {
+            Some(Severity::Error) => ExitStatus::Errors,
+            Some(Severity::Warning) => ExitStatus::Warnings,
+            Some(Severity::Info) | None => ExitStatus::Success,
+        });
+    }
+    reading.failure.map_or(Ok(ExitStatus::Success), Err)
+}
+
+fn describe_run(Run { member, run, is_recovery }: &Run) -> String {
+    match is_recovery {
+        true => {
+            format!("the recovery of {member} (run {run}) is unfinished: unless it still runs, `runner resume` finishes it")
+        }
+        false => format!(
+            "the join of {member} (run {run}) is unfinished: `runner resume` continues it, `runner rollback` undoes it"
+        ),
+    }
+}

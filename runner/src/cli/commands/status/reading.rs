@@ -1,0 +1,122 @@
+//! One look at the cluster, and what `runner status` prints of it.
+
+use runner_core::diagnosis::{Diagnosis, diagnose};
+use runner_node::state::unfinished::Run;
+use serde_json::{Value, json};
+
+use crate::cli::args::store::StoreArgs;
+use crate::cli::invocation::context::Context;
+use crate::cli::print::joins;
+use crate::cli::wiring::inquiry::Inquiry;
+use crate::cli::wiring::requirement_status::RequirementStatus;
+use crate::clock;
+use crate::cluster::Cluster as _;
+use crate::kubernetes::{self, Api, Joins};
+use crate::pipeline::{Failure, Outcome};
+use crate::report::{Stream, status};
+
+pub(super) struct Reading {
+    pub(super) diagnosis: Diagnosis,
+    /// Why the endpoints do not lead to one cluster with a quorum.
+    pub(super) failure: Option<Failure>,
+    pub(super) runs: Vec<Run>,
+    /// The joins that Kubernetes knows of, if it was asked.
+    joins: Option<Result<Joins, String>>,
+    /// The policy that the cluster requires, if it requires one or does not tell.
+    requirement: Option<Result<RequirementStatus, String>>,
+}
+
+impl Reading {
+    pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, context: &Context) -> Self {
+        let mut diagnosis = diagnose(&*inquiry.client, &inquiry.known).await;
+        let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
+        let commands = context.commands.for_run(&inquiry.known.endpoints, &inquiry.trust);
+        for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {
+            *step = commands.complete(step);
+        }
+        // Without etcd, the API would only keep the answer waiting.
+        let joins = match inquiry.kubernetes.as_ref().filter(|_| failure.is_none()) {
+            Some(settings) => {
+                let api = Api::new(settings.kubeconfig.clone());
+                let joins = kubernetes::joins(&api, &context.defaults.kubernetes, clock::now()).await;
+                Some(joins.map_err(|error| error.to_string()))
+            }
+            None => None,
+        };
+        let requirement = match diagnosis.view.as_ref().and_then(|view| view.endpoints().into_iter().next()) {
+            Some(endpoint) => inquiry.client.read_requirement(&endpoint).await.transpose(),
+            None => None,
+        };
+        let judge = |requirement| RequirementStatus::judge(requirement, &StoreArgs::of_variable(), &context.defaults);
+        let requirement = requirement.map(|read| read.map(judge).map_err(|error| error.to_string()));
+        Self { diagnosis, failure, runs, joins, requirement }
+    }
+
+    pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
+        let mut lines = vec![status::diagnosis::render_text(&self.diagnosis, stream.style, stream.width)];
+        if let Some(Ok(seen)) = &self.joins {
+            let width = stream.width.unwrap_or(usize::MAX);
+            lines.extend(joins::text(seen, &context.defaults.kubernetes, clock::now(), stream.style, width));
+        }
+        lines.extend(self.requirement.iter().map(|requirement| match requirement {
+            Ok(requirement) => requirement.render_text(),
+            Err(error) => stream.style.clean(&format!("cannot read which policy the cluster requires: {error}")),
+        }));
+        lines.join("\n")
+    }
+
+    pub(super) fn render_json(&self) -> Value {
+        let mut value = status::diagnosis::render_json(&self.diagnosis);
+        value["unfinishedRuns"] = json!(self.runs);
+        match &self.requirement {
+            Some(Ok(requirement)) => value["policyRequirement"] = json!(requirement),
+            Some(Err(error)) => value["policyRequirement"] = json!({ "error": error }),
+            None => {}
+        }
+        match &self.failure {
+            Some(failure) => value["error"] = json!(failure.message),
+            None => value["joins"] = json!(self.joins.as_ref().and_then(|joins| joins.as_ref().ok())),
+        }
+        value
+    }
+
+    pub(super) fn describe_kubernetes_error(&self) -> Option<String> {
+        let error = self.joins.as_ref()?.as_ref().err()?;
+        Some(format!("cannot read from Kubernetes whether a join is in progress: {error}"))
+    }
+
+    /// Returns what counts as a change: not times, sizes and indexes, which differ with every look.
+    pub(super) fn summarize(&self) -> Value {
+        let view = self.diagnosis.view.as_ref();
+        let members = view.iter().flat_map(|view| &view.members);
+        let members = members.map(|seen| (&seen.member, seen.healthy(), seen.status.as_ref().ok().map(|s| &s.version)));
+        let causes = self.diagnosis.causes.iter().map(|cause| (&cause.code, cause.member));
+        let joins = self.joins.iter().flatten().flat_map(|joins| &joins.entries).map(|entry| (&entry.node, &entry.phase));
+        json!({
+            "leader": view.map(|view| view.leader),
+            "members": members.collect::<Vec<_>>(),
+            "causes": causes.collect::<Vec<_>>(),
+            "joins": joins.collect::<Vec<_>>(),
+            "runs": self.runs,
+            "requirement": self.requirement.as_ref().map(|requirement| requirement.as_ref().ok()),
+        })
+    }
+}
+
+/// Returns the command's failure. It has the next steps as hints unless they are printed below the members.
+fn explain_failure(diagnosis: &Diagnosis, unreached: Option<&Failure>) -> Option<Failure> {
+    let error = diagnosis.error.as_ref()?;
+    let message = match (diagnosis.has_quorum, unreached) {
+        (Some(false), _) => "cannot read the cluster: the members that answer have no quorum".to_owned(),
+        (_, Some(failure)) => failure.message.clone(),
+        (_, None) => format!("cannot read the cluster: {error}"),
+    };
+    let mut failure = Failure::new(Outcome::Unreachable, message);
+    if diagnosis.view.is_none() {
+        for (number, cause) in diagnosis.causes.iter().enumerate() {
+            failure.hints.extend((number > 0).then(|| cause.message.clone()));
+            failure.hints.extend(cause.next_steps.iter().cloned());
+        }
+    }
+    Some(failure)
+}

@@ -1,0 +1,46 @@
+//! What every subcommand receives and returns.
+
+use runner_node::defaults::Defaults;
+
+use super::exit_status::ExitStatus;
+use super::printed_commands::PrintedCommands;
+use super::telemetry::Telemetry;
+use crate::pipeline::Failure;
+use crate::report::{ColorChoice, Printer};
+
+/// Options of every subcommand.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Global {
+    /// How results and events are written to stdout; messages go to stderr
+    #[arg(long, short, value_enum, default_value_t, global = true)]
+    pub(crate) output: Output,
+    /// When to use colour
+    #[arg(long, value_enum, default_value_t, global = true)]
+    pub(crate) color: ColorChoice,
+    /// Show more: plugins' debug lines and passing verdicts; give it twice to see runner's own trace, too
+    #[arg(long, short, action = clap::ArgAction::Count, global = true)]
+    pub(crate) verbose: u8,
+}
+
+/// The form of the output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Output {
+    /// Readable text
+    #[default]
+    Text,
+    /// JSON: one event per line, or one document
+    Json,
+}
+
+/// What every subcommand receives: the global options, the printer and the defaults.
+#[derive(Clone)]
+pub(crate) struct Context {
+    pub(crate) global: Global,
+    pub(crate) printer: Printer,
+    pub(crate) defaults: Defaults,
+    pub(crate) commands: PrintedCommands,
+    pub(crate) telemetry: Telemetry,
+}
+
+/// How a subcommand ended. A failure is printed once, at the end of the program.
+pub(crate) type CommandResult = Result<ExitStatus, Failure>;

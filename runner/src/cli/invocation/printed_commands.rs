@@ -1,0 +1,351 @@
+//! Completes the commands in messages, so that a pasted one reaches the same cluster under the same
+//! policy, and has the name of a vendor's program.
+//!
+//! A message puts a command in backquotes. One that is followed by "on", as in "`runner leave` on
+//! its node", is for another machine and gets none of this one's flags.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use clap::parser::ValueSource;
+use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::summary::{PolicySummary, RunSummary};
+use runner_node::paths::{absolute, is_same_file};
+use runner_node::policy::choice::is_policy;
+use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
+use serde_json::Value;
+
+use crate::Problem;
+use crate::cluster::{MemberId, View};
+use crate::config::clusters::ClusterEntry;
+use crate::event::{Event, EventKind, EventSink};
+use crate::pipeline::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
+use crate::text::quote_for_shell;
+
+/// The subcommands that get every flag that they accept.
+const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
+/// The subcommands that read their flags from the journal, and only need to find that.
+const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
+const JOURNAL_FLAG: &str = "state-dir";
+/// Flags that apply to one invocation only.
+const DROPPED_FLAGS: [&str; 9] =
+    ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
+/// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
+const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
+const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";
+/// The key of the flags in a journal's set-up.
+const SETUP_KEY: &str = "flags";
+
+/// A flag's long name, and its value if it takes one.
+type Flag = (String, Option<String>);
+
+/// What printed commands inherit from this invocation.
+#[derive(Clone, Default)]
+pub(crate) struct PrintedCommands {
+    program: String,
+    flags: Vec<Flag>,
+    /// The policy that a command with another one must name, too.
+    node_policy: Option<PathBuf>,
+    etcdctl_flags: Vec<Flag>,
+    /// The flags of each completed subcommand.
+    accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
+}
+
+impl PrintedCommands {
+    /// Takes the flags from the command line and from the environment, with absolute paths. Leaves out those that are
+    /// kubeadm's: some are secrets, and no other command takes any of them.
+    pub(crate) fn new(program: &clap::Command, matches: &clap::ArgMatches, is_kubeadms: fn(&str) -> bool) -> Self {
+        let completed = program.get_subcommands().filter(|command| COMPLETED_SUBCOMMANDS.contains(&command.get_name()));
+        let accepted = completed.map(|command| {
+            let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
+            (command.get_name().to_owned(), names.map(str::to_owned).collect())
+        });
+        let accepted = accepted.chain(JOURNAL_SUBCOMMANDS.map(|name| (name.to_owned(), [JOURNAL_FLAG.to_owned()].into())));
+
+        let mut flags = Vec::new();
+        if let Some((name, matches)) = matches.subcommand()
+            && let Some(command) = program.find_subcommand(name)
+        {
+            let own = command.get_arguments().filter(|argument| !argument.get_long().is_some_and(is_kubeadms));
+            flags.extend(own.flat_map(|argument| read_flags(argument, matches)));
+        }
+        // A policy among the plugins has taken the place of the variable's.
+        let source = matches
+            .subcommand()
+            .and_then(|(_, it)| it.try_contains_id("policy").ok().and_then(|_| it.value_source("policy")));
+        if source == Some(ValueSource::EnvVariable) && flags.iter().any(is_policy_among_plugins) {
+            flags.retain(|(name, _)| name != "policy");
+        }
+        Self {
+            program: program.get_name().to_owned(),
+            flags,
+            node_policy: None,
+            etcdctl_flags: Vec::new(),
+            accepted: Arc::new(accepted.collect()),
+        }
+    }
+
+    /// Returns the commands for a node with this policy, which none of them displaces.
+    pub(crate) fn keeping(self, node_policy: Option<PathBuf>) -> Self {
+        Self { node_policy, ..self }
+    }
+
+    /// Returns the flag for the node's policy if the other flags would displace it. It must come last: the first plugin of a
+    /// name keeps that name, which `--plugin-settings` may use.
+    fn find_displaced_policy(&self) -> Option<Flag> {
+        let of_node = self.node_policy.as_ref()?;
+        let policies = self.flags.iter().filter(|flag| flag.0 == "policy" || is_policy_among_plugins(flag));
+        let files: Vec<_> = policies.filter_map(|(_, file)| file.as_deref()).collect();
+        let is_displaced = !files.is_empty() && !files.iter().any(|file| is_same_file(Path::new(file), of_node));
+        is_displaced.then(|| flag("policy", &of_node.to_string_lossy()))
+    }
+
+    /// Returns the commands with these further flags, each written `--name` or `--name=value`.
+    pub(crate) fn with_flags(&self, words: &[String]) -> Self {
+        let mut commands = self.clone();
+        for word in words.iter().map(|word| word.trim_start_matches('-')) {
+            commands
+                .flags
+                .push(word.split_once('=').map_or_else(|| (word.to_owned(), None), |(name, value)| flag(name, value)));
+        }
+        commands
+    }
+
+    /// Returns the commands for one cluster of a list.
+    pub(crate) fn for_entry(&self, entry: &ClusterEntry) -> Self {
+        let mut flags = self.flags.clone();
+        if entry.policy.is_some() {
+            flags.retain(|flag| flag.0 != "policy" && !is_policy_among_plugins(flag));
+        }
+        flags.extend(path_flags([
+            ("plugins", &entry.policy),
+            ("pki-dir", &entry.pki_dir),
+            ("cacert", &entry.cacert),
+            ("cert", &entry.cert),
+            ("key", &entry.key),
+            ("password-file", &entry.password_file),
+            ("kubeconfig", &entry.kubeconfig),
+        ]));
+        flags.extend(entry.user.iter().map(|user| flag("user", user)));
+        flags.extend(entry.endpoints.iter().map(|url| flag("endpoints", url)));
+        Self { flags, node_policy: None, ..self.clone() }
+    }
+
+    /// Returns the commands for a run, in which etcdctl gets the run's connection.
+    pub(crate) fn for_run(&self, endpoints: &[String], trust: &Trust) -> Self {
+        let mut etcdctl_flags = vec![flag("endpoints", &endpoints.join(","))];
+        etcdctl_flags.extend(path_flags([("cacert", &trust.ca)]));
+        // The certificates of a check are gone when it ends.
+        match trust.cert.as_ref().is_some_and(|cert| cert.to_string_lossy().contains(TEMPORARY_FOLDER_PREFIX)) {
+            true => etcdctl_flags.extend([flag("cert", "CLIENT_CERTIFICATE"), flag("key", "CLIENT_KEY")]),
+            false => etcdctl_flags.extend(path_flags([("cert", &trust.cert), ("key", &trust.key)])),
+        }
+        etcdctl_flags.extend(trust.user.iter().map(|user| flag("user", user.name())));
+        // etcdctl refuses a flag whose variable is set.
+        etcdctl_flags.retain(|(name, _)| std::env::var_os(format!("ETCDCTL_{}", name.to_uppercase())).is_none());
+        Self { etcdctl_flags, ..self.clone() }
+    }
+
+    /// Adds the flags that messages of a resumed run will need to a journal's set-up.
+    pub(crate) fn store(&self, setup: &mut Value) {
+        setup[SETUP_KEY] = serde_json::json!(self.flags);
+    }
+
+    /// Takes the flags that a run began with, except those that were given again. An older journal
+    /// has none: a placeholder then keeps a pasted command from running without the run's policy.
+    pub(crate) fn restore(&mut self, setup: &Value, has_policy: bool) {
+        let placeholder = || Vec::from_iter(has_policy.then(|| flag("plugins", "THE-POLICY-OF-THIS-RUN")));
+        let mut stored: Vec<Flag> = serde_json::from_value(setup[SETUP_KEY].clone()).unwrap_or_else(|_| placeholder());
+        stored.retain(|(name, _)| self.flags.iter().all(|(given, _)| given != name));
+        self.flags.extend(stored);
+    }
+
+    /// Returns the text with every command in it completed.
+    pub(crate) fn complete(&self, text: &str) -> String {
+        let mut insertions: Vec<(usize, String)> = Vec::new();
+        let find_end = |start: usize| text[start + 1..].find('`').map(|length| start + 1 + length);
+        for (start, _) in text.match_indices("`runner ") {
+            let Some(end) = find_end(start).filter(|end| !text[*end..].starts_with("` on ")) else { continue };
+            let words: Vec<&str> = text[start..end].split([' ', '=']).collect();
+            let Some(accepted) = self.accepted.get(words[1]) else { continue };
+            let is_wanted = |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
+            insertions.push((end, render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))));
+        }
+        let changes = ETCDCTL_CHANGES.iter().flat_map(|command| text.match_indices(command));
+        let removals = text.match_indices(ETCDCTL_REMOVAL).map(|(start, command)| {
+            text.len() - text[start + command.len()..].trim_start_matches(|c: char| c.is_ascii_alphanumeric()).len()
+        });
+        let ends = changes.filter_map(|(start, _)| find_end(start)).chain(removals);
+        insertions.extend(ends.map(|end| (end, render(self.etcdctl_flags.iter()))));
+
+        insertions.sort();
+        let mut completed = text.to_owned();
+        for (at, flags) in insertions.iter().rev() {
+            completed.insert_str(*at, flags);
+        }
+        completed.replace("`runner ", &format!("`{} ", self.program))
+    }
+
+    /// Completes the commands in a message and its hints.
+    pub(crate) fn complete_problem(&self, problem: &Problem) -> Problem {
+        Problem {
+            message: self.complete(&problem.message),
+            hints: problem.hints.iter().map(|hint| self.complete(hint)).collect(),
+        }
+    }
+
+    /// Puts the completion in front of a reader of events, or of the notifiers.
+    pub(crate) fn before<T: ?Sized>(&self, inner: Arc<T>) -> Arc<Completing<T>> {
+        Arc::new(Completing { commands: self.clone(), inner })
+    }
+
+    fn complete_events(&self, events: &[Event]) -> Vec<Event> {
+        events.iter().map(|event| self.complete_event(event.clone())).collect()
+    }
+
+    /// Completes runner's own texts. Plugins' findings stay as they are.
+    fn complete_event(&self, mut event: Event) -> Event {
+        let texts: Vec<&mut String> = match &mut event.kind {
+            // The reason for an override is the operator's own text.
+            EventKind::Finding { source, code, message, remedy, .. }
+                if source == "runner" && code != "emergency-override" =>
+            {
+                remedy.iter_mut().chain([message]).collect()
+            }
+            EventKind::Forecast(forecast) => forecast.fix.iter_mut().collect(),
+            EventKind::Waiting { reason, .. } => vec![reason],
+            EventKind::StepFailed { error, .. } => vec![error],
+            EventKind::UndoFailed { error, remedy, .. } => vec![error, remedy],
+            EventKind::RunFinished { message, hints, .. } => hints.iter_mut().chain([message]).collect(),
+            _ => Vec::new(),
+        };
+        for text in texts {
+            *text = self.complete(text);
+        }
+        event
+    }
+}
+
+fn flag(name: &str, value: &str) -> Flag {
+    (name.to_owned(), Some(value.to_owned()))
+}
+
+fn is_policy_among_plugins((name, value): &Flag) -> bool {
+    name == "plugins" && value.as_ref().is_some_and(|path| is_policy(Path::new(path)))
+}
+
+fn path_flags<const N: usize>(paths: [(&str, &Option<PathBuf>); N]) -> Vec<Flag> {
+    paths.into_iter().filter_map(|(name, path)| Some(flag(name, &absolute(path.clone()?).to_string_lossy()))).collect()
+}
+
+/// Returns one flag for each value that the operator gave this argument.
+fn read_flags(argument: &clap::Arg, matches: &clap::ArgMatches) -> Vec<Flag> {
+    let id = argument.get_id().as_str();
+    let Some(name) = argument.get_long().filter(|name| !DROPPED_FLAGS.contains(name)) else { return Vec::new() };
+    let Ok(Some(values)) = matches.try_get_raw(id) else { return Vec::new() };
+    if matches.value_source(id) == Some(ValueSource::DefaultValue) {
+        return Vec::new();
+    }
+    if !argument.get_action().takes_values() {
+        return vec![(name.to_owned(), None)];
+    }
+
+    let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
+    // A bare name that is no file here may be a program's, which is looked up elsewhere.
+    let resolve = |path: &Path| match is_path && (name.ends_with("-dir") || path.exists() || path.components().count() > 1) {
+        true => absolute(path.to_owned()),
+        false => path.to_owned(),
+    };
+    let values: Vec<String> = values.map(|value| resolve(Path::new(value)).to_string_lossy().into_owned()).collect();
+    match name {
+        "endpoints" => vec![flag(name, &values.join(","))],
+        _ => values.iter().map(|value| flag(name, value)).collect(),
+    }
+}
+
+/// Writes the policy first, so that a command which is cut short still has it.
+fn render<'a>(flags: impl Iterator<Item = &'a Flag>) -> String {
+    let mut flags: Vec<&Flag> = flags.collect();
+    flags.sort_by_key(|(name, _)| !["plugins", "policy", "profile"].contains(&name.as_str()));
+    let words = flags.into_iter().map(|(name, value)| match value {
+        Some(value) => format!(" --{name}={}", quote_for_shell(value)),
+        None => format!(" --{name}"),
+    });
+    words.collect()
+}
+
+/// Passes events on with their commands completed.
+pub(crate) struct Completing<T: ?Sized> {
+    commands: PrintedCommands,
+    inner: Arc<T>,
+}
+
+impl<T: EventSink + ?Sized> EventSink for Completing<T> {
+    fn mark_changed(&self) {
+        self.inner.mark_changed();
+    }
+
+    fn keeps_summary(&self) -> bool {
+        self.inner.keeps_summary()
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.inner.summarize(summary);
+    }
+
+    fn emit(&self, event: Event) {
+        self.inner.emit(self.commands.complete_event(event));
+    }
+}
+
+#[async_trait]
+impl PolicyEngine for Completing<dyn PolicyEngine> {
+    async fn ready(&self) -> Result<(), Problem> {
+        self.inner.ready().await
+    }
+
+    async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
+        self.inner.check(view, newcomer).await
+    }
+
+    async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
+        self.inner.evaluate(view, candidate, window).await
+    }
+
+    async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
+        self.inner.notify(&self.commands.complete_events(events)).await
+    }
+
+    fn input(&self) -> PolicyInput {
+        self.inner.input()
+    }
+
+    fn set_change(&self, change: &Arc<Change>) {
+        self.inner.set_change(change);
+    }
+
+    fn is_asked_about(&self, change: ChangeKind) -> bool {
+        self.inner.is_asked_about(change)
+    }
+
+    fn is_told(&self, occasion: Occasion) -> bool {
+        self.inner.is_told(occasion)
+    }
+
+    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
+        self.inner.send_notice(&self.commands.complete_events(events), notice).await
+    }
+
+    fn summarize(&self) -> PolicySummary {
+        self.inner.summarize()
+    }
+
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        Ok(self.inner.reload()?.map(|amendment| self.commands.before(amendment) as Arc<dyn PolicyEngine>))
+    }
+}
+
+#[cfg(test)]
+mod tests;

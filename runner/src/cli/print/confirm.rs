@@ -1,0 +1,31 @@
+//! Asks the operator before something is done that cannot be undone.
+
+use std::io::{self, BufRead, IsTerminal, Write};
+
+use crate::cli::invocation::context::Context;
+use crate::pipeline::Failure;
+
+/// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
+/// command does to it: "remove" or "replace".
+pub(crate) fn confirm_departure(context: &Context, question: &str, label: &str, verb: &str) -> Result<(), Failure> {
+    match confirmed(context, question) {
+        Some(true) => Ok(()),
+        Some(false) => Err(Failure::bad_input(format!("{label} was not {verb}d; nothing was changed"))),
+        None => Err(Failure::bad_input(format!("{label} was not {verb}d: there is no terminal to ask on"))
+            .hint(format!("give --yes to {verb} it without a question"))),
+    }
+}
+
+/// Asks a question that is answered with yes or no. Returns `None` if there is no terminal to ask on.
+pub(crate) fn confirmed(context: &Context, question: &str) -> Option<bool> {
+    if !io::stdin().is_terminal() || !context.printer.stderr.terminal {
+        return None;
+    }
+    let mut stderr = io::stderr().lock();
+    let _ = write!(stderr, "{question} [y/N] ");
+    let _ = stderr.flush();
+    drop(stderr);
+    let mut answer = String::new();
+    let read = io::stdin().lock().read_line(&mut answer);
+    Some(read.is_ok() && matches!(answer.trim(), "y" | "Y" | "yes"))
+}

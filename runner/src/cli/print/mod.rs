@@ -1,0 +1,8 @@
+//! Prints results, and asks the operator.
+
+pub(crate) mod confirm;
+pub(crate) mod joins;
+pub(crate) mod output;
+pub(crate) mod policy_notes;
+pub(crate) mod recovery;
+pub(crate) mod table;

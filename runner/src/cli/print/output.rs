@@ -1,0 +1,141 @@
+//! The readers of a run's events: the terminal or a log, JSON for machines, and the run's record.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use runner_core::summary::RunSummary;
+
+use crate::cli::invocation::context::{Context, Output};
+use crate::cli::invocation::printed_commands::PrintedCommands;
+use crate::event::{Event, EventKind, EventSink};
+use crate::pipeline::{Outcome, Severity};
+use crate::report::{Background, Fanout, Json, RunRecord};
+
+/// How long a stuck reader may delay the end of the command.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// Holds events back until the run has started. Plugins are loaded earlier, and may log before the run's first event.
+struct StartFirst {
+    readers: Arc<dyn EventSink>,
+    /// The events that came too early, or `None` once the run has started.
+    early: Mutex<Option<Vec<Event>>>,
+    warnings: AtomicUsize,
+}
+
+/// The readers of one run.
+pub(crate) struct Readers {
+    /// The sink that receives the run's events.
+    pub(crate) sink: Arc<dyn EventSink>,
+    record: Arc<RunRecord>,
+    background: Arc<Background>,
+}
+
+impl Readers {
+    /// Creates the readers that the command line asks for.
+    pub(crate) fn new(context: &Context, commands: &PrintedCommands) -> Self {
+        let background = Arc::new(match context.global.output {
+            Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
+            Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
+        });
+        let record = Arc::new(RunRecord::new());
+        let mut sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
+        sink.0.extend(context.telemetry.create_sinks(&context.defaults.distribution, context.printer));
+        let sink = commands.before(Arc::new(sink));
+        let sink =
+            Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) });
+        Self { sink, record, background }
+    }
+
+    /// Waits until everything is shown.
+    pub(crate) fn flush(&self) {
+        self.background.flush(PATIENCE);
+    }
+
+    /// Waits until everything is shown, and writes the run's record.
+    pub(crate) fn close(&self, record: &Path) -> std::io::Result<()> {
+        self.flush();
+        self.record.write(record)
+    }
+}
+
+/// Reports the success of a command that needed no run. In JSON it ends like one.
+pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, context: &Context) {
+    context.printer.say(&context.printer.stderr.style.clean(&message));
+    if context.global.output == Output::Json {
+        let json = Json::stdout();
+        if is_changed {
+            json.mark_changed();
+        }
+        json.emit(Event::now(EventKind::RunFinished {
+            outcome,
+            exit_status: 0,
+            message,
+            hints: Vec::new(),
+            duration: Duration::ZERO,
+        }));
+    }
+}
+
+impl EventSink for StartFirst {
+    fn mark_changed(&self) {
+        self.readers.mark_changed();
+    }
+
+    fn keeps_summary(&self) -> bool {
+        self.readers.keeps_summary()
+    }
+
+    fn summarize(&self, summary: &RunSummary) {
+        self.readers.summarize(summary);
+    }
+
+    fn count_warnings(&self) -> usize {
+        self.warnings.load(Ordering::Relaxed)
+    }
+
+    fn emit(&self, event: Event) {
+        if matches!(event.kind, EventKind::Finding { severity: Severity::Warning, waived: None, monitored: false, .. }) {
+            self.warnings.fetch_add(1, Ordering::Relaxed);
+        }
+        // The lock is held while events are passed on, so that no event overtakes the early ones. Readers do not block.
+        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
+        let starts = matches!(event.kind, EventKind::RunStarted { .. });
+        match early.as_mut() {
+            Some(early) if !starts => early.push(event),
+            _ => {
+                self.readers.emit(event);
+                early.take().into_iter().flatten().for_each(|event| self.readers.emit(event));
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::Buffer;
+    use crate::terms::{LogLevel, RunKind};
+
+    #[test]
+    fn the_run_starts_before_its_plugins_are_loaded() {
+        let buffer = Arc::new(Buffer::default());
+        let sink =
+            StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) };
+        let log = |message: &str| EventKind::PluginLog {
+            plugin: "p".to_owned(),
+            level: LogLevel::Info,
+            message: message.to_owned(),
+        };
+        sink.emit(Event::now(log("early")));
+        sink.emit(Event::now(EventKind::RunStarted {
+            run: "r".to_owned(),
+            operation: RunKind::Join,
+            member: "cp-2".to_owned(),
+        }));
+        sink.emit(Event::now(log("later")));
+        let names: Vec<String> = buffer.events().iter().map(Event::name).collect();
+        assert_eq!(names, ["run-started", "plugin-log", "plugin-log"]);
+    }
+}

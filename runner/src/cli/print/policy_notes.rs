@@ -1,0 +1,18 @@
+//! Prints what a run will say about its policy.
+
+use runner_core::change::ChangeKind;
+use runner_node::setup::run_config::RunConfig;
+
+use crate::cli::invocation::context::Context;
+use crate::pipeline::Severity;
+
+/// Prints which policy applies and which plugins are not asked, for an operator who is about to confirm this change.
+pub(crate) fn print_policy_notes(config: &RunConfig, change: ChangeKind, context: &Context) {
+    let printer = context.printer;
+    for note in config.list_policy_notes(change, &context.defaults.distribution) {
+        match note.severity {
+            Severity::Info => printer.say(&printer.stderr.style.clean(&note.message)),
+            Severity::Warning | Severity::Error => printer.print_warning(&note.message),
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Prints a recovery's outcome.
+
+use std::path::Path;
+
+use runner_core::text::quote_for_shell;
+use runner_node::member::known::read_config;
+use runner_node::setup::launcher::ChosenLauncher;
+use runner_node::setup::run_config::RunConfig;
+use runner_node::workflows::recover::Ending;
+use runner_recovery::{JoinMethod, Phase, Recovery, list_next_steps};
+
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::pipeline::Failure;
+
+/// A file that only kubeadm's control-plane nodes have.
+const KUBEADM_ADMIN_CONFIG: &str = "/etc/kubernetes/admin.conf";
+
+/// Prints the outcome of a recovery that has got so far, and returns the command's result.
+pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, context: &Context) -> CommandResult {
+    if recovery.phase == Phase::Recovered {
+        print_outcome(&recovery, is_changed, context)?;
+    }
+    if !is_changed && recovery.request.snapshot.is_some() {
+        context.printer.print_warning(
+            "nothing was restored now, as this snapshot has been restored before; to give up the writes since then, copy the file \
+             to another name, and recover from that with --ignore-newer",
+        );
+    }
+    let commands = context.commands.for_run(&recovery.plan.client_urls, &read_config(&recovery.setup)?.trust);
+    ended.map(|()| ExitStatus::Success).map_err(|failure| commands.complete_problem(&failure).ends(failure.outcome))
+}
+
+/// Prints how a recovery has ended, and what is left to do.
+pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Context) -> Result<(), Failure> {
+    let printer = context.printer;
+    let say = |text: &str| printer.say(&printer.stderr.style.clean(text));
+    let name = &recovery.plan.name;
+    let mut steps = Vec::new();
+    if recovery.phase == Phase::RolledBack {
+        let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
+        say(&format!("undone: {name} has its old data, and {state}"));
+    } else {
+        let config = read_config(&recovery.setup)?;
+        let flags = list_join_flags(&config, recovery);
+        let is_kubeadm = matches!(config.launcher, ChosenLauncher::StaticPod(_)) && Path::new(KUBEADM_ADMIN_CONFIG).exists();
+        let method = if is_kubeadm { JoinMethod::Kubeadm } else { JoinMethod::Runner(&flags) };
+        steps.extend(list_next_steps(recovery, method).iter().map(|step| context.commands.complete(step)));
+
+        let already = if is_changed { "" } else { " already" };
+        say(&format!("recovered{already}: {name} is the only voter, at {}", recovery.plan.client_urls.join(", ")));
+        for place in &recovery.old_data {
+            say(&format!("its old data is in {}; it holds the cluster's secrets", place.display()));
+        }
+        say("next:");
+        steps.iter().zip(1..).for_each(|(step, number)| say(&format!("  {number}. {step}")));
+    }
+
+    if context.global.output == Output::Json {
+        let result = serde_json::json!({
+            "run": recovery.plan.run, "name": name, "outcome": recovery.phase, "changed": is_changed,
+            "clientUrls": recovery.plan.client_urls, "oldData": recovery.old_data, "nextSteps": steps,
+        });
+        let _ = printer.data(&result.to_string());
+    }
+    Ok(())
+}
+
+/// Returns the flags with which another node's member is started like this one, each after a space.
+fn list_join_flags(config: &RunConfig, recovery: &Recovery) -> String {
+    let launcher = match &config.launcher {
+        ChosenLauncher::StaticPod(pod) => format!("static-pod --image {}", quote_for_shell(&pod.image)),
+        ChosenLauncher::Systemd(_) => "systemd".to_owned(),
+        _ => "process".to_owned(),
+    };
+    let is_plain = |urls: &[String]| urls.iter().all(|url| url.starts_with("http://"));
+    let insecure = match (is_plain(&recovery.plan.peer_urls), is_plain(&recovery.plan.client_urls)) {
+        (true, true) => " --insecure",
+        (true, false) => " --insecure=peers",
+        (false, true) => " --insecure=clients",
+        (false, false) => "",
+    };
+    format!(" --launcher {launcher}{insecure}")
+}

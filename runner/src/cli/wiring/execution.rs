@@ -1,0 +1,96 @@
+//! One run from the command line: readers, interrupts, the pipeline, the record.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use runner_node::host::OpenRun;
+use runner_node::policy::builtins;
+use runner_node::setup::run_config::RunConfig;
+
+use crate::cli::invocation::context::Context;
+use crate::cli::print::output::Readers;
+use crate::event::EventSink;
+use crate::launch::blocking;
+use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute};
+use crate::plugins::Recorder;
+use crate::recording::FileRecorder;
+use crate::report::history::EARLIER_PART_SUFFIX;
+use crate::report::{Fanout, Printer};
+
+/// How long a slow disk may delay the end of the command.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// Executes the run and shows how it ended. `begins` is called right before the run, returns its interrupt, and may add to its
+/// services.
+pub(crate) async fn execute_until(
+    OpenRun { operation, plan, run_config, journal, state }: OpenRun<'_>,
+    context: &Context,
+    begins: impl FnOnce(&mut Services) -> Interrupt,
+) -> Result<Outcome, Failure> {
+    let mut commands = context.commands.for_run(&plan.endpoints, &run_config.trust);
+    if let Some((_, setup)) = &journal.state().begun {
+        commands.restore(setup, run_config.has_policy());
+    }
+    let readers = Readers::new(context, &commands);
+    let printer = context.printer;
+    builtins::keep_copies(&run_config.plugins, state.folder(), |text| printer.print_warning(text));
+    let recording = state.recording_file(&plan.run);
+    let recorder = recorder(&recording, &plan.run, run_config, printer);
+    let to = recorder.clone().map(|recorder| recorder as Arc<dyn Recorder>);
+    let session = run_config.session(&plan, operation != Operation::Join, readers.sink.clone());
+    let sink: Arc<dyn EventSink> = match &session {
+        Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
+        None => readers.sink.clone(),
+    };
+    let mut services =
+        run_config.services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say(&text))?;
+    services.policy = commands.before(services.policy);
+    services.monitors = services.monitors.map(|monitors| commands.before(monitors) as _);
+    let interrupt = begins(&mut services);
+    let run = plan.run.clone();
+    let mut kept = serde_json::to_value(run_config).unwrap_or_default();
+    commands.store(&mut kept);
+    let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;
+    if let Some(session) = session {
+        // A journal that cannot be read counts as unfinished, as the operator has to look at it.
+        session.close(state.may_have_unfinished_run()).await;
+    }
+    let record = state.record_file(&run);
+    // A slow disk must not hold up the runs of other clusters.
+    blocking(move || {
+        keep_earlier_record(&record);
+        if let Err(error) = readers.close(&record) {
+            printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
+        }
+        if let Some(why) = recorder.and_then(|recorder| recorder.finish(PATIENCE)) {
+            printer
+                .print_warning(&format!("{} is incomplete: {why}; the run cannot be replayed from it", recording.display()));
+        }
+    })
+    .await;
+    Ok(conclusion.outcome)
+}
+
+/// Renames the record of the run's earlier process, which may be the only evidence of an override.
+fn keep_earlier_record(record: &Path) {
+    let mut names = (1..).map(|part: u32| record.with_extension(format!("{part}{EARLIER_PART_SUFFIX}")));
+    if let Some(free) = names.find(|name| !name.exists()) {
+        let _ = std::fs::rename(record, free);
+    }
+}
+
+/// Starts to record the plugins' calls. Returns `None` if there are no plugins, or if the recording cannot start: the
+/// run does not depend on it.
+fn recorder(path: &Path, run: &str, run_config: &RunConfig, printer: Printer) -> Option<Arc<FileRecorder>> {
+    if run_config.plugins.is_empty() {
+        return None;
+    }
+    match FileRecorder::start(path, run) {
+        Ok(recorder) => Some(Arc::new(recorder)),
+        Err(error) => {
+            printer.print_warning(&format!("cannot record the plugins' calls in {}: {error}", path.display()));
+            None
+        }
+    }
+}

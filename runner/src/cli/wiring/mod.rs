@@ -1,0 +1,8 @@
+//! Connects the node's workflows and the pipeline to the arguments and to the terminal.
+
+pub(crate) mod execution;
+pub(crate) mod host;
+pub(crate) mod inquiry;
+pub(crate) mod promotions;
+pub(crate) mod requirement_status;
+pub(crate) mod trial;
