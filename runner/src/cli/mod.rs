@@ -11,8 +11,8 @@ use tracing_subscriber::EnvFilter;
 
 use self::args::kubeadm_line;
 use self::commands::{
-    alerts, certs, check, demo, init, join, kubeadm_join, leave, plan, plugin, policy, profile, promote, rbac, recover,
-    reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
+    alerts, certs, check, demo, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile, promote, rbac,
+    recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
 };
 use self::help::short_help;
 use self::invocation::context::{CommandResult, Context, Global};
@@ -20,7 +20,7 @@ use self::invocation::printed_commands::PrintedCommands;
 use self::invocation::telemetry::{self, Telemetry};
 use self::invocation::{active_profile, core_files};
 use crate::pipeline::Failure;
-use crate::report::Printer;
+use crate::report::{ColorChoice, Printer};
 
 mod args;
 mod commands;
@@ -60,6 +60,8 @@ enum Command {
     Join(Box<join::Args>),
     /// Join this node to a kubeadm cluster's control plane: `kubeadm join` with etcd's member joined by runner
     KubeadmJoin(Box<kubeadm_join::Args>),
+    /// Stand in for kubeadm, for tools that call it: a control-plane join becomes `kubeadm-join`
+    Kubeadm(kubeadm::Args),
     /// Promote a learner that runs already to a voter, once it has caught up
     Promote(Box<promote::Args>),
     /// Promote learners as soon as they are ready, until it is stopped
@@ -152,6 +154,14 @@ impl crate::Distribution {
 }
 
 fn run(distribution: Distribution) -> ExitCode {
+    let words: Vec<_> = std::env::args_os().collect();
+    if let Some(arguments) = kubeadm::find_arguments(&words) {
+        return kubeadm::run(words[0].as_ref(), arguments, distribution.name()).unwrap_or_else(|failure| {
+            Printer::detect(ColorChoice::default()).print_error(&failure.message, &failure.hints);
+            ExitCode::from(failure.outcome.exit_status())
+        });
+    }
+
     // An unreadable profile is reported once the arguments are parsed. The help then shows the built-in defaults.
     let named = std::env::var_os(PROFILE_VARIABLE).map(PathBuf::from);
     let helpful = active_profile::defaults(&distribution, named)
@@ -160,7 +170,7 @@ fn run(distribution: Distribution) -> ExitCode {
     if short_help::is_requested() {
         command = short_help::shorten(command);
     }
-    let words = kubeadm_line::respell_verbosity(std::env::args_os());
+    let words = kubeadm_line::respell_verbosity(words);
     let matches = command.try_get_matches_from_mut(words).unwrap_or_else(|error| error.exit());
     let cli = match Cli::from_arg_matches(&matches) {
         Ok(cli) => cli,
@@ -222,6 +232,7 @@ impl Command {
             Self::Init(args) => init::run(*args, context).await,
             Self::Join(args) => join::run(*args, context).await,
             Self::KubeadmJoin(args) => kubeadm_join::run(*args, context).await,
+            Self::Kubeadm(_) => Err(kubeadm::refuse_flags()),
             Self::Check(args) => check::run(*args, context).await,
             Self::Plan(args) => plan::run(args, context).await,
             Self::Replace(args) => replace::run(*args, context).await,

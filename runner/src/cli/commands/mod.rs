@@ -6,6 +6,7 @@ pub(crate) mod check;
 pub(crate) mod demo;
 pub(crate) mod init;
 pub(crate) mod join;
+pub(crate) mod kubeadm;
 pub(crate) mod kubeadm_join;
 pub(crate) mod leave;
 pub(crate) mod plan;

@@ -3,7 +3,7 @@
 use clap::{Arg, Command};
 
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Add a node", &["init", "check", "join", "kubeadm-join"]),
+    ("Add a node", &["init", "check", "join", "kubeadm-join", "kubeadm"]),
     ("Change members", &["promote", "replace", "remove", "leave", "watch"]),
     ("Read a cluster", &["status", "plan", "snapshot"]),
     ("After an outage", &["start", "resume", "rollback", "recover"]),
@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 50] = [
+const PAGES: [(&str, &str, &str); 51] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -25,6 +25,7 @@ const PAGES: [(&str, &str, &str); 50] = [
         "10.0.0.1:6443 --token TOKEN --control-plane \\\n    --discovery-token-ca-cert-hash HASH --certificate-key KEY",
         "config plugins print",
     ),
+    ("kubeadm", "join --config join.yaml", ""),
     ("promote", "cp-4", "replace endpoints plugins"),
     ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes if-present endpoints launcher plugins"),
     ("remove", "cp-2", "yes if-present endpoints plugins"),

@@ -9,6 +9,7 @@ mod documents;
 mod faults;
 mod field;
 mod joins;
+mod link;
 mod members;
 mod orders;
 mod printed_line;

@@ -8,4 +8,5 @@ pub mod record;
 pub mod recover;
 pub mod reset;
 pub mod resume;
+pub mod stand_in;
 pub mod start;

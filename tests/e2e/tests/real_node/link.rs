@@ -1,0 +1,105 @@
+//! Calls kubeadm as other tools do, through a link that leads to runner.
+
+use runner_harness::{ControlPlane, Finished, Parts, RealNode, runner_bin};
+
+use crate::NEWEST;
+
+const LINK: &str = "/run/link/kubeadm";
+const POLICY_FILE: &str = "/etc/runner/policy.yaml";
+
+/// The lines of Cluster API, kubespray and kind, each with the place of its JoinConfiguration.
+const JOIN_LINES: [(&str, &str); 3] = [
+    ("/run/kubeadm/kubeadm-join-config.yaml", "--v 2"),
+    ("/etc/kubernetes/kubeadm-controlplane.yaml", "--ignore-preflight-errors= --skip-phases="),
+    ("/kind/kubeadm.conf", "--skip-phases=preflight --v=6"),
+];
+
+async fn make_link(node: &RealNode) {
+    node.run("mkdir", &["-p", "/run/link"]).await.expect_code(0);
+    node.run("ln", &["-s", &runner_bin().to_string_lossy(), LINK]).await.expect_code(0);
+}
+
+async fn call(node: &RealNode, line: &str) -> Finished {
+    node.run("sh", &["-c", &format!("PATH=/run/link:$PATH kubeadm {line}")]).await
+}
+
+fn make_policy(allows: bool) -> String {
+    format!(
+        "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: freeze}}\nspec:\n  plugins:\n  - source: builtin:cel-rules\n    \
+         settings: {{checks: [{{expression: '{allows}', message: the cluster is frozen}}]}}\n"
+    )
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_lines_of_other_tools_are_judged_by_the_nodes_policy() {
+    let plane = ControlPlane::of(&Parts::of(NEWEST), 2);
+    let (first, node) = (&plane.nodes[0], &plane.nodes[1]);
+    make_link(first).await;
+    make_link(node).await;
+
+    for line in ["version", "no-such-command", "join --control-plane --no-such-flag"] {
+        let (linked, real) = (call(first, line).await, first.kubeadm(&line.split(' ').collect::<Vec<_>>()).await);
+        assert_eq!((linked.code(), linked.stdout, linked.stderr), (real.code(), real.stdout, real.stderr), "{line}");
+    }
+    first.write("/etc/kubeadm.yaml", &plane.init_config());
+    let founded = call(first, "init --config /etc/kubeadm.yaml --upload-certs").await.expect_code(0);
+    assert!(founded.stdout.contains("Your Kubernetes control-plane has initialized successfully!"));
+    let token = call(first, "token create").await.expect_code(0).stdout;
+    assert!(first.kubeadm(&["token", "list"]).await.stdout.contains(token.trim()) && token.trim().len() == 23, "{token}");
+
+    plane.write_join_config(1);
+    for (file, flags) in JOIN_LINES {
+        // The folders at the top are this machine's.
+        let file = file.replace("/kind", "/run/kind");
+        node.write(&file, &node.read("/etc/join.yaml"));
+        let line = format!("join --config {file} {flags}");
+
+        node.write(POLICY_FILE, &make_policy(false));
+        let refused = call(node, &line).await.expect_code(11);
+        assert!(refused.stderr.contains("the cluster is frozen"), "{}", refused.stderr);
+        plane.assert_voters(&[0]).await;
+
+        node.write(POLICY_FILE, &make_policy(true));
+        call(node, &line).await.expect_code(0);
+        plane.assert_voters(&[0, 1]).await;
+
+        call(node, "reset --force").await.expect_code(0);
+        plane.assert_voters(&[0]).await;
+        first.kubectl(&["delete", "node", "n2"]).await;
+    }
+
+    // A worker is kubeadm's, also if its file names the control plane elsewhere.
+    node.write(POLICY_FILE, &make_policy(false));
+    let config = node.read("/etc/join.yaml");
+    node.write("/etc/worker.yaml", &format!("# no controlPlane\n{}", config.split("controlPlane:").next().unwrap()));
+    let joined = call(node, "join --config /etc/worker.yaml").await.expect_code(0);
+    assert!(joined.stdout.contains("This node has joined the cluster:") && node.has("/etc/kubernetes/kubelet.conf"));
+}
+
+/// The cluster's etcd is the first node's static pod, which its ConfigMap then calls external.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_node_of_a_cluster_with_external_etcd_is_kubeadms() {
+    let plane = crate::begun(NEWEST, 2).await;
+    let (first, node) = (&plane.nodes[0], &plane.nodes[1]);
+    let stored =
+        first.kubectl(&["-n=kube-system", "get", "cm", "kubeadm-config", "-o=jsonpath={.data.ClusterConfiguration}"]).await;
+    let (before, rest) = stored.split_once("etcd:\n").unwrap();
+    let after: Vec<_> = rest.lines().skip_while(|line| line.starts_with(' ')).collect();
+    let external =
+        format!("{before}etcd: {{external: {{endpoints: ['http://{}:2379']}}}}\n{}\n", first.address(), after.join("\n"));
+    let patch = serde_json::json!({ "data": { "ClusterConfiguration": external } }).to_string();
+    first.kubectl(&["-n=kube-system", "patch", "cm", "kubeadm-config", "--type=merge", "-p", &patch]).await;
+
+    make_link(node).await;
+    node.write(POLICY_FILE, &make_policy(false));
+    plane.write_join_config(1);
+    // Its API server could not use that etcd.
+    let skipped =
+        "preflight,control-plane-prepare,kubelet-start,kubelet-wait-bootstrap,control-plane-join,wait-control-plane";
+    let joined = call(node, &format!("join --config /etc/join.yaml --skip-phases={skipped}")).await.expect_code(0);
+    assert!(joined.stdout.contains("a new control plane instance was created"), "{}", joined.stdout);
+    assert!(!node.has("/var/lib/runner/n2"));
+    plane.assert_voters(&[0]).await;
+}
