@@ -65,6 +65,16 @@ pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
     }
 }
 
+/// Warns of a member that would not outlast a reboot, unless the operator has chosen that.
+pub(crate) fn warn_unsupervised(args: &JoinArgs, context: &Context) {
+    if args.launcher.is_process_by_default(&context.defaults) {
+        context.printer.print_warning(
+            "etcd will run as a plain process, so nothing restarts this voter after a reboot; give --launcher systemd or static-pod, or \
+             --launcher process if that is meant",
+        );
+    }
+}
+
 impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless

@@ -53,6 +53,12 @@ impl LauncherArgs {
         self.launcher.unwrap_or(defaults.launcher)
     }
 
+    /// Whether the member becomes a plain process only because neither the command line nor the profile names a launcher.
+    pub(crate) fn is_process_by_default(&self, defaults: &Defaults) -> bool {
+        let of_profile = defaults.profile.as_ref().is_some_and(|file| file.profile.launcher.kind.is_some());
+        self.launcher.is_none() && !of_profile && defaults.launcher == LauncherKind::Process
+    }
+
     /// Whether the command line names an image.
     pub(crate) fn image_given(&self) -> bool {
         self.image.is_some()

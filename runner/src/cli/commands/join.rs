@@ -4,7 +4,7 @@ use runner_core::workflow::plan_standby;
 use runner_node::member::process::supervise;
 use runner_node::setup::launcher::ChosenLauncher;
 
-use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 use crate::launch::MemberExit;
@@ -31,6 +31,9 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(true, context).await?;
+    if !args.supervise {
+        warn_unsupervised(&args.join, context);
+    }
     if args.standby {
         prepared.plan = plan_standby(prepared.plan);
     }

@@ -4,7 +4,7 @@ use runner_core::change::ChangeKind;
 use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
-use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::policy_notes::print_policy_notes;
@@ -44,6 +44,7 @@ If the old member's data is corrupt, stop its etcd first: a running leader would
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(!args.dry_run, context).await?;
+    warn_unsupervised(&args.join, context);
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
     if args.if_present && has_left(&prepared, &view, &args.old)? {
         context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));

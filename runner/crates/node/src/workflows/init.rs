@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_core::Problem;
 use runner_core::close::record_founding;
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
@@ -11,10 +12,12 @@ use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
     DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Severity, Started,
 };
+use runner_core::plain_record::PlainRecord;
 use runner_core::serving::wait_until_serving;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
 
+use super::record::{complete_problem, keep_record};
 use super::start;
 use crate::host::Host;
 use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
@@ -117,62 +120,82 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         initial_cluster: planned.peer_urls.iter().map(|url| (planned.name.clone(), url.clone())).collect(),
         existing: false,
     };
-    let interrupt = host.listen();
-    let began = tokio::time::Instant::now();
     let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
-    let started = match has_data {
-        false => launcher.start(&spec).await.map_err(Failure::launch)?,
-        // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
-        // one.
-        true => {
-            let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-            match start::from_data(launcher, &*cluster, &plan, &known).await? {
-                true => Started::Now,
-                false => Started::Already,
+    let mut record = PlainRecord::begin(plan.run.clone(), "init", planned.name.clone());
+    let found = async {
+        let interrupt = host.listen();
+        let began = tokio::time::Instant::now();
+        record.begin_step("start-member", &format!("starting {}", planned.name));
+        let started = match has_data {
+            false => launcher.start(&spec).await.map_err(Failure::launch)?,
+            // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
+            // one.
+            true => {
+                let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
+                match start::from_data(launcher, &*cluster, &plan, &known).await? {
+                    true => Started::Now,
+                    false => Started::Already,
+                }
             }
+        };
+        let client = planned.client_urls.first().cloned().unwrap_or_default();
+        let run_config = RunConfig::of(trust(), chosen.clone());
+        if let Err(failure) = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await {
+            return Err(if has_data || started == Started::Already {
+                if has_data {
+                    forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
+                }
+                runs_on(&planned.name, failure)
+            } else {
+                undo(launcher, &before, failure).await
+            });
         }
-    };
-    let client = planned.client_urls.first().cloned().unwrap_or_default();
-    let run_config = RunConfig::of(trust(), chosen.clone());
-    if let Err(failure) = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await {
-        return Err(if has_data || started == Started::Already {
-            if has_data {
-                forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
-            }
-            runs_on(&planned.name, failure)
-        } else {
-            undo(launcher, &before, failure).await
-        });
-    }
-    let list = cluster.member_list(&client).await;
-    let known = match list {
-        Ok(list) => match launcher.data_dir().await {
-            Ok(dir) => remember(plan, run_config, &state, list, dir),
-            Err(error) => Err(Failure::launch(error)),
-        },
-        Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
-    };
-    if let Err(failure) = known {
-        host.warn(&format!("`runner start` will not be able to start this member: {}", failure.message));
-    }
+        record.begin_step("remember", "writing the member's journal");
+        let list = cluster.member_list(&client).await;
+        let known = match list {
+            Ok(list) => match launcher.data_dir().await {
+                Ok(dir) => remember(plan, run_config, &state, list, dir),
+                Err(error) => Err(Failure::launch(error)),
+            },
+            Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
+        };
+        if let Err(failure) = known {
+            host.warn(&format!("`runner start` will not be able to start this member: {}", failure.message));
+        }
 
-    // After the journal, so that any later command finishes this if `init` is killed here.
-    if let Some(installation) = &installation {
-        let forbidden = installation.forbid_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
-        let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
-        match interrupt.undo.run_until_cancelled(forbidden).await {
-            None => return Err(unfinished(Failure::interrupted())),
-            Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
-                return Err(unfinished(problem.ends(Outcome::Stuck)));
+        // After the journal, so that any later command finishes this if `init` is killed here.
+        if let Some(installation) = &installation {
+            record.begin_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
+            let forbidden = installation.forbid_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
+            let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
+            match interrupt.undo.run_until_cancelled(forbidden).await {
+                None => return Err(unfinished(Failure::interrupted())),
+                Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
+                    return Err(unfinished(problem.ends(Outcome::Stuck)));
+                }
+                Some(Err(problem)) => warn_uncorrected(installation, problem, host),
+                Some(Ok(_)) => {}
             }
-            Some(Err(problem)) => warn_uncorrected(installation, problem, host),
-            Some(Ok(_)) => {}
+            let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await;
+            serves.map_err(|failure| runs_on(&planned.name, failure))?;
         }
-        let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await;
-        serves.map_err(|failure| runs_on(&planned.name, failure))?;
+        host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
+        Ok(started == Started::Now)
+    };
+    let ended = found.await;
+    // With data, this was only a start.
+    if !has_data && state.create().is_ok() {
+        match &ended {
+            Ok(_) => {
+                record.finish(Outcome::Joined.name(), 0, Problem::new(format!("{} has founded a cluster", planned.name)))
+            }
+            Err(failure) => {
+                record.finish(failure.outcome.name(), failure.outcome.exit_status(), complete_problem(failure, host))
+            }
+        }
+        keep_record(&state, &record, host);
     }
-    host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
-    Ok(started == Started::Now)
+    ended
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a

@@ -75,6 +75,7 @@ impl Stage {
         add("--data-dir", node.data_dir().into());
         add("--pki-dir", node.pki().into());
         add("--state-dir", node.state_dir().into());
+        add("--launcher", "process".into());
         add("--etcd", self.etcd.clone().into());
         args
     }
