@@ -67,8 +67,12 @@ serve() {
         case $line in ''|'#'*) continue;; esac
         value=${line#*=}; value=${value#\"}; value=${value%\"}; value=${value//\\\"/\"}; value=${value//\\\\/\\}
         export "${line%%=*}=$value"
-      done < "$(setting EnvironmentFile)"
-      exec $(setting ExecStart)
+      done < <(setting Environment; file=$(setting EnvironmentFile); file=${file#-}; cat "${file//%p/${unit%.service}}")
+      set --
+      for word in $(setting ExecStart); do
+        case $word in \$[A-Z]*) name=${word#?}; set -- "$@" ${!name};; *) set -- "$@" "$word";; esac
+      done
+      exec "$@"
     ) >> "$state/$unit.log" 2>&1 < /dev/null &
     main=$!
     put main $main; put active active; put sub running

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::foreign::ForeignUnit;
 use crate::kubeadm::shell;
 use crate::static_pod::described;
 use crate::{MemberConfig, ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
@@ -23,6 +24,8 @@ pub enum Installation {
     StaticPod(Box<StaticPodLauncher>),
     /// A systemd unit.
     Systemd(Box<SystemdLauncher>),
+    /// A systemd unit that another tool has written.
+    ForeignUnit(Box<ForeignUnit>),
 }
 
 /// A unit or a manifest that runner has written.
@@ -38,6 +41,7 @@ impl Installation {
             Self::Process(launcher) => &**launcher,
             Self::StaticPod(launcher) => &**launcher,
             Self::Systemd(launcher) => &**launcher,
+            Self::ForeignUnit(launcher) => &**launcher,
         }
     }
 
@@ -52,6 +56,7 @@ impl Installation {
             Self::Process(_) => "stop its etcd".to_owned(),
             Self::StaticPod(launcher) => launcher.manual_stop(),
             Self::Systemd(launcher) => launcher.manual_stop(),
+            Self::ForeignUnit(launcher) => launcher.manual_stop(),
         }
     }
 
@@ -87,8 +92,8 @@ impl Installation {
         }
     }
 
-    /// Stops a member that has left its cluster, removes runner's unit or manifest, and then moves
-    /// the data aside. Returns where it is now. Deletes no data, and can be repeated.
+    /// Stops a member that has left its cluster, removes runner's unit or manifest or disables another tool's unit,
+    /// and then moves the data aside. Returns where it is now. Deletes no data, and can be repeated.
     ///
     /// # Errors
     ///
@@ -103,6 +108,7 @@ impl Installation {
             }
             Self::StaticPod(launcher) => launcher.uninstall(whose).await?,
             Self::Systemd(launcher) => launcher.uninstall().await?,
+            Self::ForeignUnit(launcher) => launcher.suspend().await?,
         }
 
         // The kubelet may have taken minutes.
@@ -116,12 +122,13 @@ impl Installation {
             Self::Process(launcher) => &launcher.config().member,
             Self::StaticPod(launcher) => &launcher.config().member,
             Self::Systemd(launcher) => &launcher.config().member,
+            Self::ForeignUnit(launcher) => &launcher.config().member,
         }
     }
 
     pub(crate) fn own_file(&self) -> Option<OwnFile> {
         match self {
-            Self::Process(_) => None,
+            Self::Process(_) | Self::ForeignUnit(_) => None,
             Self::StaticPod(launcher) => launcher.own_file(),
             Self::Systemd(launcher) => launcher.own_file(),
         }

@@ -29,6 +29,8 @@ pub use unmanaged::UnmanagedLauncher;
 pub use url::{listens_here, source_toward};
 pub use version::EtcdVersion;
 
+#[doc(hidden)]
+pub mod foreign;
 pub mod kubeadm;
 #[doc(hidden)]
 pub mod recovery;
@@ -36,6 +38,7 @@ pub mod wal;
 
 mod config;
 mod data_dir;
+mod etcd_options;
 mod external;
 mod flags;
 mod host_names;

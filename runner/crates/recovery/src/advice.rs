@@ -24,6 +24,8 @@ pub enum JoinMethod<'a> {
     Runner(&'a str),
     /// As whole nodes of a kubeadm cluster.
     Kubeadm,
+    /// By the tool that has written their units.
+    OtherTool,
 }
 
 /// Returns the lines that say what is left, what would be lost, and what to do first.
@@ -104,14 +106,19 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
     let endpoints = quote_for_shell(&recovery.plan.client_urls.join(","));
     let mut steps = Vec::new();
     match method {
-        JoinMethod::Runner(flags) => steps.extend([
+        JoinMethod::Runner(_) | JoinMethod::OtherTool => steps.extend([
             "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
             format!("run `runner leave --after-recovery --endpoints {endpoints}` on each old node that still has its state; it needs --ignore-newer \
                  where writes are given up"),
-            format!(
-                "run `runner join --endpoints {endpoints}{flags}` on each further node, one at a time, with its own --name \
-                 and --advertise-address and the CA's files as for any join"
-            ),
+            match method {
+                JoinMethod::Runner(flags) => format!(
+                    "run `runner join --endpoints {endpoints}{flags}` on each further node, one at a time, with its own --name \
+                     and --advertise-address and the CA's files as for any join"
+                ),
+                _ => "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
+                      cluster; do not start its old unit before that"
+                    .to_owned(),
+            },
         ]),
         JoinMethod::Kubeadm => {
             let names = recovery.former_members.iter().filter(|member| member.started() && !member.peer_urls.is_empty());

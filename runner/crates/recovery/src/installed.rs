@@ -125,7 +125,7 @@ impl Node for InstalledNode {
             true => problem.hint("with --bump-revision=0 it needs less, but revisions may go back"),
             false => problem,
         });
-        let checks = [check_service(&self.installation), self.staging.check_mounts(), room];
+        let checks = [check_service(&self.installation).await, self.staging.check_mounts(), room];
         let problems = checks.into_iter().filter_map(Result::err).chain(programs.as_ref().err().cloned());
         problems.reduce(Problem::and).map_or(programs, Err)
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use runner_node::defaults::Defaults;
 use runner_node::discovery::{Found, answers, discovered};
+use runner_node::member::found::FoundMember;
 use runner_node::member::own_member::OwnCluster;
 use runner_node::paths::absolute;
 use runner_node::setup::etcd_user::User;
@@ -18,6 +19,7 @@ use tempfile::TempDir;
 use super::certificate::CertificateArgs;
 use super::kubernetes::KubernetesArgs;
 use super::state::StateArgs;
+use crate::cli::invocation::context::Context;
 use crate::cluster::etcd::EtcdCluster;
 use crate::config::clusters::ClusterEntry;
 use crate::kubernetes::KubernetesSettings;
@@ -43,7 +45,7 @@ pub(crate) struct ClusterArgs {
 }
 
 /// Arguments about certificates.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub(crate) struct TrustArgs {
     /// The folder with `etcd/ca.crt` and the other certificates, in kubeadm's layout [default: /etc/kubernetes/pki]
@@ -149,10 +151,13 @@ impl ClusterArgs {
     }
 
     /// Takes the connection of this node's member, unless the arguments or Kubernetes lead to another cluster.
-    pub(crate) async fn use_own_member(&mut self, state: &StateArgs, defaults: &Defaults) -> Result<(), Failure> {
+    pub(crate) async fn use_own_member(&mut self, state: &StateArgs, context: &Context) -> Result<(), Failure> {
+        let defaults = &context.defaults;
         let Ok(folder) = state.resolve(defaults) else { return Ok(()) };
         let mut clusters = if self.has_endpoints() { Vec::new() } else { OwnCluster::read_all(&folder) };
-        if !clusters.is_empty()
+        if clusters.is_empty() && !self.has_endpoints() {
+            clusters.extend(self.find_without_journal(context).await?);
+        } else if !clusters.is_empty()
             && let Some(settings) = self.kubernetes.settings(defaults, "", false)?
         {
             match discovered(Some(&settings), self.trust.plain().clients).await {
@@ -172,6 +177,38 @@ impl ClusterArgs {
             self.own = Some(Box::new(own));
         }
         Ok(())
+    }
+
+    /// Returns the cluster of a member that another tool has set up, unless Kubernetes says where etcd is. Without a quorum it
+    /// cannot, nor does it know an etcd that runs outside of it.
+    async fn find_without_journal(&self, context: &Context) -> Result<Option<OwnCluster>, Failure> {
+        let defaults = &context.defaults;
+        let settings = self.kubernetes.settings(defaults, "", false)?;
+        let found = FoundMember::find_all(defaults).await;
+        let kubeconfig = settings.as_ref().map(|settings| settings.kubeconfig.clone().unwrap_or_default());
+        // Any other kubeconfig may be that of another cluster, with members of the same names.
+        let is_local = kubeconfig.is_none_or(|path| {
+            path == defaults.kubeconfig || found.iter().flatten().any(|member| member.is_own_kubeconfig(&path))
+        });
+        let may_help =
+            is_local && !found.as_ref().is_ok_and(Vec::is_empty) && !settings.as_ref().is_some_and(|it| it.required);
+        if !may_help || discovered(settings.as_ref(), self.trust.plain().clients).await.is_ok() {
+            return Ok(None);
+        }
+
+        let found = found.map_err(|failure| failure.hint("give --endpoints"))?;
+        let labels = FoundMember::list_labels(&found);
+        let [member] = found.as_slice() else {
+            return Err(Failure::bad_input(format!("this node has several members: {labels}"))
+                .hint("choose a cluster with --endpoints"));
+        };
+        let own = OwnCluster::read_found(member, &|stored| self.trust.merge(stored, defaults));
+        let text = match own {
+            Some(_) => format!("asking the cluster of this node's member {labels}"),
+            None => format!("this node's member {labels} has no data that names its cluster"),
+        };
+        context.printer.say(&context.printer.stderr.style.clean(&text));
+        Ok(own)
     }
 
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
@@ -212,6 +249,13 @@ impl TrustArgs {
             self.cert.clone_from(&stored.cert);
             self.key.clone_from(&stored.key);
         }
+    }
+
+    /// Returns the connection of these arguments, with a stored one for what they do not say.
+    pub(crate) fn merge(&self, stored: Option<&Trust>, defaults: &Defaults) -> Trust {
+        let mut merged = self.clone();
+        stored.into_iter().for_each(|stored| merged.fall_back_to(stored));
+        merged.trust(defaults)
     }
 
     /// Returns which connections use plain HTTP.

@@ -44,7 +44,7 @@ On the node that leaves, or whose member was removed or replaced:
   runner leave
 
 If the member is still listed, it is removed as by `runner remove`. Only then does runner stop its \
-etcd, take away its own unit or manifest, and move the data aside. No data is deleted, and the \
+etcd, take away its manifest or unit (another tool's unit is only disabled), and move the data aside. No data is deleted, and the \
 command can be repeated. Endpoints and certificates are those that the node knows, unless given.";
 
 /// The cluster as the arguments name it.
@@ -57,7 +57,8 @@ struct NamedCluster<'a> {
 
 pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
-    let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer)? else {
+    let connection = |stored: Option<&Trust>| args.cluster.trust.merge(stored, &context.defaults);
+    let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer, &connection, context).await? else {
         print_result(Outcome::Removed, "this node's member has already left".to_owned(), false, context);
         return Ok(ExitStatus::Success);
     };

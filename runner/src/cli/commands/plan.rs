@@ -45,7 +45,7 @@ Examples:
 Exit status: 0 if etcd accepts every change, 10 if it refuses one.";
 
 pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
-    args.cluster.use_own_member(&args.state, &context.defaults).await?;
+    args.cluster.use_own_member(&args.state, context).await?;
     let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
     let cluster = args.cluster.trust.reader(&context.defaults)?;

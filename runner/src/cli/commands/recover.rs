@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_node::paths::absolute;
-use runner_node::setup::trust::Trust;
 use runner_node::workflows::recover::{self, Order};
 use runner_recovery::{GivenPrograms, Proposal, Request, Snapshot};
 
@@ -76,11 +75,6 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));
     args.trust.check()?;
-    let connection = |stored: Option<&Trust>| {
-        let mut trust = args.trust.clone();
-        stored.into_iter().for_each(|stored| trust.fall_back_to(stored));
-        trust.trust(&context.defaults)
-    };
     let order = Order {
         name: args.name,
         request: Request {
@@ -93,7 +87,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         },
         programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
         start_timeout: args.start_timeout,
-        connection: &connection,
+        connection: &|stored| args.trust.merge(stored, &context.defaults),
         confirm: &|proposal| confirm(proposal, args.yes, context),
     };
     print_ending(recover::run(&folder, order, context).await?, context)

@@ -51,7 +51,7 @@ runner refuses unless a quorum of the voters that stay applies a test entry. A l
 Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
 
 pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
-    args.cluster.use_own_member(&args.state, &context.defaults).await?;
+    args.cluster.use_own_member(&args.state, context).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.is_dry_run = args.dry_run;
     cluster.find().await?;

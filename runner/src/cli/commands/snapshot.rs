@@ -44,7 +44,7 @@ with the newest data that answers, and may lack writes. `etcdutl snapshot restor
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     signals::begin();
-    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await?;
+    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, context).await?;
     let chosen = choose_snapshot_source(&*cluster, &known).await?;
     let source = chosen.source;
     if !chosen.has_quorum && args.require_quorum {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use runner_node::workflows::start;
+use runner_node::workflows::start::{self, StartOrder};
 
+use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -36,8 +37,10 @@ If a majority of the voters has lost its data for good, see `runner recover`.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
-    let name = folder.the_member(args.name)?;
-    let is_started = start::run(&folder.member(&name), &name, args.restored, args.start_timeout, context).await?;
+    let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
+    let order =
+        StartOrder { name: args.name, is_restored: args.restored, timeout: args.start_timeout, connection: &connection };
+    let (name, is_started) = start::run(&folder, order, context).await?;
     if context.global.output == Output::Json {
         let _ = context.printer.data(&serde_json::json!({ "name": name, "changed": is_started }).to_string());
     }

@@ -48,7 +48,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.print_warning(&context.commands.complete(&describe_run(run)));
     }
 
-    let inquiry = Inquiry::prepare(args.cluster, &args.state, &context.defaults).await.inspect_err(|failure| {
+    let inquiry = Inquiry::prepare(args.cluster, &args.state, context).await.inspect_err(|failure| {
         if is_json {
             let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": runs });
             let _ = context.printer.data(&format!("{known:#}"));

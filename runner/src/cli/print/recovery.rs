@@ -44,7 +44,11 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
         let config = read_config(&recovery.setup)?;
         let flags = list_join_flags(&config, recovery);
         let is_kubeadm = matches!(config.launcher, ChosenLauncher::StaticPod(_)) && Path::new(KUBEADM_ADMIN_CONFIG).exists();
-        let method = if is_kubeadm { JoinMethod::Kubeadm } else { JoinMethod::Runner(&flags) };
+        let method = match config.launcher {
+            ChosenLauncher::ForeignUnit(_) => JoinMethod::OtherTool,
+            _ if is_kubeadm => JoinMethod::Kubeadm,
+            _ => JoinMethod::Runner(&flags),
+        };
         steps.extend(list_next_steps(recovery, method).iter().map(|step| context.commands.complete(step)));
 
         let already = if is_changed { "" } else { " already" };

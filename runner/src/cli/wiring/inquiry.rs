@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use runner_core::diagnosis::{CertificateFile, Known};
-use runner_node::defaults::Defaults;
-use runner_node::member::own_member::OwnCluster;
 use runner_node::setup::trust::Trust;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::Context;
 use crate::cluster::etcd::EtcdCluster;
 use crate::kubernetes::KubernetesSettings;
 use crate::pipeline::{Failure, Outcome};
@@ -26,24 +25,13 @@ pub(crate) struct Inquiry {
 }
 
 impl Inquiry {
-    pub(crate) async fn prepare(mut args: ClusterArgs, state: &StateArgs, defaults: &Defaults) -> Result<Self, Failure> {
-        args.use_own_member(state, defaults).await?;
+    pub(crate) async fn prepare(mut args: ClusterArgs, state: &StateArgs, context: &Context) -> Result<Self, Failure> {
+        let defaults = &context.defaults;
+        args.use_own_member(state, context).await?;
         // Without a node's name, discovery leaves out no pod: this node is not joining.
         let kubernetes = args.kubernetes.settings(defaults, "", false)?;
         let is_required = kubernetes.as_ref().is_some_and(|settings| settings.required);
-        let mut found = args.found(kubernetes.as_ref()).await;
-        // Without a quorum, Kubernetes cannot say where etcd is. Any other kubeconfig may be that of another cluster.
-        let is_local = kubernetes.as_ref().is_none_or(|settings| settings.kubeconfig.as_ref() == Some(&defaults.kubeconfig));
-        if found.is_err()
-            && is_local
-            && !is_required
-            && args.own.is_none()
-            && !args.has_endpoints()
-            && let Some(own) = OwnCluster::read_pod(args.trust.trust(defaults), defaults).await
-        {
-            args.own = Some(Box::new(own));
-            found = args.found(None).await;
-        }
+        let found = args.found(kubernetes.as_ref()).await;
         let can_go_on = args.own.is_some() && !is_required;
         let (endpoints, unreached) = match found {
             Ok(found) => (found.endpoints, None),

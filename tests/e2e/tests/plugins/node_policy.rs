@@ -43,7 +43,7 @@ async fn variable_names_the_policy_which_is_reported_first_and_stays_in_printed_
     let policy = write_policy(&stage, "gate", GATE);
     let make_join = || {
         let mut join = stage.node.join_for_people(&stage.cluster.endpoints());
-        join.env("RUNNER_POLICY", &policy).arg("--standby");
+        join.env("RUNNER_POLICY", &policy).args(["--standby", "--launcher=process"]);
         join
     };
 

@@ -37,7 +37,7 @@ impl Installation {
     pub fn can_bootstrap(&self) -> bool {
         self.has_file_for_its_data()
             && match self {
-                Self::Process(_) => false,
+                Self::Process(_) | Self::ForeignUnit(_) => false,
                 Self::StaticPod(launcher) => launcher.can_bootstrap(),
                 Self::Systemd(launcher) => launcher.can_bootstrap(),
             }

@@ -90,6 +90,7 @@ fn find_own_program(installation: &Installation) -> Option<PathBuf> {
     let configured = match installation {
         Installation::Process(launcher) => Some(launcher.config().etcd.clone()),
         Installation::Systemd(launcher) => Some(launcher.config().etcd.clone()),
+        Installation::ForeignUnit(launcher) => Some(launcher.config().etcd.clone()),
         Installation::StaticPod(_) => None,
     };
     let data_dir = installation.launcher().data_dir_path();

@@ -11,7 +11,7 @@ const KEPT_MANIFEST: &str = "etcd.yaml";
 
 /// Fails if the member's unit or manifest has the flag that forces a new cluster. Each restart
 /// would then drop the members that have joined since. Also fails if runner's unit has been given another data directory.
-pub fn check_service(installation: &Installation) -> Result<(), Problem> {
+pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
     let data_dir = &installation.member().data_dir;
     if let Some(file) = installation.own_file().filter(|file| !file.uses(data_dir)) {
         let text = format!("{} does not start etcd from {}, as it did at the join", file.path.display(), data_dir.display());
@@ -22,17 +22,23 @@ pub fn check_service(installation: &Installation) -> Result<(), Problem> {
         Installation::Process(_) => Vec::new(),
         Installation::StaticPod(launcher) => Vec::from_iter(launcher.read_manifest()?),
         Installation::Systemd(launcher) => launcher.list_files()?,
+        Installation::ForeignUnit(launcher) if launcher.check_files().await?.is_forced => {
+            return Err(refuse_forcing(&launcher.config().unit));
+        }
+        Installation::ForeignUnit(_) => Vec::new(),
     };
     match files.iter().find(|file| forces_new_cluster(&file.text)) {
         None => Ok(()),
-        Some(file) => Err(Problem::new(format!("{} starts etcd with --force-new-cluster", file.path.display()))
-            .hint("take that setting out: with it, each restart of etcd removes all other members")),
+        Some(file) => Err(refuse_forcing(&file.path.display().to_string())),
     }
 }
 
-/// Returns the names and peer URLs in the `--initial-cluster` of a pod's manifest, which another tool may have written.
-/// The list is empty without a manifest that can be read.
+/// Returns the names and peer URLs in the `--initial-cluster` of a manifest, or of another tool's unit.
+/// The list is empty without files that can be read.
 pub fn list_initial_members(installation: &Installation) -> Vec<(String, String)> {
+    if let Installation::ForeignUnit(launcher) = installation {
+        return launcher.list_initial_members();
+    }
     let Installation::StaticPod(launcher) = installation else { return Vec::new() };
     let described = super::describe_pod(launcher.config().clone()).ok().flatten();
     described.map(|(spec, _)| spec.initial_cluster).unwrap_or_default()
@@ -49,7 +55,27 @@ pub async fn suspend(installation: &Installation, folder: &Path) -> Result<(), P
         }
         Installation::StaticPod(launcher) => launcher.suspend(&folder.join(KEPT_MANIFEST)).await,
         Installation::Systemd(launcher) => launcher.suspend().await,
+        Installation::ForeignUnit(launcher) => launcher.suspend().await,
     }
+}
+
+/// Moves a manifest that runner has not written to `kept`, and waits for the pod's end. Returns whether there was one.
+///
+/// # Errors
+///
+/// Fails if that manifest starts etcd from other data than this member's.
+pub async fn set_manifest_aside(installation: &Installation, kept: &Path) -> Result<bool, Problem> {
+    let Installation::StaticPod(launcher) = installation else { return Ok(false) };
+    let Some((_, pod)) = super::describe_pod(launcher.config().clone())?.filter(|_| launcher.own_file().is_none()) else {
+        return Ok(false);
+    };
+    if pod.member.directories() != installation.member().directories() {
+        return Err(Problem::new(format!(
+            "the kubelet's etcd uses {}, which is not this member's",
+            pod.member.data_dir.display()
+        )));
+    }
+    launcher.suspend(kept).await.map(|()| true)
 }
 
 /// Ends a suspension, and starts the member if `spec` is given. A pod's manifest is put back in any case.
@@ -60,6 +86,9 @@ pub async fn reinstate(installation: &Installation, folder: &Path, spec: Option<
     {
         return spec.map_or(Ok(()), |spec| assign_identity(installation, &spec.name, spec.identity.as_ref()));
     }
+    if let Installation::ForeignUnit(launcher) = installation {
+        launcher.enable().await?;
+    }
     let Some(spec) = spec else { return Ok(()) };
     assign_identity(installation, &spec.name, spec.identity.as_ref())?;
     installation.launcher().start(spec).await.map(drop)
@@ -69,10 +98,15 @@ pub async fn reinstate(installation: &Installation, folder: &Path, spec: Option<
 /// operator's edits in files that are marked as another member's would be replaced.
 pub fn assign_identity(installation: &Installation, name: &str, identity: Option<&Identity>) -> Result<(), Problem> {
     match installation {
-        Installation::Process(_) => Ok(()),
+        Installation::Process(_) | Installation::ForeignUnit(_) => Ok(()),
         Installation::StaticPod(launcher) => launcher.assign_identity(name, identity),
         Installation::Systemd(launcher) => launcher.assign_identity(name, identity),
     }
+}
+
+fn refuse_forcing(starter: &str) -> Problem {
+    Problem::new(format!("{starter} starts etcd with --force-new-cluster"))
+        .hint("take that setting out: with it, each restart of etcd removes all other members")
 }
 
 fn forces_new_cluster(text: &str) -> bool {

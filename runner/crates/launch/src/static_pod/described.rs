@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 
 use super::edit;
-use crate::{MemberConfig, MemberTls, StaticPodConfig, StaticPodLauncher, flags};
+use crate::etcd_options::describe_member;
+use crate::{StaticPodConfig, StaticPodLauncher, flags};
 use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
@@ -37,45 +38,11 @@ pub(crate) fn parse(text: &str, base: StaticPodConfig) -> Result<(MemberSpec, St
         let variable = etcd.env.iter().flatten().rfind(|variable| variable.name == flags::variable(flag));
         flags::last(&words, flag).map(str::to_owned).or_else(|| variable?.value.clone())
     };
-    let require = |flag: &str| read(flag).ok_or_else(|| Problem::new(format!("its etcd has no --{flag}")));
-    let locate = |flag: &str| {
-        let path = require(flag)?;
-        find_on_node(&pod, etcd, Path::new(&path))
-            .ok_or_else(|| Problem::new(format!("{path} is not on a folder of the node")))
+    let locate = |path: &Path| {
+        find_on_node(&pod, etcd, path)
+            .ok_or_else(|| Problem::new(format!("{} is not on a folder of the node", path.display())))
     };
-    let split = |urls: String| urls.split(',').map(str::to_owned).collect::<Vec<_>>();
-
-    let initial_cluster = read("initial-cluster").map(split).unwrap_or_default();
-    let pairs = initial_cluster.iter().filter_map(|pair| pair.split_once('='));
-
-    let spec = MemberSpec {
-        initial_cluster: pairs.map(|(name, url)| (name.to_owned(), url.to_owned())).collect(),
-        name: require("name")?,
-        peer_urls: split(require("initial-advertise-peer-urls")?),
-        client_urls: split(require("advertise-client-urls")?),
-        ..MemberSpec::default()
-    };
-    let read_tls = || {
-        Some(MemberTls {
-            ca: locate("trusted-ca-file").ok()?,
-            peer_ca: locate("peer-trusted-ca-file").ok(),
-            peer_cert: locate("peer-cert-file").ok()?,
-            peer_key: locate("peer-key-file").ok()?,
-            server_cert: locate("cert-file").ok()?,
-            server_key: locate("key-file").ok()?,
-            made_later: false,
-        })
-    };
-    let wal_dir = read(flags::WAL_DIR).map(|_| locate(flags::WAL_DIR)).transpose()?;
-    let member = MemberConfig {
-        data_dir: locate("data-dir")?,
-        listen_peer_urls: read("listen-peer-urls").map(split),
-        listen_client_urls: read("listen-client-urls").map(split),
-        metrics_url: read(flags::METRICS).and_then(|urls| split(urls).into_iter().next()),
-        tls: read_tls(),
-        extra_args: Vec::from_iter(wal_dir.map(|wal| format!("--wal-dir={}", wal.display()))),
-        ..MemberConfig::default()
-    };
+    let (spec, member) = describe_member(&read, &locate)?;
     Ok((spec, StaticPodConfig { image: etcd.image.clone().unwrap_or_default(), member, ..base }))
 }
 

@@ -87,7 +87,7 @@ pub(crate) struct Unit {
 
 impl Unit {
     /// Whether it is down and stays so. A unit is also inactive while its start waits for others.
-    pub(super) fn is_stopped(&self) -> bool {
+    pub(crate) fn is_stopped(&self) -> bool {
         matches!(self.active.as_str(), "failed" | "inactive") && !self.has_job
     }
 }
@@ -110,7 +110,7 @@ pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
 }
 
 /// Returns the folders in which systemd looks for units and their drop-ins.
-pub(super) async fn list_unit_folders() -> Result<Vec<PathBuf>, Problem> {
+pub(crate) async fn list_unit_folders() -> Result<Vec<PathBuf>, Problem> {
     let text = systemctl(&["show", "--property=UnitPath"], ANSWER).await?;
     let folders = text.lines().find_map(|line| line.strip_prefix("UnitPath=")).unwrap_or_default();
     Ok(folders.split_whitespace().map(PathBuf::from).collect())
@@ -122,14 +122,19 @@ pub(super) async fn reload() -> Result<(), Problem> {
 }
 
 /// Starts the unit from its current file, now and at each boot. Does not wait until it is ready.
-pub(super) async fn start(unit: &str) -> Result<(), Problem> {
-    systemctl(&["enable", "--no-reload", unit], ANSWER).await?;
+pub(crate) async fn start(unit: &str) -> Result<(), Problem> {
+    enable(unit).await?;
     reload().await?;
     systemctl(&["start", "--no-block", unit], ANSWER).await.map(drop)
 }
 
+/// Lets the unit start at each boot.
+pub(crate) async fn enable(unit: &str) -> Result<(), Problem> {
+    systemctl(&["enable", "--no-reload", unit], ANSWER).await.map(drop)
+}
+
 /// Stops the unit, waits until it has ended, and disables its start at boot.
-pub(super) async fn stop(unit: &str) -> Result<(), Problem> {
+pub(crate) async fn stop(unit: &str) -> Result<(), Problem> {
     systemctl(&["stop", unit], STOP).await?;
     systemctl(&["disable", "--no-reload", unit], ANSWER).await.map(drop)
 }
@@ -147,13 +152,13 @@ pub(crate) async fn restart(unit: &str) -> Result<(), Problem> {
 }
 
 /// Resets the unit's failed state. It is no error if systemd no longer knows the unit.
-pub(super) async fn forget(unit: &str) {
+pub(crate) async fn forget(unit: &str) {
     let _ = systemctl(&["reset-failed", unit], ANSWER).await;
 }
 
 /// Returns what the unit's own program has logged since this time, oldest first, at most 100 lines. Empty if the
 /// journal cannot be read.
-pub(super) async fn log(unit: &str, since: SystemTime) -> String {
+pub(crate) async fn log(unit: &str, since: SystemTime) -> String {
     let name = unit.strip_suffix(".service").unwrap_or(unit);
     // Filtered by the identifier, because the unit's log also contains systemd's own messages about the unit.
     read_journal(&["--unit", unit, "--identifier", name], since).await

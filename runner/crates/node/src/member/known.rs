@@ -1,23 +1,23 @@
-//! Finds this node's member for a recovery: in the state folder, or else in kubeadm's manifest.
+//! Finds this node's member for a recovery: in the state folder, or else in the files that start it.
+
+use std::sync::Arc;
 
 use runner_core::close::record_founding;
 use runner_core::cluster::{Member, MemberList};
-use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal};
 use runner_launch::Installation;
-use runner_launch::recovery::describe_pod;
 use runner_recovery::LocalMember;
 use runner_tls::pki;
 
+use super::found::{Action, FoundMember};
 use super::installed::choose_launcher;
+use super::own_member::read_stored_members;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::planned::{self, Planned, RunLimits};
 use crate::setup::run_config::RunConfig;
-use crate::setup::trust::Trust;
+use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
-
-/// Returns the connection that the command line asks for, with a stored one for what it does not say.
-pub type Connection<'a> = &'a dyn Fn(Option<&Trust>) -> Trust;
 
 /// This node's member, as a new run describes it.
 pub(crate) struct KnownMember {
@@ -29,7 +29,7 @@ pub(crate) struct KnownMember {
 }
 
 impl KnownMember {
-    pub(crate) fn find(
+    pub(crate) async fn find(
         folder: &StateDir,
         name: Option<String>,
         connection: Connection<'_>,
@@ -52,9 +52,11 @@ impl KnownMember {
             }
         }
 
-        let pod = describe_pod(defaults.locate_kubelet()).map_err(Failure::bad_input)?;
-        let Some((spec, pod)) = pod.filter(|(spec, _)| name.as_ref().is_none_or(|name| *name == spec.name)) else {
-            let text = format!("runner starts no member on this node ({}), and the kubelet has none", folder.path.display());
+        let Some(found) = FoundMember::find(name.as_deref(), defaults).await? else {
+            let text = format!(
+                "runner starts no member on this node ({}), and neither does a manifest or a unit",
+                folder.path.display()
+            );
             return Err(Failure::bad_input(text)
                 .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
                 .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
@@ -64,12 +66,31 @@ impl KnownMember {
                 )
                 .hint("if no node is left: run `runner init` here with the old CA, and recover with --snapshot"));
         };
-        // The name becomes that of a folder.
-        if spec.name.is_empty() || spec.name.starts_with('.') || spec.name.contains('/') {
-            return Err(Failure::bad_input(format!("runner cannot keep a journal for a member named {:?}", spec.name)));
-        }
-        let config = RunConfig::of(connection(None), ChosenLauncher::StaticPod(pod));
-        Self::describe(make_planned(spec.name, spec.peer_urls, spec.client_urls), &config, Vec::new(), host)
+        Self::adopt(&found, Action::Recover, connection, host)
+    }
+
+    /// Describes a member that has no journal, for this action.
+    pub(crate) fn adopt(
+        found: &FoundMember,
+        action: Action,
+        connection: Connection<'_>,
+        host: &dyn Host,
+    ) -> Result<Self, Failure> {
+        let spec = found.spec.clone();
+        Self::describe(
+            make_planned(spec.name, spec.peer_urls, spec.client_urls),
+            &found.configure(action, connection)?,
+            Vec::new(),
+            host,
+        )
+    }
+
+    /// Returns a journal in memory that describes the member with these ids, and with the members that its database has.
+    pub(crate) fn sketch_journal(&self, identity: Identity) -> Result<Journal, Failure> {
+        let members = read_stored_members(&find_installation(&read_config(&self.setup)?)?);
+        let list = MemberList { cluster_id: identity.cluster_id, members };
+        let mut journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
+        record_founding(&mut journal, self.plan.clone(), self.setup.clone(), list, identity).map(|()| journal)
     }
 
     fn describe(planned: Planned, config: &RunConfig, remembered: Vec<Member>, host: &dyn Host) -> Result<Self, Failure> {

@@ -1,7 +1,9 @@
 //! This node's member: what starts it, and what it knows of its cluster.
 
+pub mod found;
 pub mod installed;
 pub mod known;
 pub mod own_member;
 pub mod process;
+mod supervisor;
 pub mod tls;

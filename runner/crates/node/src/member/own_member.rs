@@ -1,4 +1,4 @@
-//! The connection of this node's member, for commands that are given none: from the state folder, or from kubeadm's manifest.
+//! The connection of this node's member, for commands that are given none: from the state folder, or from the files that start it.
 
 use std::fs::File;
 
@@ -6,16 +6,15 @@ use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberList};
 use runner_core::diagnosis::Known;
 use runner_core::pipeline::{DataDir, Failure, Identity, JournalState, Outcome};
-use runner_launch::recovery::{Staging, describe_pod};
+use runner_launch::recovery::Staging;
 use runner_launch::{Installation, MemberTls};
 use runner_recovery::{Recovery, read_holdings};
 use runner_seed::Contents;
 use runner_tls::ClientTls;
 
-use crate::defaults::Defaults;
-use crate::setup::launcher::ChosenLauncher;
+use super::found::FoundMember;
 use crate::setup::run_config::RunConfig;
-use crate::setup::trust::Trust;
+use crate::setup::trust::{Connection, Trust};
 use crate::state::StateDir;
 
 /// What a node knows about its member's cluster.
@@ -50,13 +49,15 @@ impl OwnCluster {
         clusters
     }
 
-    /// Returns the cluster of the member that the kubelet starts, on a node that kubeadm has set up without runner.
-    pub async fn read_pod(trust: Trust, defaults: &Defaults) -> Option<Self> {
-        let (spec, pod) = describe_pod(defaults.locate_kubelet()).ok()??;
-        let config = RunConfig::of(trust, ChosenLauncher::StaticPod(pod));
-        let data = config.launcher.installation()?.launcher().data_dir().await.ok()?;
-        let DataDir::Member { cluster_id, member_id } = data else { return None };
-        Some(Self::describe(Identity { cluster_id, member_id }, &spec.client_urls, config, &[], &[]))
+    /// Returns the cluster of a member without a journal, or `None` if it has no data.
+    pub fn read_found(found: &FoundMember, connection: Connection<'_>) -> Option<Self> {
+        Some(Self::describe(
+            found.read_identity()?,
+            &found.spec.client_urls,
+            found.configure_for_reading(connection),
+            &[],
+            &[],
+        ))
     }
 
     /// `states` are those of the member's runs, the newest first. `recoveries` are this node's, the oldest first.
@@ -64,8 +65,11 @@ impl OwnCluster {
         let state = states.first()?;
         let (plan, mut config) = RunConfig::of_state(state).ok()?;
         config.launcher = config.launcher.follow_manifest();
-        // The kubelet starts whatever data is there, also a snapshot that was restored by hand.
-        let pod = config.launcher.installation().filter(|installation| matches!(installation, Installation::StaticPod(_)));
+        // The kubelet and another tool's unit start whatever data is there, also a snapshot that was restored by hand.
+        let pod = config
+            .launcher
+            .installation()
+            .filter(|installation| matches!(installation, Installation::StaticPod(_) | Installation::ForeignUnit(_)));
         let identity = match pod.map(|pod| Staging::of(&pod).inspect_live()) {
             Some(Ok(DataDir::Member { cluster_id, member_id })) if !state.unfinished() => Identity { cluster_id, member_id },
             _ => state.identity()?,

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_core::pipeline::{Finding, Launcher};
-use runner_launch::recovery::follow_manifest;
+use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
+use runner_launch::recovery::{describe_pod, follow_manifest};
 use runner_launch::{
     ClusterQuota, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher,
     StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
@@ -22,6 +23,8 @@ pub enum ChosenLauncher {
     StaticPod(StaticPodConfig),
     /// systemd.
     Systemd(SystemdConfig),
+    /// systemd, by a unit that another tool has written. No join has it.
+    ForeignUnit(ForeignUnitConfig),
     /// The operator or another program; runner prints the flags.
     External(ExternalConfig),
     /// Nobody: it runs already.
@@ -35,6 +38,7 @@ impl ChosenLauncher {
             Self::Process(config) => Some(&config.member),
             Self::StaticPod(config) => Some(&config.member),
             Self::Systemd(config) => Some(&config.member),
+            Self::ForeignUnit(config) => Some(&config.member),
             Self::External(_) | Self::Unmanaged(_) => None,
         }
     }
@@ -83,7 +87,7 @@ impl ChosenLauncher {
             Self::Process(config) => &mut config.member,
             Self::StaticPod(config) => &mut config.member,
             Self::Systemd(config) => &mut config.member,
-            Self::External(_) | Self::Unmanaged(_) => return self,
+            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => return self,
         };
         if let Some(tls) = &mut member.tls {
             tls.made_later = true;
@@ -97,7 +101,7 @@ impl ChosenLauncher {
             Self::Process(config) => quota.apply(&mut config.member, &[]),
             Self::StaticPod(config) => quota.apply(&mut config.member, &config.patches),
             Self::Systemd(config) => quota.apply_to_unit(&mut config.member),
-            Self::External(_) | Self::Unmanaged(_) => quota.advise(),
+            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => quota.advise(),
         }
     }
 
@@ -124,6 +128,7 @@ impl ChosenLauncher {
             }
             Self::StaticPod(config) => Arc::new(StaticPodLauncher::new(config.clone())),
             Self::Systemd(config) => Arc::new(SystemdLauncher::new(config.clone()).remembering(version_file)),
+            Self::ForeignUnit(config) => Arc::new(ForeignUnit::new(config.clone())),
             Self::External(config) => Arc::new(ExternalLauncher::new(config.clone(), Box::new(announce))),
             Self::Unmanaged(launcher) => Arc::new(launcher.clone()),
         }
@@ -137,8 +142,16 @@ impl ChosenLauncher {
             Self::Process(config) => Installation::Process(ProcessLauncher::new(config).into()),
             Self::StaticPod(config) => Installation::StaticPod(StaticPodLauncher::new(config).into()),
             Self::Systemd(config) => Installation::Systemd(SystemdLauncher::new(config).into()),
+            Self::ForeignUnit(config) => Installation::ForeignUnit(ForeignUnit::new(config).into()),
             Self::External(_) | Self::Unmanaged(_) => return None,
         })
+    }
+
+    /// Whether the kubelet starts the member from a manifest that runner has not written.
+    pub(crate) fn has_foreign_manifest(&self) -> bool {
+        let Self::StaticPod(config) = self else { return false };
+        describe_pod(config.clone()).is_ok_and(|pod| pod.is_some())
+            && self.installation().and_then(|it| it.own_path()).is_none()
     }
 
     /// See [`Installation::find_unapplied_flags`].
@@ -146,10 +159,11 @@ impl ChosenLauncher {
         self.installation()?.find_unapplied_flags()
     }
 
-    /// Takes a pod's folders from its manifest, which is what really starts etcd.
+    /// Takes the folders from a pod's manifest or from another tool's unit, which is what really starts etcd.
     pub(crate) fn follow_manifest(self) -> Self {
         match self {
             Self::StaticPod(config) => Self::StaticPod(follow_manifest(config)),
+            Self::ForeignUnit(config) => Self::ForeignUnit(config.follow_files()),
             other => other,
         }
     }

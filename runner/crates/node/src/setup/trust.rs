@@ -29,6 +29,9 @@ pub struct Trust {
     pub user: Option<User>,
 }
 
+/// Returns the connection that the command line asks for, with a stored one for what it does not say.
+pub type Connection<'a> = &'a dyn Fn(Option<&Trust>) -> Trust;
+
 impl Trust {
     /// Creates a client of the real cluster. Reads and checks the certificate files, but does not connect yet.
     pub fn cluster(&self) -> Result<Arc<EtcdCluster>, Failure> {

@@ -119,6 +119,11 @@ impl MemberState {
         self.folder.join("kubeadm-join.json")
     }
 
+    /// Returns where another tool's manifest is kept after the member of this run has left.
+    pub(crate) fn kept_manifest(&self, run: &str) -> PathBuf {
+        self.folder.join(format!("manifest-{run}.yaml"))
+    }
+
     pub fn log_file(&self) -> PathBuf {
         self.folder.join("etcd.log")
     }

@@ -4,15 +4,18 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record, read_membership};
+use runner_launch::recovery::set_manifest_aside;
 use runner_launch::{Installation, PodRestart};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
+use crate::member::found::{Action, FoundMember};
 use crate::member::installed::{choose_launcher, forbid_bootstraps};
+use crate::member::known::{KnownMember, record_member};
 use crate::member::own_member::read_stored_members;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
-use crate::setup::trust::Trust;
+use crate::setup::trust::{Connection, Trust};
 use crate::state::{MemberJournal, MemberState, StateDir};
 
 /// What to do with an etcd that runner does not start. The order matters.
@@ -59,15 +62,50 @@ pub struct Leaving {
     state: MemberState,
     held: MemberJournal,
     member: OwnMember,
+    /// A member without a journal, and one in memory that describes it.
+    sketch: Option<(KnownMember, Journal)>,
 }
 
 impl Leaving {
     /// Finds the member of this name, or the only one. Returns `None` if it has left.
-    pub fn open(folder: &StateDir, name: Option<String>, ignores_newer: bool) -> Result<Option<Self>, Failure> {
+    pub async fn open(
+        folder: &StateDir,
+        name: Option<String>,
+        ignores_newer: bool,
+        connection: Connection<'_>,
+        host: &dyn Host,
+    ) -> Result<Option<Self>, Failure> {
+        refuse_unfinished(folder, name.as_deref())?;
+        // Before the records of members that have left: another tool may have added this node again.
+        if folder.installed_members().is_empty()
+            && let Some(found) = FoundMember::find(name.as_deref(), host.defaults()).await?
+        {
+            let known = KnownMember::adopt(&found, Action::Leave, connection, host)?;
+            if let Some(identity) = found.read_identity() {
+                let (state, journal) = (folder.member(&known.plan.name), known.sketch_journal(identity)?);
+                let (plan, config) = RunConfig::of_journal(&journal)?;
+                let installation = config.launcher.installation();
+                // Its files may say that the cluster is new.
+                let member = OwnMember {
+                    identity,
+                    plan,
+                    config,
+                    is_founder: true,
+                    installation,
+                    recoveries: Vec::new(),
+                    ignores_newer,
+                };
+                return Ok(Some(Self { held: state.member_journal()?, state, member, sketch: Some((known, journal)) }));
+            }
+            if found.may_have_data() || !folder.former_members().contains(&known.plan.name) {
+                return Err(refuse_unknown(format!("{} has no data that says which member it is", known.plan.name)));
+            }
+        }
+
         let Some(state) = choose_member(folder, name)? else { return Ok(None) };
         let held = state.member_journal()?;
         let member = OwnMember::read(&state, &held.journal, ignores_newer)?;
-        Ok(Some(Self { state, held, member }))
+        Ok(Some(Self { state, held, member, sketch: None }))
     }
 
     /// Returns the connection that the member was set up with.
@@ -77,18 +115,26 @@ impl Leaving {
 
     /// Removes the member, and then cleans up this node. Returns [`Outcome::Removed`] if both are done.
     pub async fn run(self, cluster: &mut dyn Departure, after_recovery: bool, host: &dyn Host) -> Result<Outcome, Failure> {
-        let Self { state, mut held, member } = self;
+        let Self { state, mut held, member, mut sketch } = self;
+        let journal = sketch.as_mut().map_or(&mut held.journal, |(_, journal)| journal);
         if member.config.has_policy() && !cluster.has_policy() && !after_recovery {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );
         }
         let removed = match after_recovery {
-            true => member.check_superseded(cluster, &held.journal, host).await,
-            false => member.remove(cluster, &mut held.journal, host).await,
+            true => member.check_superseded(cluster, journal, host).await,
+            false => member.remove(cluster, journal, host).await,
         };
+        // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
+        if let Some((known, journal)) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
+            drop(held);
+            let members = journal.state().members.clone().unwrap_or_default();
+            record_member(&state, &known.plan, &known.setup, member.identity, members)?;
+            held = state.member_journal()?;
+        }
         let left = match removed {
-            Ok(Outcome::Removed) => member.uninstall(host).await.map(|()| Outcome::Removed),
+            Ok(Outcome::Removed) => member.uninstall(&state, host).await.map(|()| Outcome::Removed),
             other => other,
         };
         if left != Ok(Outcome::Removed) {
@@ -101,10 +147,8 @@ impl Leaving {
     }
 }
 
-/// Returns the folder of the member that is to leave, or `None` if it has left.
-fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<MemberState>, Failure> {
-    let is_meant = |other: &String| name.as_ref().is_none_or(|name| name == other);
-    for other in folder.members().into_iter().filter(is_meant) {
+fn refuse_unfinished(folder: &StateDir, name: Option<&str>) -> Result<(), Failure> {
+    for other in folder.members().into_iter().filter(|other| name.is_none_or(|name| name == other)) {
         if folder.member(&other).peek()?.is_some_and(|seen| seen.state.unfinished()) {
             return Err(Failure::bad_input(format!("a join of {other} is unfinished on this node"))
                 .hint("undo it with `runner rollback`, or finish it with `runner resume`")
@@ -113,13 +157,29 @@ fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<Membe
                 ));
         }
     }
+    Ok(())
+}
 
+/// Says how to take a member away that runner cannot identify.
+fn refuse_unknown(text: String) -> Failure {
+    Failure::bad_input(text)
+        .hint("if a disk of this node is not mounted, mount it")
+        .hint("otherwise remove the member with `runner remove MEMBER` on another member's node")
+        .hint(format!("once the member is no longer listed, {MANUAL_STEPS}"))
+}
+
+/// Returns the folder of the member that is to leave, or `None` if it has left.
+fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<MemberState>, Failure> {
+    let is_meant = |other: &String| name.as_ref().is_none_or(|name| name == other);
     let installed = folder.installed_members();
     if !installed.iter().any(is_meant) && folder.former_members().iter().any(is_meant) {
         return Ok(None);
     }
     if installed.is_empty() {
-        let text = format!("runner has set up no member on this node ({})", folder.path.display());
+        let text = format!(
+            "runner has set up no member on this node ({}), and finds none in a manifest or a unit",
+            folder.path.display()
+        );
         return Err(Failure::bad_input(text)
             .hint("if it has, give the --state-dir that it used; if `runner init` was killed, repeat that first")
             .hint("if kubeadm or another tool has, remove the member with `runner remove MEMBER`")
@@ -247,7 +307,7 @@ impl OwnMember {
         urls
     }
 
-    async fn uninstall(&self, host: &dyn Host) -> Result<(), Failure> {
+    async fn uninstall(&self, state: &MemberState, host: &dyn Host) -> Result<(), Failure> {
         let name = &self.plan.name;
         let Some(installation) = &self.installation else {
             host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
@@ -256,8 +316,16 @@ impl OwnMember {
 
         let file = installation.own_path();
         host.end_run();
+        let uninstall = async {
+            installation.check_owner(&self.identity).await?;
+            let kept = state.kept_manifest(&self.plan.run);
+            if set_manifest_aside(installation, &kept).await? {
+                host.say(&format!("moved its manifest to {}", kept.display()));
+            }
+            installation.uninstall(&self.identity).await
+        };
         let uninstalled = tokio::select! {
-            uninstalled = installation.uninstall(&self.identity) => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
+            uninstalled = uninstall => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
             () = host.wait_for_interrupt() => Err(Failure::interrupted()),
         };
         let places = uninstalled.map_err(|mut failure| {
@@ -267,6 +335,9 @@ impl OwnMember {
 
         if let Some(file) = file {
             host.say(&format!("removed {}", file.display()));
+        }
+        if matches!(installation, Installation::ForeignUnit(_)) {
+            host.say("disabled its unit; do not start that before its tool has added the node again, as it might found a second cluster");
         }
         for place in places {
             host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));

@@ -4,37 +4,87 @@ use std::time::Duration;
 
 use runner_core::cluster::Cluster;
 use runner_core::pipeline::{
-    DataDir, Failure, FromData, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data,
+    DataDir, Failure, FromData, JoinPlan, Journal, JournalState, Launcher, Outcome, Running, start_from_data,
 };
 use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
 
 use crate::host::Host;
+use crate::member::found::{Action, FoundMember};
 use crate::member::installed::forbid_bootstraps;
-use crate::member::known::adopt_restored;
+use crate::member::known::{KnownMember, adopt_restored};
 use crate::setup::run_config::RunConfig;
-use crate::state::MemberState;
+use crate::setup::trust::Connection;
+use crate::state::StateDir;
 
-/// Starts the member of this name, and waits for it to serve. Returns false if it ran already. With `is_restored`, the data is
-/// first taken as the member's.
-pub async fn run(
-    state: &MemberState,
-    name: &str,
-    is_restored: bool,
-    start_timeout: Duration,
-    host: &dyn Host,
-) -> Result<bool, Failure> {
-    if is_restored {
-        adopt_restored(state, host)?;
+const KUBELET_HINT: &str =
+    "if the kubelet is stopped, run `systemctl start kubelet`; otherwise see `crictl ps -a --name etcd`";
+
+/// What the operator asks for.
+pub struct StartOrder<'a> {
+    /// The member's name, or `None` for the only one.
+    pub name: Option<String>,
+    /// Whether the data is first taken as the member's.
+    pub is_restored: bool,
+    pub timeout: Duration,
+    pub connection: Connection<'a>,
+}
+
+/// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
+pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), Failure> {
+    if folder.installed_members().is_empty()
+        && let Some(found) = FoundMember::find(order.name.as_deref(), host.defaults()).await?
+    {
+        return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?));
+    }
+    let name = folder.the_member(order.name)?;
+    let state = folder.member(&name);
+    if order.is_restored {
+        adopt_restored(&state, host)?;
     }
     let held = state.member_journal()?;
-    let journal = &held.journal;
+    let (plan, run_config) = RunConfig::of_journal(&held.journal)?;
+    forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
+    Ok((name, start(&held.journal, order.timeout, host).await?))
+}
+
+/// Starts a member that another tool has set up, from whatever data it has.
+async fn start_found(
+    found: &FoundMember,
+    folder: &StateDir,
+    order: &StartOrder<'_>,
+    host: &dyn Host,
+) -> Result<bool, Failure> {
+    let known = KnownMember::adopt(found, Action::Start, order.connection, host)?;
+    folder.member(&known.plan.name).refuse_during_recovery()?;
+    let Some(identity) = found.read_identity() else {
+        let text = format!(
+            "{} has no whole data, and {} might found a second cluster without it",
+            known.plan.name,
+            found.describe_starter()
+        );
+        return Err(Failure::bad_input(text).hint("if a disk of this node is not mounted, mount it").hint(
+            "if the data is lost for good, run `runner remove MEMBER` on another member's node, and add this node again",
+        ));
+    };
+    start(&known.sketch_journal(identity)?, order.timeout, host).await
+}
+
+async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> Result<bool, Failure> {
     let (plan, run_config) = RunConfig::of_journal(journal)?;
-    forbid_bootstraps(state, (&plan, &run_config), PodRestart::IfSafe, host).await;
+    let name = &plan.name;
     let cluster = run_config.cluster_without_quorum()?;
-    let launcher = run_config.launcher.build(None, host.announcer());
-    let is_started = from_data(&*launcher, &*cluster, &plan, journal.state()).await?;
+    let is_kubelets = run_config.launcher.has_foreign_manifest();
+    let launcher = run_config.launcher.follow_manifest().build(None, host.announcer());
+    // Only the kubelet can start such a pod, and it does so by itself.
+    let has_data = launcher
+        .data_dir()
+        .await
+        .is_ok_and(|data| matches!(data, DataDir::Member { member_id, .. } if Some(member_id) == journal.state().member()));
+    let is_waiting = is_kubelets && has_data && launcher.running().await != Running::Yes;
+    let is_started = !is_waiting && from_data(&*launcher, &*cluster, &plan, journal.state()).await?;
     match is_started {
+        false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
         false => host.say(&format!("{name} is already running")),
     }
@@ -42,7 +92,8 @@ pub async fn run(
     let client = plan.client_urls.first().cloned().unwrap_or_default();
     match wait_until_serving(&*launcher, &*cluster, &client, start_timeout, &interrupt).await {
         Ok(()) => host.say(&format!("{name} serves at {client}")),
-        Err(failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
+        Err(mut failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
+            failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
             host.warn(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
         }
         Err(failure) if failure.outcome == Outcome::TimedOut => {

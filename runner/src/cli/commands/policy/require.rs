@@ -52,7 +52,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         policies.push(PolicyId::new(checked.policy, checked.digest));
     }
 
-    let inquiry = Inquiry::prepare(args.cluster, &args.state, defaults).await?;
+    let inquiry = Inquiry::prepare(args.cluster, &args.state, context).await?;
     inquiry.unreached.map_or(Ok(()), Err)?;
     let client = &*inquiry.client;
     let view = observe_led(client, &inquiry.known.endpoints).await?;

@@ -37,7 +37,7 @@ pub(super) async fn run(args: &Args, context: &Context) -> CommandResult {
 async fn follow(args: &Args, context: &Context) -> Result<(), Failure> {
     let is_json = context.global.output == Output::Json;
     let redraws = !is_json && context.printer.stdout.terminal && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-    let prepare = || Inquiry::prepare(args.cluster.clone(), &args.state, &context.defaults);
+    let prepare = || Inquiry::prepare(args.cluster.clone(), &args.state, context);
     let mut inquiry = prepare().await?;
     let mut shown = None;
     loop {

@@ -7,6 +7,7 @@ use runner_harness::{Finished, Host, SOON, Scratch, Spawned, repository};
 
 mod connections;
 mod host_names;
+mod layouts;
 mod member_files;
 mod package;
 mod passwords;

@@ -106,21 +106,18 @@ async fn a_member_stays_until_its_cluster_answers_and_then_its_log_is_moved_too(
 }
 
 #[tokio::test]
-async fn the_data_stays_as_long_as_kubeadms_manifest_does() {
+async fn a_manifest_that_kubeadm_has_rewritten_is_moved_aside() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let machine = Machine::new(&stage.cluster.scratch, stage.node.clone(), Kind::Pod);
-    let unknown = run(machine.leave(), 2).await;
+    let unknown = run(machine.leave(), 2).await.stderr;
+    assert!(unknown.find("etcd.yaml").unwrap() < unknown.find("aside").unwrap(), "{unknown}");
     run(machine.with_launcher(stage.command()), 0).await;
-    machine.write_flags(machine.flags().split_once('\n').unwrap().1).await;
+    let manifest = machine.flags().split_once('\n').unwrap().1.to_owned();
+    machine.write_flags(&manifest).await;
 
-    let stuck = run(machine.leave(), 16).await;
-    for said in [unknown.stderr, stuck.stderr] {
-        assert!(said.find("etcd.yaml").unwrap() < said.find("aside").unwrap(), "{said}");
-    }
+    let left = run(machine.leave(), 0).await.stderr;
+    let kept = left.lines().find_map(|line| line.strip_prefix("moved its manifest to ")).unwrap();
+    assert_eq!(std::fs::read_to_string(kept).unwrap(), manifest);
     assert_eq!(stage.list().await.len(), 1);
-    assert!(machine.node.data_dir.join("member/wal").exists());
-
-    std::fs::remove_file(machine.flags_path()).unwrap();
-    run(machine.leave(), 0).await;
     machine.assert_clean();
 }

@@ -7,7 +7,8 @@ use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Reques
 
 use self::messages::Messages;
 use crate::host::Host;
-use crate::member::known::{Connection, KnownMember, connect, use_connection};
+use crate::member::known::{KnownMember, connect, use_connection};
+use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
 
@@ -53,7 +54,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
         return continue_recovery(&state, &journal, recovery, timeout, host).await;
     }
 
-    let known = KnownMember::find(folder, args.name.clone(), args.connection, host)?;
+    let known = KnownMember::find(folder, args.name.clone(), args.connection, host).await?;
     let state = folder.member(&known.plan.name);
     let no_join_meanwhile = state.journal()?;
     let journal = RecoveryJournal::lock(state.folder())?;

@@ -1,0 +1,180 @@
+//! Starts and stops another tool's systemd unit.
+
+use std::fs::{File, TryLockError};
+use std::path::PathBuf;
+use std::time::SystemTime;
+
+use async_trait::async_trait;
+use runner_core::Problem;
+use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use serde::{Deserialize, Serialize};
+
+use super::options::Described;
+use super::unit_file::read_unit;
+use crate::member_processes::MemberProcesses;
+use crate::member_settings::forward_member_settings;
+use crate::systemd::systemctl;
+use crate::{MemberConfig, data_dir, log};
+
+const REPORTED_LOG_LINES: usize = 20;
+
+/// Another tool's unit, as a journal keeps it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ForeignUnitConfig {
+    /// Its name, with `.service`.
+    pub unit: String,
+    /// Where systemd looks for its files.
+    pub folders: Vec<PathBuf>,
+    /// The program that it runs.
+    pub etcd: PathBuf,
+    /// The member's folders and certificates.
+    #[serde(flatten)]
+    pub member: MemberConfig,
+}
+
+impl ForeignUnitConfig {
+    /// Returns what the unit's files say now, if they can be read: their tool may have moved the data.
+    #[must_use]
+    pub fn follow_files(self) -> Self {
+        read_unit(&self.folders, &self.unit).ok().flatten().map_or(self, |(now, _)| now)
+    }
+}
+
+/// The launcher of a unit that runner has not written. It starts only a member that has its data.
+pub struct ForeignUnit {
+    config: ForeignUnitConfig,
+    processes: MemberProcesses,
+    made: SystemTime,
+}
+
+impl ForeignUnit {
+    /// Runs and changes nothing yet.
+    pub fn new(config: ForeignUnitConfig) -> Self {
+        Self { processes: MemberProcesses::new(&config.member.data_dir, &config.etcd), config, made: SystemTime::now() }
+    }
+
+    pub(crate) fn config(&self) -> &ForeignUnitConfig {
+        &self.config
+    }
+
+    pub(crate) fn manual_stop(&self) -> String {
+        format!("run `systemctl disable --now {}`", self.config.unit)
+    }
+
+    /// Returns what the unit's files say. Fails unless they, and the etcd that systemd runs, use this member's data.
+    pub(crate) async fn check_files(&self) -> Result<Described, Problem> {
+        let (unit, data) = (&self.config.unit, self.data_dir_name());
+        let found = read_unit(&self.config.folders, unit)?;
+        let Some((_, described)) = found.filter(|(now, _)| now.member.directories() == self.config.member.directories())
+        else {
+            return Err(Problem::new(format!("{unit} no longer starts etcd from {data}"))
+                .hint(format!("see `systemctl cat {unit}`")));
+        };
+        if systemctl::show(unit).await?.active == "active" && !self.is_data_in_use().await {
+            let text = format!("{unit} runs, but not from {data}, which its files name");
+            return Err(Problem::new(text).hint("if they were edited since its start, undo that, or restart the unit"));
+        }
+        Ok(described)
+    }
+
+    pub(crate) fn list_initial_members(&self) -> Vec<(String, String)> {
+        let found = read_unit(&self.config.folders, &self.config.unit).ok().flatten();
+        found.map(|(_, described)| described.spec.initial_cluster).unwrap_or_default()
+    }
+
+    /// Stops the unit, and keeps it from starting at a boot.
+    pub(crate) async fn suspend(&self) -> Result<(), Problem> {
+        let unit = &self.config.unit;
+        // An operator may have masked or removed it.
+        if read_unit(&self.config.folders, unit)?.is_some() {
+            self.check_files().await?;
+            systemctl::stop(unit).await?;
+        }
+        if self.is_data_in_use().await {
+            let text = format!("{unit} is stopped, but another process uses {}", self.data_dir_name());
+            return Err(Problem::new(text).hint("stop that process, and disable what starts it"));
+        }
+        Ok(())
+    }
+
+    /// Lets the unit start at a boot again.
+    pub(crate) async fn enable(&self) -> Result<(), Problem> {
+        systemctl::enable(&self.config.unit).await
+    }
+
+    /// An etcd with a configuration file is not known by its command line, but every etcd locks its database.
+    async fn is_data_in_use(&self) -> bool {
+        let database = File::open(self.config.member.data_dir.join("member/snap/db"));
+        database.is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
+            || self.processes.any().await
+    }
+
+    fn describe_owner(&self) -> String {
+        format!("runner has not written {}", self.config.unit)
+    }
+}
+
+#[async_trait]
+impl Launcher for ForeignUnit {
+    forward_member_settings!();
+
+    async fn preflight(&self) -> Result<(), Problem> {
+        self.check_files().await.map(drop)
+    }
+
+    fn version(&self) -> Option<String> {
+        None
+    }
+
+    async fn data_dir(&self) -> Result<DataDir, Problem> {
+        data_dir::inspected(self.config.member.directories()).await
+    }
+
+    async fn start(&self, _spec: &MemberSpec) -> Result<Started, Problem> {
+        let unit = &self.config.unit;
+        if self.is_data_in_use().await {
+            return Ok(Started::Already);
+        }
+        // Its files may still say that the cluster is new.
+        if !matches!(self.data_dir().await?, DataDir::Member { .. }) {
+            return Err(Problem::new(format!("{unit} was not started: {} has no member's data", self.data_dir_name())));
+        }
+        if self.check_files().await?.is_forced {
+            return Err(Problem::new(format!("{unit} was not started: it has the option force-new-cluster"))
+                .hint("take that setting out: with it, each start of etcd removes all other members"));
+        }
+        systemctl::forget(unit).await;
+        systemctl::start(unit).await.map(|()| Started::Now)
+    }
+
+    async fn running(&self) -> Running {
+        let unit = &self.config.unit;
+        if self.is_data_in_use().await {
+            return Running::Yes;
+        }
+        if !systemctl::show(unit).await.is_ok_and(|known| known.is_stopped()) {
+            return Running::Unknown;
+        }
+        let mut log = log::last(&systemctl::log(unit, self.made).await, REPORTED_LOG_LINES);
+        log.push(format!("{unit} is stopped (its log: journalctl -u {unit})"));
+        Running::No { log }
+    }
+
+    async fn where_to_look(&self) -> Vec<String> {
+        vec![format!("see `systemctl status {0}` and `journalctl -u {0}`", self.config.unit)]
+    }
+
+    async fn stop(&self, _whose: &Identity) -> Result<Guarded, Problem> {
+        Ok(Guarded::NotOurs(self.describe_owner()))
+    }
+
+    async fn discard_data(&self, _whose: &Identity, _how: Discard) -> Result<Guarded<Option<PathBuf>>, Problem> {
+        Ok(Guarded::NotOurs(self.describe_owner()))
+    }
+
+    async fn data_size(&self) -> u64 {
+        data_dir::sized(&self.config.member.data_dir).await
+    }
+}

@@ -1,0 +1,64 @@
+//! k3s and RKE2. k3s runs etcd in its own process, and RKE2 writes its manifest again at each start, so runner only reads their
+//! members, and names their own commands.
+
+use std::path::{Path, PathBuf};
+
+use runner_core::pipeline::Failure;
+
+/// Where both keep etcd's data and its file `config`, below their own folder.
+const DATA_SUFFIX: &str = "server/db/etcd";
+
+/// What an operator wants done to the member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Action {
+    Start,
+    Recover,
+    Leave,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Supervisor {
+    pub(crate) program: &'static str,
+    unit: &'static str,
+}
+
+const K3S: Supervisor = Supervisor { program: "k3s", unit: "k3s" };
+const RKE2: Supervisor = Supervisor { program: "rke2", unit: "rke2-server" };
+
+impl Supervisor {
+    /// Returns each supervisor that has written a configuration for etcd, with that file. A profile may name its `data_dir`.
+    pub(crate) fn find_all(data_dir: &Path) -> Vec<(Self, PathBuf)> {
+        let mut folders =
+            [K3S, RKE2].map(|it| (it, Path::new("/var/lib/rancher").join(it.program).join(DATA_SUFFIX))).to_vec();
+        if data_dir.ends_with(DATA_SUFFIX) && folders.iter().all(|(_, usual)| usual != data_dir) {
+            let is_rke2 = data_dir.iter().any(|name| name == RKE2.program);
+            folders = vec![(if is_rke2 { RKE2 } else { K3S }, data_dir.to_owned())];
+        }
+        folders.into_iter().map(|(it, folder)| (it, folder.join("config"))).filter(|(_, file)| file.exists()).collect()
+    }
+
+    pub(crate) fn kubeconfig(self) -> PathBuf {
+        format!("/etc/rancher/{0}/{0}.yaml", self.program).into()
+    }
+
+    /// Says how the supervisor does this.
+    pub(crate) fn refuse(self, action: Action, name: &str) -> Failure {
+        let Self { program, unit } = self;
+        let failure = Failure::bad_input(format!("{program} starts and stops {name} itself, so runner has changed nothing"));
+        match action {
+            Action::Start => failure.hint(format!("run `systemctl start {unit}`")),
+            Action::Recover => failure
+                .hint(format!(
+                    "only if a majority of the servers has lost its data for good: stop {unit} on all servers, and on one of them run \
+                     `{program} server --cluster-reset`; with --cluster-reset-restore-path=FILE, it restores a snapshot"
+                ))
+                .hint(format!(
+                    "then run `systemctl start {unit}` there; on each other server, move its folder server/db aside before you start it"
+                )),
+            Action::Leave => failure.hint(format!(
+                "run `kubectl delete node NODE` with this node's name, after which {program} removes its member; then run \
+                 `systemctl disable --now {unit}` here"
+            )),
+        }
+    }
+}

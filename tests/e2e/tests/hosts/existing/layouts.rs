@@ -1,0 +1,312 @@
+//! A bad day on clusters that other tools have made, with their names and files. No command is given an endpoint or a certificate,
+//! unless runner has printed it.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use runner_harness::{
+    Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, newest, write_ca,
+    write_member,
+};
+use serde_json::json;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Layout {
+    /// Also that of its etcd hosts: there is no Kubernetes API.
+    Kubeadm,
+    Kubespray,
+    Debian,
+    K3s,
+    Rke2,
+}
+
+struct Server {
+    node: Node,
+    layout: Layout,
+    folder: PathBuf,
+    systemd: Systemd,
+    kubelet: Kubelet,
+    /// The tool's files, with what it has written.
+    files: Vec<(PathBuf, String)>,
+}
+
+impl Server {
+    fn plan(scratch: &Scratch, name: &str, layout: Layout) -> Self {
+        let (mut node, folder) = (Node::plan(scratch, name, &newest(), Tls::On), scratch.join(name));
+        match layout {
+            Layout::K3s => node.data_dir = folder.join("rancher/k3s/server/db/etcd"),
+            Layout::Rke2 => node.data_dir = folder.join("rancher/rke2/server/db/etcd"),
+            Layout::Debian => node.data_dir = folder.join("etcd/default"),
+            Layout::Kubeadm | Layout::Kubespray => {}
+        }
+        let kubelet = Kubelet::start(KubeletOptions::under(&folder, name));
+        Self { node, layout, systemd: Systemd::under(&folder.join("systemd")), kubelet, folder, files: Vec::new() }
+    }
+
+    fn write(&mut self, path: PathBuf, text: String) {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, &text).unwrap();
+        self.files.push((path, text));
+    }
+
+    fn unit(&self) -> &'static str {
+        match self.layout {
+            Layout::K3s => "k3s.service",
+            Layout::Rke2 => "rke2-server.service",
+            _ => "etcd.service",
+        }
+    }
+
+    fn set_up(&mut self, cluster: &str) {
+        let (node, folder) = (self.node.clone(), self.folder.display().to_string());
+        let file = |name: &str| format!("{folder}/tls/{name}");
+        let (etcd, data) = (node.binary.path.display(), node.data_dir.display().to_string());
+        let mut options = vec![
+            ("name", node.name.clone()),
+            ("data-dir", data.clone()),
+            ("listen-peer-urls", node.peer_url()),
+            ("initial-advertise-peer-urls", node.peer_url()),
+            ("listen-client-urls", node.client_url()),
+            ("advertise-client-urls", node.client_url()),
+            ("initial-cluster", cluster.to_owned()),
+            ("initial-cluster-state", "new".to_owned()),
+        ];
+        let mut config = json!(options.iter().cloned().collect::<std::collections::BTreeMap<_, _>>());
+        options.extend([
+            ("trusted-ca-file", file("ca.crt")),
+            ("cert-file", file("server.crt")),
+            ("key-file", file("server.key")),
+            ("peer-trusted-ca-file", file("ca.crt")),
+            ("peer-cert-file", file("peer.crt")),
+            ("peer-key-file", file("peer.key")),
+        ]);
+        let variables = |quote: &str| -> String {
+            let line = |(flag, value): &(&str, String)| {
+                format!("ETCD_{}={quote}{value}{quote}\n", flag.to_uppercase().replace('-', "_"))
+            };
+            options.iter().map(line).collect()
+        };
+
+        let service = match self.layout {
+            Layout::Kubeadm => {
+                let flags = options.iter().map(|(flag, value)| format!("--{flag}={value}"));
+                let pod = json!({
+                    "apiVersion": "v1", "kind": "Pod", "metadata": { "name": "etcd", "namespace": "kube-system" },
+                    "spec": {
+                        "hostNetwork": true,
+                        "containers": [{
+                            "name": "etcd", "image": format!("etcd:{}-0", node.binary.version),
+                            "command": std::iter::once("etcd".to_owned()).chain(flags).collect::<Vec<_>>(),
+                            "volumeMounts": [{ "name": "etcd-data", "mountPath": data }, { "name": "etcd-certs", "mountPath": file("") }],
+                        }],
+                        "volumes": [
+                            { "name": "etcd-data", "hostPath": { "path": data, "type": "DirectoryOrCreate" } },
+                            { "name": "etcd-certs", "hostPath": { "path": file(""), "type": "DirectoryOrCreate" } },
+                        ],
+                    },
+                });
+                return self.write(self.kubelet.manifests.join("etcd.yaml"), format!("{pod:#}"));
+            }
+            Layout::Kubespray => {
+                self.write(self.folder.join("etcd.env"), variables(""));
+                format!("Type=notify\nEnvironmentFile={folder}/etcd.env\nExecStart={etcd}\nRestart=always")
+            }
+            Layout::Debian => {
+                self.write(self.folder.join("default/etcd"), variables("\""));
+                format!(
+                    "Environment=DAEMON_ARGS=\nEnvironment=ETCD_NAME=%H\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\n\
+                     EnvironmentFile=-{folder}/default/%p\nType=notify\nExecStart={etcd} $DAEMON_ARGS"
+                )
+            }
+            // etcd itself stands for the supervisor.
+            Layout::K3s | Layout::Rke2 => {
+                for (key, pair) in [("client-transport-security", "server"), ("peer-transport-security", "peer")] {
+                    let [cert, key_file] = ["crt", "key"].map(|end| file(&format!("{pair}.{end}")));
+                    config[key] = json!({ "cert-file": cert, "key-file": key_file, "trusted-ca-file": file("ca.crt") });
+                }
+                self.write(node.data_dir.join("config"), format!("{config:#}"));
+                format!("EnvironmentFile=/dev/null\nExecStart={etcd} --config-file={data}/config")
+            }
+        };
+        self.write(self.systemd.units.join(self.unit()), format!("[Service]\n{service}\n"));
+        self.systemd.systemctl(&["enable", self.unit()]);
+        self.systemd.systemctl(&["start", self.unit()]);
+    }
+
+    async fn stop(&self) {
+        if self.layout != Layout::Kubeadm {
+            self.systemd.systemctl(&["stop", self.unit()]);
+            return;
+        }
+        self.kubelet.go_down();
+        for (pid, _) in runner_harness::running_on(&self.node.data_dir) {
+            Command::new("kill").args(["-KILL", &pid.to_string()]).status().unwrap();
+        }
+        let is_gone = async || runner_harness::running_on(&self.node.data_dir).is_empty().then_some(()).ok_or("it runs");
+        eventually("etcd to end", SOON, is_gone).await;
+    }
+
+    /// Runs a command. The profile only says where this machine's folders are.
+    async fn run(&self, line: &str) -> Finished {
+        let (manifests, data) = (&self.kubelet.manifests, &self.node.data_dir);
+        let mut profile =
+            format!("apiVersion = \"runner.dev/v1alpha1\"\nname = \"test\"\n[paths]\nmanifests = {manifests:?}\n");
+        profile.extend(matches!(self.layout, Layout::K3s | Layout::Rke2).then(|| format!("data = {data:?}\n")));
+        fs::write(self.folder.join("profile.toml"), profile).unwrap();
+
+        let words: Vec<&str> = line.split(' ').collect();
+        let mut command = self.node.command(words[0]);
+        command.args(&words[1..]).env("RUNNER_PROFILE", self.folder.join("profile.toml")).current_dir(&self.folder);
+        self.systemd.serve(&mut command);
+        Spawned::start(command).finish(SOON).await
+    }
+
+    /// Waits until `status` prints these words.
+    async fn await_status(&self, words: &str) -> String {
+        eventually(words, SOON, async || {
+            let status = self.run("status").await;
+            let text = status.stdout + &status.stderr;
+            if text.contains(words) { Ok(text) } else { Err(text) }
+        })
+        .await
+    }
+
+    async fn await_health(&self) {
+        eventually("a healthy cluster", SOON, async || {
+            let status = self.run("status --check").await;
+            if matches!(status.code(), Some(0 | 4)) && !status.stdout.contains("runner start") {
+                Ok(())
+            } else {
+                Err(format!("{status:?}"))
+            }
+        })
+        .await;
+    }
+
+    fn assert_unedited(&self) {
+        for (path, text) in &self.files {
+            assert_eq!(&fs::read_to_string(path).unwrap(), text);
+        }
+    }
+}
+
+async fn make_cluster(scratch: &Scratch, layout: Layout) -> [Server; 3] {
+    let ca = write_ca(&scratch.join("ca"));
+    let mut servers = ["etcd1", "etcd2", "etcd3"].map(|name| Server::plan(scratch, name, layout));
+    let cluster = servers.each_ref().map(|server| format!("{}={}", server.node.name, server.node.peer_url())).join(",");
+    for server in &mut servers {
+        write_member(&ca, &server.folder.join("tls"), &server.node.name);
+        server.set_up(&cluster);
+    }
+    for server in &servers {
+        server.await_health().await;
+    }
+    servers[0].run("plan").await.expect_code(0);
+    servers[0].run("snapshot saved.db").await.expect_code(0);
+    servers
+}
+
+async fn survive_a_bad_day(layout: Layout) {
+    let scratch = Scratch::new();
+    let [first, second, third] = make_cluster(&scratch, layout).await;
+
+    third.stop().await;
+    first.await_status("`runner start` on its node").await;
+    if layout == Layout::Kubeadm {
+        assert!(third.run("start --start-timeout=1s").await.expect_code(0).stderr.contains("systemctl start kubelet"));
+        third.kubelet.come_back();
+    }
+    assert!(third.run("start --start-timeout=1m").await.expect_code(0).stderr.contains("etcd3 serves"));
+    first.await_health().await;
+
+    // A refusal leaves no journal that would later pass for the truth.
+    third.run("leave").await.expect_code(2);
+    assert!(third.node.journal().is_empty());
+    third.run("leave --yes").await.expect_code(0);
+    assert!(!third.node.data_dir.join("member").exists() && runner_harness::running_on(&third.node.data_dir).is_empty());
+    assert!(third.systemd.enabled().is_empty() && !third.kubelet.manifests.join("etcd.yaml").exists());
+    assert!(third.run("leave --yes").await.expect_code(0).stderr.contains("has already left"));
+    third.run("start").await.expect_code(2);
+    assert!(runner_harness::running_on(&third.node.data_dir).is_empty());
+
+    second.stop().await;
+    first.await_status("`runner recover").await;
+    let recovered = first.run("recover --yes").await.expect_code(0).stderr;
+    first.await_health().await;
+    first.assert_unedited();
+    assert_eq!(first.systemd.enabled().is_empty(), layout == Layout::Kubeadm);
+
+    let printed = recovered.split('`').find_map(|part| part.strip_prefix("runner leave ")).unwrap();
+    second.kubelet.come_back();
+    let mut left = second.run(&format!("leave {printed}")).await;
+    if left.stderr.contains("add --ignore-newer") {
+        left = second.run(&format!("leave {printed} --ignore-newer")).await;
+    }
+    left.expect_code(0);
+    assert!(!second.node.data_dir.join("member").exists() && second.systemd.enabled().is_empty());
+    if layout != Layout::Kubeadm {
+        second.assert_unedited();
+    }
+}
+
+#[tokio::test]
+async fn on_kubesprays_nodes() {
+    survive_a_bad_day(Layout::Kubespray).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn with_debians_package() {
+    survive_a_bad_day(Layout::Debian).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn on_kubeadms_etcd_hosts() {
+    survive_a_bad_day(Layout::Kubeadm).await;
+}
+
+async fn be_sent_to_the_supervisor(layout: Layout, program: &str) {
+    let scratch = Scratch::new();
+    let [first, second, third] = make_cluster(&scratch, layout).await;
+
+    third.stop().await;
+    let unit = third.unit().trim_end_matches(".service");
+    assert!(third.run("start").await.expect_code(2).stderr.contains(&format!("`systemctl start {unit}`")));
+    assert!(second.run("leave --yes").await.expect_code(2).stderr.contains("`kubectl delete node"));
+    first.run("remove etcd3 --yes").await.expect_code(0);
+
+    second.stop().await;
+    assert!(first.run("recover --yes").await.expect_code(2).stderr.contains(&format!("`{program} server --cluster-reset`")));
+    assert!(!first.systemd.calls().iter().any(|call| call.starts_with("stop")));
+    first.assert_unedited();
+}
+
+#[tokio::test]
+async fn k3s_is_read_and_left_to_itself() {
+    be_sent_to_the_supervisor(Layout::K3s, "k3s").await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn rke2_is_read_and_left_to_itself() {
+    be_sent_to_the_supervisor(Layout::Rke2, "rke2").await;
+}
+
+/// kubespray can run a second cluster for Kubernetes' events on the same nodes.
+#[tokio::test]
+async fn of_two_members_none_is_guessed() {
+    let scratch = Scratch::new();
+    let mut server = Server::plan(&scratch, "etcd1", Layout::Kubespray);
+    for (unit, name) in [("etcd", "main"), ("etcd-events", "events")] {
+        let service =
+            format!("[Service]\nExecStart=/bin/etcd --name {name} --data-dir {}\n", server.folder.join(name).display());
+        server.write(server.systemd.units.join(format!("{unit}.service")), service);
+    }
+    for line in ["status", "start", "leave --yes", "recover --yes"] {
+        let said = server.run(line).await.expect_code(2).stderr;
+        assert!(said.contains("several members: events (of etcd-events.service), main (of etcd.service)"), "{line}: {said}");
+    }
+    assert!(server.run("start --name events").await.expect_code(2).stderr.contains("might found a second cluster"));
+}
