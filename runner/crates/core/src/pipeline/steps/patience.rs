@@ -43,8 +43,6 @@ struct Signs {
     received: u64,
     data_size: u64,
     reachable: bool,
-    /// Whether it shows its metrics. It begins to once it has loaded its data, which may have taken longer than a stall.
-    is_loaded: bool,
 }
 
 impl Patience {
@@ -82,7 +80,6 @@ impl Patience {
             received: seen.metrics.received_bytes.unwrap_or(0) / SOME,
             data_size: seen.data_size,
             reachable: seen.sample.reachable,
-            is_loaded: seen.metrics.applied_index.is_some(),
         };
         let caught_up = seen.sample.lag() <= plan.gate.max_lag;
         // A learner that is to be steady for long does nothing wrong while nobody writes.
