@@ -23,6 +23,10 @@ pub(super) enum Data {
 /// etcd 3.6.16).
 const HEARTBEATS: f64 = 760.0;
 
+/// How long after sending a snapshot a leader still does not compact its log (`releaseDelayAfterSnapshot`,
+/// server/etcdserver/server.go).
+const LOG_HELD_SECONDS: f64 = 30.0;
+
 /// How long a supervisor waits before it starts etcd again, as in runner's systemd unit.
 const RESPAWN_DELAY: Duration = Duration::from_secs(5);
 
@@ -66,6 +70,8 @@ pub(super) struct Node {
     installed: f64,
     /// The last index that it had applied before that snapshot.
     before_installed: f64,
+    /// For how many more seconds the leader keeps its log for this member, after a snapshot.
+    log_held_seconds: f64,
     /// Bytes received from its peers since the process started.
     received: f64,
     /// The side of a network split; nodes on different sides cannot reach each other.
@@ -119,6 +125,7 @@ impl Node {
             snapshots: 0,
             installed: 0.0,
             before_installed: 0.0,
+            log_held_seconds: 0.0,
             received: 0.0,
             side: 0,
             side_since: Duration::ZERO,
@@ -212,8 +219,9 @@ impl Node {
         let missing = match settings.catch_up {
             CatchUp::Log => false,
             CatchUp::Snapshot => self.matched < 1.0,
-            CatchUp::Auto => self.matched < first,
+            CatchUp::Auto => self.matched < first && self.log_held_seconds <= 0.0,
         };
+        self.log_held_seconds -= seconds;
         if missing && self.snapshot.is_none() && settings.replay_rate > 0.0 {
             self.snapshot = Some(Snapshot { done: 0.0, total, index });
         }
@@ -234,6 +242,7 @@ impl Node {
             self.applied = snapshot.index;
             self.snapshot = None;
             self.snapshots += 1;
+            self.log_held_seconds = LOG_HELD_SECONDS;
         }
         let matched = (self.matched + settings.replay_rate * seconds).min(index).max(self.matched);
         let bytes = (matched - self.matched) * settings.entry_bytes;
