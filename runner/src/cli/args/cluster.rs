@@ -172,6 +172,9 @@ impl ClusterArgs {
             return Err(Failure::bad_input(text).hint("choose one with --endpoints"));
         }
         if let Some(mut own) = clusters.pop() {
+            if own.has_foreign_unit {
+                refuse_several(&FoundMember::find_all(defaults).await?)?;
+            }
             self.trust.fall_back_to(&own.trust);
             own.trust = self.trust.trust(defaults);
             self.own = Some(Box::new(own));
@@ -197,12 +200,10 @@ impl ClusterArgs {
         }
 
         let found = found.map_err(|failure| failure.hint("give --endpoints"))?;
+        refuse_several(&found)?;
         let labels = FoundMember::list_labels(&found);
-        let [member] = found.as_slice() else {
-            return Err(Failure::bad_input(format!("this node has several members: {labels}"))
-                .hint("choose a cluster with --endpoints"));
-        };
-        let own = OwnCluster::read_found(member, &|stored| self.trust.merge(stored, defaults));
+        let own =
+            found.first().and_then(|member| OwnCluster::read_found(member, &|stored| self.trust.merge(stored, defaults)));
         let text = match own {
             Some(_) => format!("asking the cluster of this node's member {labels}"),
             None => format!("this node's member {labels} has no data that names its cluster"),
@@ -353,6 +354,14 @@ impl TrustArgs {
     fn pki_dir<'a>(&'a self, defaults: &'a Defaults) -> &'a Path {
         self.pki_dir.as_deref().unwrap_or(&defaults.pki_dir)
     }
+}
+
+fn refuse_several(members: &[FoundMember]) -> Result<(), Failure> {
+    if members.len() > 1 {
+        let text = format!("this node has several members: {}", FoundMember::list_labels(members));
+        return Err(Failure::bad_input(text).hint("choose a cluster with --endpoints"));
+    }
+    Ok(())
 }
 
 /// Returns a variable's name for clap, or `None` if it is set to nothing, which etcdctl ignores.

@@ -21,6 +21,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long a voter has been dead when its replacement begins.
 const DEAD_TIME: Duration = Duration::from_secs(2);
 
+/// Stops the script that stands for etcd. It keeps its command line, by which runner knows that it still runs.
+const HANG: &str = "kill -STOP $$";
+
 const DEAD_NAME: &str = "dead";
 
 /// Prints a table for each fault.
@@ -34,7 +37,7 @@ pub(crate) async fn measure(
     // These joins only wait, so they do not slow each other down.
     let empty = Case { mebibytes: 0, ..case };
     let join = async |runner, fault| fail_to_start(runner, Site::new(binary, empty, placement).await?, fault).await;
-    let cells = tokio::try_join!(join(None, ""), join(Some(runner), "exec sleep 600"), join(Some(runner), "exit 1"))?;
+    let cells = tokio::try_join!(join(None, ""), join(Some(runner), HANG), join(Some(runner), "exit 1"))?;
     println!("| a learner that never starts | fails after, s | the learner | the next join |\n| --- | --- | --- | --- |");
     println!(
         "| kubeadm's order | {} |\n| runner, etcd hangs | {} |\n| runner, etcd exits | {} |\n",

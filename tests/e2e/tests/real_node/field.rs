@@ -8,7 +8,7 @@ use runner_harness::{ControlPlane, Parts};
 use crate::NEWEST;
 
 /// Files of kubeadm's `certificatesDir` that all nodes of a control plane share.
-const SHARED: [&str; 8] =
+pub(crate) const SHARED: [&str; 8] =
     ["ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key", "sa.pub", "etcd/ca.crt", "etcd/ca.key"];
 
 const AUDIT: &str = "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]\n";

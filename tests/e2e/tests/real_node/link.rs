@@ -96,9 +96,13 @@ async fn a_node_of_a_cluster_with_external_etcd_is_kubeadms() {
     node.write(POLICY_FILE, &make_policy(false));
     plane.write_join_config(1);
     // Its API server could not use that etcd.
-    let skipped =
-        "preflight,control-plane-prepare,kubelet-start,kubelet-wait-bootstrap,control-plane-join,wait-control-plane";
-    let joined = call(node, &format!("join --config /etc/join.yaml --skip-phases={skipped}")).await.expect_code(0);
+    let line = "join --config /etc/join.yaml --skip-phases=kubelet-start,kubelet-wait-bootstrap,control-plane-join,wait-control-plane,\
+        control-plane-prepare/download-certs,preflight";
+    for name in crate::field::SHARED {
+        let path = format!("/etc/kubernetes/pki/{name}");
+        node.write(&path, &first.read(&path));
+    }
+    let joined = call(node, line).await.expect_code(0);
     assert!(joined.stdout.contains("a new control plane instance was created"), "{}", joined.stdout);
     assert!(!node.has("/var/lib/runner/n2"));
     plane.assert_voters(&[0]).await;

@@ -72,3 +72,19 @@ async fn a_new_node_takes_the_place_of_one_that_runs() {
     assert!(at("verify") < at("replace"), "{steps:?}");
     plane.assert_voters(&[0, 2]).await;
 }
+
+/// runner has set up neither node.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn kubeadms_own_member_leaves() {
+    let plane = begun(NEWEST, 2).await;
+    plane.kubeadm_join(1).await;
+    let node = &plane.nodes[1];
+    assert!(node.runner(&["start"]).await.expect_code(0).stderr.contains("n2 is already running"));
+
+    let left = node.runner(&["leave", "--yes"]).await.expect_code(0);
+    assert!(left.stderr.contains("moved its manifest to /var/lib/runner/n2/"), "{}", left.stderr);
+    plane.assert_voters(&[0]).await;
+    assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member"));
+    assert!(node.runner(&["leave", "--yes"]).await.expect_code(0).stderr.contains("has already left"));
+}

@@ -74,7 +74,7 @@ impl ForeignUnit {
         };
         if systemctl::show(unit).await?.active == "active" && !self.is_data_in_use().await {
             let text = format!("{unit} runs, but not from {data}, which its files name");
-            return Err(Problem::new(text).hint("if they were edited since its start, undo that, or restart the unit"));
+            return Err(Problem::new(text).hint("if they were edited since its start, undo that; do not restart the unit, which might found an empty cluster there"));
         }
         Ok(described)
     }

@@ -8,9 +8,11 @@ use runner_core::Problem;
 
 use super::ForeignUnitConfig;
 use super::options::{Described, read_start, read_text};
+use crate::data_dir;
 use crate::systemd::systemctl;
 
-/// Returns each unit with `etcd` in its name that runs the program `etcd`. A machine without systemd has none.
+/// Returns each unit with `etcd` in its name that runs the program `etcd`. A machine without systemd has none. A unit
+/// that is stopped and disabled counts only if it has data: otherwise it is left from an earlier member.
 ///
 /// # Errors
 ///
@@ -19,7 +21,15 @@ pub async fn find_units() -> Result<Vec<(ForeignUnitConfig, Described)>, Problem
     let folders = systemctl::list_unit_folders().await.unwrap_or_default();
     let names: BTreeSet<String> = folders.iter().flat_map(|folder| list_names(folder)).collect();
     let names = names.iter().filter(|name| name.contains("etcd") && name.ends_with(".service") && !name.contains('@'));
-    names.filter_map(|name| read_unit(&folders, name).transpose()).collect()
+    let mut units = Vec::new();
+    for name in names {
+        let Some(found) = read_unit(&folders, name).transpose() else { continue };
+        let has_data = found.as_ref().is_ok_and(|(unit, _)| data_dir::is_empty(&unit.member.directories()) != Ok(true));
+        if has_data || !systemctl::show(name).await.is_ok_and(|unit| unit.is_disabled && unit.is_stopped()) {
+            units.push(found?);
+        }
+    }
+    Ok(units)
 }
 
 /// Returns `None` if the unit is gone, masked or another unit's alias, or starts no member.
@@ -33,7 +43,10 @@ pub(super) fn read_unit(folders: &[PathBuf], unit: &str) -> Result<Option<(Forei
         text.extend(["\n", &read_text(&drop_in)?]);
     }
     let service = Service::parse(&text, unit);
-    let unreadable = |problem: Problem| Problem::new(format!("cannot tell what {unit} starts: {}", problem.message));
+    let unreadable = |problem: Problem| {
+        Problem::new(format!("cannot tell what {unit} starts: {}", problem.message))
+            .hint("mend its files; or, if nobody needs that unit, stop and disable it")
+    };
 
     let command = shell_words::split(service.last("ExecStart").unwrap_or_default()).unwrap_or_default();
     let Some((program, words)) = command.split_first() else { return Ok(None) };

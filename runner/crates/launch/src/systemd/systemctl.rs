@@ -77,6 +77,8 @@ pub(crate) struct Unit {
     pub(super) restarts: u64,
     /// The path of its file, or empty if there is none.
     pub(crate) file: String,
+    /// Whether it is known not to start at a boot.
+    pub(crate) is_disabled: bool,
     /// Whether it is masked, so that nothing starts it.
     pub(crate) is_masked: bool,
     /// How its program has failed. systemd forgets this at each restart.
@@ -94,7 +96,8 @@ impl Unit {
 
 /// Returns the state of a unit. A unit that does not exist is inactive and has no file.
 pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
-    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,Job,ExecMainCode,ExecMainStatus";
+    let properties =
+        "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,UnitFileState,Job,ExecMainCode,ExecMainStatus";
     let text = systemctl(&["show", properties, unit], ANSWER).await?;
     let said: HashMap<_, _> = text.lines().filter_map(|line| line.split_once('=')).collect();
     let of = |name: &str| said.get(name).copied().unwrap_or_default().to_owned();
@@ -103,6 +106,7 @@ pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
         sub: of("SubState"),
         restarts: of("NRestarts").parse().unwrap_or(0),
         file: of("FragmentPath"),
+        is_disabled: of("UnitFileState") == "disabled",
         is_masked: of("LoadState") == "masked",
         exit: Exit::parse(&of("ExecMainCode"), &of("ExecMainStatus")),
         has_job: !matches!(of("Job").as_str(), "" | "0"),

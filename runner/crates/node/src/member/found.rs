@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use runner_core::pipeline::{DataDir, Failure, Identity, MemberSpec};
 use runner_launch::foreign::{find_units, read_config_file};
 use runner_launch::recovery::{Staging, describe_pod};
-use runner_launch::{MemberTls, ProcessConfig};
+use runner_launch::{MemberTls, ProcessConfig, resolved};
 
 pub(crate) use super::supervisor::Action;
 use super::supervisor::Supervisor;
@@ -27,7 +27,7 @@ pub struct FoundMember {
 }
 
 impl FoundMember {
-    /// Returns all members. One without data counts only if none has any: its files may be left from an earlier member.
+    /// Returns all members, also those that have lost their data.
     pub async fn find_all(defaults: &Defaults) -> Result<Vec<Self>, Failure> {
         let mut all = Vec::new();
         for (supervisor, file) in Supervisor::find_all(&defaults.data_dir) {
@@ -50,29 +50,33 @@ impl FoundMember {
             let launcher = ChosenLauncher::ForeignUnit(unit);
             all.push(Self { spec: found.spec, launcher, supervisor: None, client_files: found.client_files });
         }
-        if all.iter().any(Self::may_have_data) {
-            all.retain(Self::may_have_data);
-        }
         Ok(all)
     }
 
     /// Returns the member of this name, or the only one.
     pub(crate) async fn find(name: Option<&str>, defaults: &Defaults) -> Result<Option<Self>, Failure> {
-        let mut all = Self::find_all(defaults).await?;
-        if all.is_empty() {
-            return Ok(None);
-        }
+        let all = Self::find_all(defaults).await?;
         let labels = Self::list_labels(&all);
-        all.retain(|member| name.is_none_or(|name| name == member.spec.name));
-        match (all.pop(), name) {
-            (Some(member), _) if all.is_empty() => Ok(Some(member)),
-            (None, Some(name)) => Err(Failure::bad_input(format!("this node has no member {name}, only {labels}"))),
-            (_, None) => {
-                Err(Failure::bad_input(format!("this node has several members: {labels}")).hint("choose one with --name"))
-            }
-            (_, Some(name)) => Err(Failure::bad_input(format!("several members of this node are called {name}: {labels}"))
-                .hint("take away the manifest, or mask the unit, of the one that is not in use")),
+        let (mut named, others): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|it| name.is_none_or(|name| name == it.spec.name));
+        let Some(member) = named.pop() else { return Ok(None) };
+        let data_dir = member.resolve_data_dir();
+        let has_twin = named.iter().any(|other| other.spec.name == member.spec.name)
+            || named.iter().chain(&others).any(|other| other.resolve_data_dir() == data_dir);
+        if has_twin {
+            return Err(Failure::bad_input(format!("members of this node share a name or a data directory: {labels}"))
+                .hint("take away the manifest, or mask the unit, of the one that is not in use"));
         }
+        if !named.is_empty() {
+            return Err(
+                Failure::bad_input(format!("this node has several members: {labels}")).hint("choose one with --name")
+            );
+        }
+        Ok(Some(member))
+    }
+
+    fn resolve_data_dir(&self) -> Option<PathBuf> {
+        self.launcher.member().map(|member| resolved(&member.data_dir))
     }
 
     /// Returns the members' names, each with what starts it.
@@ -99,18 +103,10 @@ impl FoundMember {
 
     /// Returns whose data the member has, or `None` if its data directory names nobody.
     pub(crate) fn read_identity(&self) -> Option<Identity> {
-        match self.inspect_data()? {
+        match Staging::of(&self.launcher.installation()?).inspect_live().ok()? {
             DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
             _ => None,
         }
-    }
-
-    pub(crate) fn may_have_data(&self) -> bool {
-        !matches!(self.inspect_data(), Some(DataDir::Absent | DataDir::Empty))
-    }
-
-    fn inspect_data(&self) -> Option<DataDir> {
-        Staging::of(&self.launcher.installation()?).inspect_live().ok()
     }
 
     /// Returns the set-up for a command that changes the node. Fails if only the member's supervisor may do that.

@@ -9,6 +9,7 @@ use runner_launch::Installation;
 use runner_recovery::LocalMember;
 use runner_tls::pki;
 
+use super::choice::{Source, choose_source};
 use super::found::{Action, FoundMember};
 use super::installed::choose_launcher;
 use super::own_member::read_stored_members;
@@ -44,6 +45,10 @@ impl KnownMember {
             }
         }
 
+        let name = match choose_source(folder, name, defaults).await? {
+            Source::Files(found) => return Self::adopt(&found, Action::Recover, connection, host),
+            Source::Journal(name) => name,
+        };
         if !folder.installed_members().is_empty() {
             let state = folder.member(&folder.the_member(name.clone())?);
             if let Some((planned, mut config, remembered)) = read_installed(&state)? {
@@ -53,8 +58,9 @@ impl KnownMember {
         }
 
         let Some(found) = FoundMember::find(name.as_deref(), defaults).await? else {
+            let member = name.map_or_else(|| "member".to_owned(), |name| format!("member {name}"));
             let text = format!(
-                "runner starts no member on this node ({}), and neither does a manifest or a unit",
+                "runner starts no {member} on this node ({}), and neither does a manifest or a unit",
                 folder.path.display()
             );
             return Err(Failure::bad_input(text)

@@ -13,6 +13,7 @@ use runner_seed::Contents;
 use runner_tls::ClientTls;
 
 use super::found::FoundMember;
+use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::{Connection, Trust};
 use crate::state::StateDir;
@@ -24,6 +25,8 @@ pub struct OwnCluster {
     pub trust: Trust,
     /// Whether the member joined under a policy.
     pub has_policy: bool,
+    /// Whether another tool's unit starts the member, so that its journal does not show that it is the node's only one.
+    pub has_foreign_unit: bool,
     /// The member's certificates, if known.
     pub tls: Option<MemberTls>,
     /// The files with which the member connects to the others, if known.
@@ -116,6 +119,7 @@ impl OwnCluster {
         Self {
             id: identity.cluster_id,
             has_policy: config.has_policy(),
+            has_foreign_unit: matches!(config.launcher, ChosenLauncher::ForeignUnit(_)),
             tls: config.launcher.tls().cloned(),
             peer_tls: config.launcher.as_peer(),
             known,

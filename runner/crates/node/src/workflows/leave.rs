@@ -9,7 +9,8 @@ use runner_launch::{Installation, PodRestart};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
-use crate::member::found::{Action, FoundMember};
+use crate::member::choice::{Source, choose_source};
+use crate::member::found::Action;
 use crate::member::installed::{choose_launcher, forbid_bootstraps};
 use crate::member::known::{KnownMember, record_member};
 use crate::member::own_member::read_stored_members;
@@ -76,32 +77,24 @@ impl Leaving {
         host: &dyn Host,
     ) -> Result<Option<Self>, Failure> {
         refuse_unfinished(folder, name.as_deref())?;
-        // Before the records of members that have left: another tool may have added this node again.
-        if folder.installed_members().is_empty()
-            && let Some(found) = FoundMember::find(name.as_deref(), host.defaults()).await?
-        {
-            let known = KnownMember::adopt(&found, Action::Leave, connection, host)?;
-            if let Some(identity) = found.read_identity() {
-                let (state, journal) = (folder.member(&known.plan.name), known.sketch_journal(identity)?);
-                let (plan, config) = RunConfig::of_journal(&journal)?;
-                let installation = config.launcher.installation();
-                // Its files may say that the cluster is new.
-                let member = OwnMember {
-                    identity,
-                    plan,
-                    config,
-                    is_founder: true,
-                    installation,
-                    recoveries: Vec::new(),
-                    ignores_newer,
-                };
-                return Ok(Some(Self { held: state.member_journal()?, state, member, sketch: Some((known, journal)) }));
-            }
-            if found.may_have_data() || !folder.former_members().contains(&known.plan.name) {
-                return Err(refuse_unknown(format!("{} has no data that says which member it is", known.plan.name)));
-            }
-        }
+        let found = match choose_source(folder, name, host.defaults()).await? {
+            Source::Journal(name) => return Self::open_journal(folder, name, ignores_newer),
+            Source::Files(found) => found,
+        };
+        let known = KnownMember::adopt(&found, Action::Leave, connection, host)?;
+        let Some(identity) = found.read_identity() else {
+            return Err(refuse_unknown(format!("{} has no data that says which member it is", known.plan.name)));
+        };
+        let (state, journal) = (folder.member(&known.plan.name), known.sketch_journal(identity)?);
+        let (plan, config) = RunConfig::of_journal(&journal)?;
+        let installation = config.launcher.installation();
+        // Its files may say that the cluster is new.
+        let member =
+            OwnMember { identity, plan, config, is_founder: true, installation, recoveries: Vec::new(), ignores_newer };
+        Ok(Some(Self { held: state.member_journal()?, state, member, sketch: Some((known, journal)) }))
+    }
 
+    fn open_journal(folder: &StateDir, name: Option<String>, ignores_newer: bool) -> Result<Option<Self>, Failure> {
         let Some(state) = choose_member(folder, name)? else { return Ok(None) };
         let held = state.member_journal()?;
         let member = OwnMember::read(&state, &held.journal, ignores_newer)?;
@@ -336,13 +329,16 @@ impl OwnMember {
         if let Some(file) = file {
             host.say(&format!("removed {}", file.display()));
         }
-        if matches!(installation, Installation::ForeignUnit(_)) {
-            host.say("disabled its unit; do not start that before its tool has added the node again, as it might found a second cluster");
-        }
         for place in places {
             host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
         }
-        host.say(&format!("{name} has left: its etcd is stopped, and this node can join again"));
+        let next = match installation {
+            Installation::ForeignUnit(_) => {
+                "its unit is disabled; do not start that unit by hand, as it might found a second cluster"
+            }
+            _ => "this node can join again",
+        };
+        host.say(&format!("{name} has left: its etcd is stopped, and {next}"));
         Ok(())
     }
 }

@@ -10,6 +10,7 @@ use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
 
 use crate::host::Host;
+use crate::member::choice::{Source, choose_source};
 use crate::member::found::{Action, FoundMember};
 use crate::member::installed::forbid_bootstraps;
 use crate::member::known::{KnownMember, adopt_restored};
@@ -32,12 +33,10 @@ pub struct StartOrder<'a> {
 
 /// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
 pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), Failure> {
-    if folder.installed_members().is_empty()
-        && let Some(found) = FoundMember::find(order.name.as_deref(), host.defaults()).await?
-    {
-        return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?));
-    }
-    let name = folder.the_member(order.name)?;
+    let name = match choose_source(folder, order.name.clone(), host.defaults()).await? {
+        Source::Files(found) => return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?)),
+        Source::Journal(name) => folder.the_member(name)?,
+    };
     let state = folder.member(&name);
     if order.is_restored {
         adopt_restored(&state, host)?;
@@ -63,9 +62,12 @@ async fn start_found(
             known.plan.name,
             found.describe_starter()
         );
-        return Err(Failure::bad_input(text).hint("if a disk of this node is not mounted, mount it").hint(
-            "if the data is lost for good, run `runner remove MEMBER` on another member's node, and add this node again",
-        ));
+        return Err(Failure::bad_input(text)
+            .hint("if a disk of this node is not mounted, mount it")
+            .hint(
+                "if the data is lost for good, run `runner remove MEMBER` on another member's node, and add this node again",
+            )
+            .hint("if no other voter is left, run `runner recover --snapshot FILE`"));
     };
     start(&known.sketch_journal(identity)?, order.timeout, host).await
 }

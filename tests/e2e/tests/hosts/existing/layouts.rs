@@ -229,6 +229,11 @@ async fn survive_a_bad_day(layout: Layout) {
     assert!(third.run("leave --yes").await.expect_code(0).stderr.contains("has already left"));
     third.run("start").await.expect_code(2);
     assert!(runner_harness::running_on(&third.node.data_dir).is_empty());
+    if layout != Layout::Kubeadm {
+        // Its tool may have added it again, and its disk may be missing.
+        third.systemd.systemctl(&["enable", third.unit()]);
+        third.run("leave --yes").await.expect_code(2);
+    }
 
     second.stop().await;
     first.await_status("`runner recover").await;
@@ -298,15 +303,47 @@ async fn rke2_is_read_and_left_to_itself() {
 #[tokio::test]
 async fn of_two_members_none_is_guessed() {
     let scratch = Scratch::new();
-    let mut server = Server::plan(&scratch, "etcd1", Layout::Kubespray);
-    for (unit, name) in [("etcd", "main"), ("etcd-events", "events")] {
-        let service =
-            format!("[Service]\nExecStart=/bin/etcd --name {name} --data-dir {}\n", server.folder.join(name).display());
-        server.write(server.systemd.units.join(format!("{unit}.service")), service);
+    let mut server = Server::plan(&scratch, "events", Layout::Kubespray);
+    write_member(&write_ca(&scratch.join("ca")), &server.folder.join("tls"), "events");
+    server.set_up(&format!("events={}", server.node.peer_url()));
+    server.await_health().await;
+    let add_unit = |server: &mut Server, settings: &str| {
+        server.write(server.systemd.units.join("main-etcd.service"), format!("[Service]\n{settings}\n"));
+    };
+
+    // A leftover that nothing starts is no member, even if it is broken.
+    add_unit(&mut server, "EnvironmentFile=/nowhere\nExecStart=/bin/etcd");
+    server.run("status").await.expect_code(0);
+
+    // Both before and after a recovery has left a journal of the first, the second has lost its data.
+    let lost = format!("ExecStart=/bin/etcd --name main --data-dir {}", server.folder.join("lost").display());
+    add_unit(&mut server, &lost);
+    server.systemd.systemctl(&["enable", "main-etcd.service"]);
+    server
+        .run(&format!(
+            "snapshot saved.db --endpoints={} --cacert=tls/ca.crt --cert=tls/server.crt --key=tls/server.key",
+            server.node.client_url()
+        ))
+        .await
+        .expect_code(0);
+    for is_recovered in [false, true] {
+        if is_recovered {
+            server.run("recover --yes --name events --snapshot saved.db --ignore-newer").await.expect_code(0);
+        }
+        for line in ["status", "start", "leave --yes", "recover --yes"] {
+            let said = server.run(line).await.expect_code(2).stderr;
+            assert!(
+                said.contains("several members: events (of etcd.service), main (of main-etcd.service)"),
+                "{line}: {said}"
+            );
+        }
+        assert!(server.run("start --name main").await.expect_code(2).stderr.contains("might found a second cluster"));
+        assert!(server.run("leave --name main").await.expect_code(2).stderr.contains("main has no data"));
     }
-    for line in ["status", "start", "leave --yes", "recover --yes"] {
-        let said = server.run(line).await.expect_code(2).stderr;
-        assert!(said.contains("several members: events (of etcd-events.service), main (of etcd.service)"), "{line}: {said}");
-    }
-    assert!(server.run("start --name events").await.expect_code(2).stderr.contains("might found a second cluster"));
+
+    let twin = format!("ExecStart=/bin/etcd --name main --data-dir {}", server.node.data_dir.display());
+    add_unit(&mut server, &twin);
+    assert!(
+        server.run("leave --yes --name events").await.expect_code(2).stderr.contains("share a name or a data directory")
+    );
 }

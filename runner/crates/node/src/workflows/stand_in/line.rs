@@ -32,7 +32,8 @@ impl Line {
         let mut words = arguments.iter().map(|word| word.to_string_lossy().into_owned()).enumerate();
         while let Some((position, word)) = words.next() {
             if !word.starts_with('-') {
-                line.operands.push((position, word));
+                // kubeadm passes over an empty word when it looks for its command.
+                line.operands.extend((!word.is_empty()).then_some((position, word)));
                 continue;
             }
             let (name, value) = word.split_once('=').map_or((&*word, None), |(name, value)| (name, Some(value.to_owned())));
@@ -57,9 +58,9 @@ impl Line {
         (command == "join" && !is_phase && !only_shows).then_some(*position)
     }
 
-    /// Returns the file of `--config`.
-    pub(super) fn config(&self) -> Option<&str> {
-        self.values("config").next_back().filter(|file| !file.is_empty())
+    /// Returns the value that counts for a flag, unless that is empty.
+    pub(super) fn value(&self, flag: &'static str) -> Option<&str> {
+        self.values(flag).next_back().filter(|value| !value.is_empty())
     }
 
     pub(super) fn is_on(&self, flag: &'static str) -> bool {
@@ -93,6 +94,7 @@ mod tests {
             ("-v 5 join --control-plane", 2),
             ("-v5 --skip_headers join", 2),
             ("--config join join", 2),
+            (" join", 1),
             ("join --node-name phase --dry-run=false", 0),
         ] {
             assert_eq!(parse(text).find_join(), Some(position), "{text}");

@@ -56,14 +56,17 @@ pub async fn choose_route(kubeadm: &Path, arguments: &[OsString]) -> Result<Rout
     }
     let mut own = arguments.to_vec();
     own.remove(position);
-    let route = probe(kubeadm, arguments, known).await;
+    let route = probe(kubeadm, &own, known).await;
     let route = route.map_err(|error| Failure::bad_input(format!("cannot run {}: {error}", kubeadm.display())))?;
     Ok(route.unwrap_or(Route::Join(own)))
 }
 
 /// Lets most workers pass without a question to kubeadm, so that they join with a version that runner does not know, too.
 fn may_be_for_control_plane(line: &Line) -> Result<bool, Failure> {
-    let Some(file) = line.config().map(Path::new) else { return Ok(line.is_on("control-plane")) };
+    let Some(file) = line.value("config").map(Path::new) else { return Ok(line.is_on("control-plane")) };
+    if line.value("rootfs").is_some() {
+        return Ok(true);
+    }
     if file.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
         let text = format!("--config: {} is a pipe or a device, which can be read only once", file.display());
         return Err(Failure::bad_input(text).hint("nothing was changed; save the configuration in a file"));
@@ -71,12 +74,13 @@ fn may_be_for_control_plane(line: &Line) -> Result<bool, Failure> {
     Ok(user_file::read_text(file, MAX_CONFIG_BYTES).map_or(true, |text| text.to_lowercase().contains("controlplane")))
 }
 
-/// Runs the join without the phases that change anything. Returns `None` unless kubeadm says that it adds no member, or fails.
+/// Runs the join with these arguments, but without the phases that change anything. Returns `None` unless kubeadm says that it adds no member, or fails.
 /// Only kubeadm can tell, because the cluster's configuration is behind its discovery.
 async fn probe(kubeadm: &Path, arguments: &[OsString], known: Known) -> std::io::Result<Option<Route>> {
     let skipped: Vec<_> = known.phases().into_iter().filter(|phase| *phase != PROBED_PHASE).collect();
     let mut command = Command::new(kubeadm);
-    command.args(remove_skipped_phases(arguments)).arg(format!("--skip-phases={}", skipped.join(",")));
+    // First, because it would be no flag after a `--`.
+    command.args(["join", &format!("--skip-phases={}", skipped.join(","))]).args(remove_skipped_phases(arguments));
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
     let mut lines = BufReader::new(child.stdout.take().ok_or(std::io::ErrorKind::BrokenPipe)?).lines();
     // As a task, because kubeadm would block on a full pipe of log lines.
@@ -135,7 +139,7 @@ mod tests {
         assert_eq!(choose(37, &format!("echo '{STACKED_SIGN}'; exit 1"), line).await.unwrap(), own);
         assert_eq!(choose(37, "echo in other words", line).await.unwrap(), own);
         for sign in [EXTERNAL_SIGN, WORKER_SIGN] {
-            let join = format!(r#"case "$*" in *check-etcd*) ;; *) echo '{sign}';; esac"#);
+            let join = format!(r#"case "$*" in *check-etcd*) ;; "join --skip-phases=preflight,"*) echo '{sign}';; esac"#);
             assert_eq!(choose(37, &join, line).await.unwrap(), Route::Kubeadm);
         }
     }
@@ -156,6 +160,7 @@ mod tests {
             assert_eq!(choose(20, "exit 1", line).await.unwrap(), Route::Kubeadm, "{line}");
         }
         assert!(choose(20, "exit 1", "join --control-plane").await.is_err());
+        assert!(choose(20, "exit 1", "join --config WORKER --rootfs /elsewhere").await.is_err());
         assert!(choose(37, "exit 1", "join --config /dev/null").await.is_err());
     }
 
