@@ -16,7 +16,7 @@ use runner_harness::{
     Finished, Load, Node, SOON, Scratch, Spawned, Stage, Tls, etcd_versions, eventually, find_etcdutl, newest, of_minor,
     runner_bin,
 };
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 const STEPS: [&str; 7] = ["stop:", "copy:", "found:", "check:", "exchange:", "start:", "verify:"];
@@ -260,7 +260,12 @@ async fn of_two_recovered_nodes_one_leaves_only_when_that_is_said() {
         end(&stopped.data_dir, Signal::TERM).await.unwrap();
         recover(recovered, &["--yes"]).await.expect_code(0);
     }
-    run(b.command("start"), &[]).await.expect_code(0);
+    // While etcd replays its log it dials its former peer, and stops if that peer answers in time that it was removed.
+    let former_peer = Pid::from_raw(running_on(&a.data_dir)[0].0.try_into().unwrap()).unwrap();
+    kill_process(former_peer, Signal::STOP).unwrap();
+    let started = run(b.command("start"), &[]).await;
+    kill_process(former_peer, Signal::CONT).unwrap();
+    started.expect_code(0);
     assert_members(&b, 1).await;
 
     assert_refused(run(a.command("leave"), &["--endpoints", &b.client_url()]).await, 10, "two clusters");

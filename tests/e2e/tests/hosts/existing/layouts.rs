@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use runner_harness::{
-    Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, newest, write_ca,
-    write_member,
+    Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, find_etcdutl, newest,
+    write_ca, write_member,
 };
 use serde_json::json;
 
@@ -328,7 +328,8 @@ async fn of_two_members_none_is_guessed() {
         .expect_code(0);
     for is_recovered in [false, true] {
         if is_recovered {
-            server.run("recover --yes --name events --snapshot saved.db --ignore-newer").await.expect_code(0);
+            let restore = format!("--snapshot saved.db --ignore-newer --etcdutl {}", find_etcdutl().display());
+            server.run(&format!("recover --yes --name events {restore}")).await.expect_code(0);
         }
         for line in ["status", "start", "leave --yes", "recover --yes"] {
             let said = server.run(line).await.expect_code(2).stderr;
