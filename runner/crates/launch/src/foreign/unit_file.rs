@@ -11,6 +11,13 @@ use super::options::{Described, read_start, read_text};
 use crate::data_dir;
 use crate::systemd::systemctl;
 
+/// This folder exists only on a machine that was booted with systemd (`sd_booted`).
+const RUNTIME_FOLDER: &str = "run/systemd/system";
+
+/// The folders of administrators' and packages' units, in systemd's order.
+const USUAL_FOLDERS: [&str; 5] =
+    ["etc/systemd/system", RUNTIME_FOLDER, "usr/local/lib/systemd/system", "usr/lib/systemd/system", "lib/systemd/system"];
+
 /// Returns each unit with `etcd` in its name that runs the program `etcd`. A machine without systemd has none. A unit
 /// that is stopped and disabled counts only if it has data: otherwise it is left from an earlier member.
 ///
@@ -18,7 +25,7 @@ use crate::systemd::systemctl;
 ///
 /// Fails if the files of such a unit cannot be read.
 pub async fn find_units() -> Result<Vec<(ForeignUnitConfig, Described)>, Problem> {
-    let folders = systemctl::list_unit_folders().await.unwrap_or_default();
+    let folders = choose_folders(systemctl::list_unit_folders().await, Path::new("/"));
     let names: BTreeSet<String> = folders.iter().flat_map(|folder| list_names(folder)).collect();
     let names = names.iter().filter(|name| name.contains("etcd") && name.ends_with(".service") && !name.contains('@'));
     let mut units = Vec::new();
@@ -30,6 +37,14 @@ pub async fn find_units() -> Result<Vec<(ForeignUnitConfig, Described)>, Problem
         }
     }
     Ok(units)
+}
+
+/// A systemd that does not answer still has its units, so their usual folders below `root` are read then.
+fn choose_folders(answer: Result<Vec<PathBuf>, Problem>, root: &Path) -> Vec<PathBuf> {
+    answer.unwrap_or_else(|_| match root.join(RUNTIME_FOLDER).is_dir() {
+        true => USUAL_FOLDERS.map(|folder| root.join(folder)).to_vec(),
+        false => Vec::new(),
+    })
 }
 
 /// Returns `None` if the unit is gone, masked or another unit's alias, or starts no member.
@@ -216,6 +231,19 @@ mod tests {
         assert_eq!([tls.ca, tls.server_cert, tls.peer_key], ["/ca.crt", "/s.crt", "/p.key"].map(PathBuf::from));
 
         assert!(read(&[PACKAGED, variables]).unwrap_err().message.contains("etcd.yml"));
+    }
+
+    #[test]
+    fn units_are_found_while_systemd_does_not_answer() {
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir_all(root.path().join("etc/systemd/system")).unwrap();
+        fs::write(root.path().join("etc/systemd/system/etcd.service"), "ExecStart=/usr/bin/etcd").unwrap();
+        let is_found = |answer| read_unit(&choose_folders(answer, root.path()), "etcd.service").unwrap().is_some();
+
+        assert!(!is_found(Err(Problem::new("not booted with systemd"))));
+        fs::create_dir_all(root.path().join("run/systemd/system")).unwrap();
+        assert!(is_found(Err(Problem::new("no answer"))));
+        assert!(!is_found(Ok(vec![root.path().join("elsewhere")])));
     }
 
     #[test]
