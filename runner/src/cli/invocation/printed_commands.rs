@@ -348,4 +348,6 @@ impl PolicyEngine for Completing<dyn PolicyEngine> {
 }
 
 #[cfg(test)]
+mod pinned;
+#[cfg(test)]
 mod tests;

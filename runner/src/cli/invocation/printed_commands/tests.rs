@@ -6,7 +6,7 @@ use crate::cli::args::kubeadm_line::is_kubeadm_flag;
 use crate::report::Buffer;
 use crate::terms::Outcome;
 
-fn parse(words: &[&'static str]) -> PrintedCommands {
+pub(super) fn parse(words: &[&'static str]) -> PrintedCommands {
     let mut program = Cli::command().name(words[0]);
     let matches = program.try_get_matches_from_mut(words).expect("a valid command line");
     PrintedCommands::new(&program, &matches, is_kubeadm_flag)
