@@ -154,6 +154,7 @@ impl crate::Distribution {
 }
 
 fn run(distribution: Distribution) -> ExitCode {
+    runner_core::printed_command::start_marking();
     let words: Vec<_> = std::env::args_os().collect();
     if let Some(arguments) = kubeadm::find_arguments(&words) {
         return kubeadm::run(words[0].as_ref(), arguments, distribution.name()).unwrap_or_else(|failure| {

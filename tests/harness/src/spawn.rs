@@ -192,7 +192,10 @@ impl Stream {
     }
 
     fn text(&self) -> String {
-        String::from_utf8_lossy(&self.bytes.lock().unwrap_or_else(PoisonError::into_inner)).into_owned()
+        let text = String::from_utf8_lossy(&self.bytes.lock().unwrap_or_else(PoisonError::into_inner)).into_owned();
+        // runner marks the commands in its messages with these characters, so every test finds an output that forgets to render them.
+        assert!(!text.contains(|c| ('\u{fdd0}'..='\u{fdef}').contains(&c)), "a command is not rendered in:\n{text}");
+        text
     }
 
     /// Waits until all output is read. Call it only after the process has ended.

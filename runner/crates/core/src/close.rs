@@ -9,6 +9,7 @@ use crate::Problem;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{MemberId, MemberList};
 use crate::pipeline::{DataDir, Failure, Identity, JoinPlan, Journal, JournalState, Operation, Outcome, Record};
+use crate::runner;
 
 /// What the operator is told while a run is closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,8 +90,10 @@ pub fn abandon(
     notify(Notice::Info(match journal.state().member() {
         Some(id) => format!(
             "the run of {name} is closed; {untouched}: its member {id}, its etcd and its data are as they were. If \
-             its cluster still exists, `runner start` starts it and `runner join` takes it over; while it is a \
-             learner, no other node can join"
+             its cluster still exists, {} starts it and {} takes it over; while it is a \
+             learner, no other node can join",
+            runner!("start"),
+            runner!("join")
         ),
         None => format!("the run of {name} is closed; {untouched}"),
     }));
@@ -168,8 +171,12 @@ fn close_before_any_change(
     notify: &dyn Fn(Notice),
 ) -> Result<Outcome, Failure> {
     let is_removed = files.discard_copy(journal.state()).map_err(|problem| {
-        Failure::bad_input(format!("{cause}, and its copy of the database cannot be removed: {}", problem.message))
-            .hint("the copy holds every secret of the cluster: run `runner rollback` again when the disk can be written to")
+        Failure::bad_input(format!("{cause}, and its copy of the database cannot be removed: {}", problem.message)).hint(
+            format!(
+                "the copy holds every secret of the cluster: run {} again when the disk can be written to",
+                runner!("rollback")
+            ),
+        )
     })?;
     write(journal, Record::Finished { outcome: Outcome::RolledBackOnRequest })?;
 

@@ -19,12 +19,14 @@ pub mod lockable_file;
 pub mod owned;
 pub mod pipeline;
 pub mod plain_record;
+pub mod printed_command;
 mod problem;
 pub mod requirement;
 pub mod serving;
 pub mod summary;
 pub mod terms;
 pub mod text;
+mod unchecked;
 pub mod user_file;
 pub mod watch;
 

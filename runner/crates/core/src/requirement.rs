@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::runner;
 use crate::summary::Author;
 use crate::text::one_line;
 use crate::{Problem, clock};
@@ -101,8 +102,8 @@ impl Requirement {
         let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
         let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
         Some(Problem::new(format!("the cluster requires {self}, and this node has {own}")).hint(
-            "copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
-             --policy; `runner policy check FILE` prints a file's digest",
+            format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
+             --policy; {} prints a file's digest", runner!("policy check FILE")),
         ))
     }
 }

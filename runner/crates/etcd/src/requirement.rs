@@ -3,6 +3,7 @@
 use etcd_client::{Compare, CompareOp, GetOptions, Txn, TxnOp};
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_core::requirement::Requirement;
+use runner_core::runner;
 
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
 
@@ -16,7 +17,8 @@ impl EtcdCluster {
         let answer = read.await?;
         let Some(pair) = answer.kvs().first() else { return Ok(None) };
         let requirement = serde_json::from_slice(pair.value()).map_err(|_| {
-            let text = format!("the key {} is damaged; `runner policy require` replaces or lifts it", Requirement::KEY);
+            let text =
+                format!("the key {} is damaged; {} replaces or lifts it", Requirement::KEY, runner!("policy require"));
             ClusterError::new(Reason::Other, text, endpoint)
         })?;
         Ok(Some((requirement, pair.mod_revision())))

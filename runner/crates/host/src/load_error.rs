@@ -8,6 +8,7 @@ use super::text;
 use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::pipeline::PluginFault;
+use runner_core::runner;
 
 /// The contract version that this runner speaks, as messages show it.
 pub(super) const CONTRACT: &str = "runner:plugin 0.1";
@@ -77,9 +78,10 @@ impl LoadError {
             }
             Self::Empty | Self::Truncated => one("build or copy it again, and compare the sizes"),
             Self::TooLarge(_) => one("strip it: a large component is mostly debug information"),
-            Self::NotPinned { .. } => one(
-                "find out who changed it; if the change is intended, check it with `runner plugin inspect` and pin its new digest",
-            ),
+            Self::NotPinned { .. } => one(&format!(
+                "find out who changed it; if the change is intended, check it with {} and pin its new digest",
+                runner!("plugin inspect")
+            )),
             Self::NotWasm => one("give a WebAssembly component; a folder is searched for *.wasm only"),
             Self::TextForm => one("convert it to the binary format: `wasm-tools parse plugin.wat -o plugin.wasm`"),
             Self::CoreModule => vec![
@@ -111,7 +113,7 @@ impl LoadError {
                         "{text} {CONTRACT}, and an empty WASI 0.2 (cli, clocks, filesystem, io, random, sockets)"
                     ));
                 }
-                hints.push("see what it asks for with `runner plugin inspect`".to_owned());
+                hints.push(format!("see what it asks for with {}", runner!("plugin inspect")));
                 hints
             }
             Self::GrantNotThere(_) => one("correct the plugin's grants in the policy file, or create what they name"),
@@ -121,7 +123,7 @@ impl LoadError {
             }
             Self::BadSettings(_) => one("correct the plugin's settings"),
             Self::SettingsNotAnObject => one("write them as `{ \"name\": value, … }`"),
-            Self::LacksRole(_) => one("see its roles with `runner plugin inspect`"),
+            Self::LacksRole(_) => one(&format!("see its roles with {}", runner!("plugin inspect"))),
             Self::SameName => one("give each plugin a name of its own"),
             Self::Internal(_) => Vec::new(),
         }

@@ -1,5 +1,7 @@
 //! Errors between runner and the Kubernetes API, told apart by what the operator can do about them.
 
+use runner_core::printed_command::intern;
+use runner_core::runner;
 use std::path::PathBuf;
 
 /// What the reason of [`ApiError::Unreachable`] begins with if the server sheds load.
@@ -78,7 +80,9 @@ impl ApiError {
             Self::Unreachable { .. } => {
                 "check the address in the kubeconfig and that the API server is running; membership changes need only etcd"
             }
-            Self::Denied { .. } => "apply the permissions that `runner rbac` prints, or give another --kubeconfig",
+            Self::Denied { .. } => {
+                intern(format!("apply the permissions that {} prints, or give another --kubeconfig", runner!("rbac")))
+            }
             Self::Conflict { .. } => "find out which other client changes it; retrying is safe",
             Self::NotFound { .. } => "check that the kubeconfig leads to the cluster that this etcd belongs to",
             Self::Rejected { .. } => "check that --node-name is the node's name in Kubernetes",

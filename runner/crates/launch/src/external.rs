@@ -8,7 +8,7 @@ use super::data_dir::{Claim, Directories};
 use super::flags::{self, Flag, FlagInput};
 use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
 use runner_core::Problem;
-use runner_core::cluster::Member;
+use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// Tells the operator what to do, in several lines.
@@ -175,6 +175,19 @@ impl Launcher for ExternalLauncher {
     fn metrics_url(&self) -> Option<String> {
         self.config.metrics_url.clone()
     }
+
+    /// The operator starts the member, perhaps on another machine.
+    async fn check_former_member(&self, _: Option<MemberId>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    fn quota(&self) -> Option<u64> {
+        None
+    }
 }
 
 fn instructions(spec: &MemberSpec, flags: &[Flag]) -> String {
@@ -205,7 +218,6 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use super::*;
-    use runner_core::cluster::MemberId;
 
     fn launcher(config: ExternalConfig) -> (ExternalLauncher, Arc<Mutex<String>>) {
         let said = Arc::new(Mutex::new(String::new()));

@@ -9,6 +9,7 @@ use crate::{MemberConfig, ProcessLauncher, StaticPodConfig, StaticPodLauncher, S
 use runner_core::Problem;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
+use runner_core::runner;
 
 pub use bootstrap::PodRestart;
 
@@ -172,11 +173,14 @@ impl OwnFile {
         if !self.uses(data_dir) {
             return Problem::new(format!("{path} starts another member of this node, with another data directory"))
                 .hint("if that member stays, give the new one another --unit-name or --launcher")
-                .hint("if it is to leave its cluster for good, run `runner leave` first");
+                .hint(format!("if it is to leave its cluster for good, run {} first", runner!("leave")));
         }
         Problem::new(format!("{path} still starts the etcd of an earlier member in {}", data_dir.display()))
             .hint("if a disk of this node is not mounted, mount it")
-            .hint("if that member was removed or has lost its data, run `runner leave` here, and then join this node")
+            .hint(format!(
+                "if that member was removed or has lost its data, run {} here, and then join this node",
+                runner!("leave")
+            ))
             .hint(format!("if runner's state folder is lost, too: {manual_stop}"))
     }
 }

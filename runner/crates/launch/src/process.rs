@@ -19,7 +19,7 @@ use super::program::EtcdProgram;
 use super::version::EtcdVersion;
 use super::{ProcessConfig, blocking, data_dir, host_names, log, preflight, refuse};
 use runner_core::Problem;
-use runner_core::cluster::Member;
+use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// How many of the member's last log lines are reported.
@@ -288,5 +288,15 @@ impl Launcher for ProcessLauncher {
 
     async fn free_space(&self) -> Option<u64> {
         data_dir::free_space(&self.config.member.data_dir).await
+    }
+
+    /// No unit or manifest belongs to a plain process.
+    async fn check_former_member(&self, _: Option<MemberId>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    /// Only kubeadm continues another tool's join, and only with a static pod.
+    async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
     }
 }

@@ -6,7 +6,8 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// What a message calls a member that is left alone.
 const LEFT: &str = "the member, which runner did not start";
@@ -66,6 +67,23 @@ impl Launcher for UnmanagedLauncher {
     }
 
     fn metrics_url(&self) -> Option<String> {
+        None
+    }
+
+    /// The member runs already, on a node that this launcher does not see.
+    async fn check_new_member(&self, _: &[String], _: &[String], _: &[Member]) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    async fn check_former_member(&self, _: Option<MemberId>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    fn quota(&self) -> Option<u64> {
+        None
+    }
+
+    async fn free_space(&self) -> Option<u64> {
         None
     }
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use jiff::Timestamp;
 use runner_core::cluster::{Alarm, AlarmKind, Member, quorum};
 use runner_core::diagnosis::{Fact, Presence};
+use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use crate::survey::{Survey, Survivor};
@@ -108,13 +109,12 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
     match method {
         JoinMethod::Runner(_) | JoinMethod::OtherTool => steps.extend([
             "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
-            format!("run `runner leave --after-recovery --endpoints {endpoints}` on each old node that still has its state; it needs --ignore-newer \
-                 where writes are given up"),
+            format!("run {} on each old node that still has its state; it needs --ignore-newer \
+                 where writes are given up", runner!("leave --after-recovery --endpoints {endpoints}").elsewhere()),
             match method {
                 JoinMethod::Runner(flags) => format!(
-                    "run `runner join --endpoints {endpoints}{flags}` on each further node, one at a time, with its own --name \
-                     and --advertise-address and the CA's files as for any join"
-                ),
+                    "run {} on each further node, one at a time, with its own --name \
+                     and --advertise-address and the CA's files as for any join", runner!("join --endpoints {endpoints}{flags}").elsewhere()),
                 _ => "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
                       cluster; do not start its old unit before that"
                     .to_owned(),
@@ -138,19 +138,18 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
                 "get a key here with `kubeadm init phase upload-certs --upload-certs`, and a line for it with \
                  `kubeadm token create --print-join-command --certificate-key KEY`"
                     .to_owned(),
-                "run that line with `runner kubeadm-join` in place of `kubeadm join` on each further node, one at a time"
-                    .to_owned(),
+                format!("run that line with {} in place of `kubeadm join` on each further node, one at a time", runner!("kubeadm-join")),
             ]);
         }
     }
-    steps.push("`runner status` here shows whether an old member has come back".to_owned());
+    steps.push(format!("{} here shows whether an old member has come back", runner!("status")));
     steps
 }
 
 /// Returns the hint for data that etcd cannot be forced to use.
 pub(crate) fn suggest_own_database(local: &LocalMember) -> String {
     let path = quote_for_shell(&local.node.database_path().display().to_string());
-    format!("to make a new cluster from this node's database alone, run `runner recover --snapshot {path}`")
+    format!("to make a new cluster from this node's database alone, run {}", runner!("recover --snapshot {path}"))
 }
 
 pub(crate) fn join_labels<'a>(survivors: impl IntoIterator<Item = &'a Survivor>) -> String {

@@ -8,6 +8,7 @@ use runner_core::Problem;
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use crate::Request;
@@ -140,11 +141,15 @@ impl<'a> Case<'a> {
         }
         let urls = working.member.client_urls.join(",");
         let endpoints = quote_for_shell(&urls);
-        let mut failure = refuse(format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()))
-            .hint(format!(
-                "`runner status --endpoints {endpoints}` shows that cluster; to give it a voter for a lost one, use `runner replace` \
-                 on a new node"
-            ));
+        let mut failure =
+            refuse(format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label())).hint(
+                format!(
+                    "{} shows that cluster; to give it a voter for a lost one, use {} \
+                     on a new node",
+                    runner!("status --endpoints {endpoints}"),
+                    runner!("replace").elsewhere()
+                ),
+            );
         if !self.survey.is_own(working) && working.shares_log == Fact::No {
             failure.message.push_str(&format!(
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
@@ -156,8 +161,7 @@ impl<'a> Case<'a> {
                     working.label()
                 ))
                 .hint(format!(
-                    "if the cluster was recovered there, run `runner leave --after-recovery --endpoints {endpoints}`, and join again"
-                ));
+                    "if the cluster was recovered there, run {}, and join again", runner!("leave --after-recovery --endpoints {endpoints}")));
         } else if self.request.snapshot.is_some() {
             failure = failure.hint(STOP_OTHERS_HINT);
         }
@@ -188,10 +192,11 @@ impl<'a> Case<'a> {
         let failure = refuse(format!("{text}: the cluster can go on without a recovery, and lose nothing"));
         let failure = match (survey.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
-            (false, None) => failure.hint("`runner start` starts this node's member"),
-            (true, None) => {
-                failure.hint("`runner status` says why they have no leader; check their peer ports and certificates")
-            }
+            (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))),
+            (true, None) => failure.hint(format!(
+                "{} says why they have no leader; check their peer ports and certificates",
+                runner!("status")
+            )),
         };
         Err(match unaskable.is_empty() {
             true => failure,
@@ -210,7 +215,7 @@ impl<'a> Case<'a> {
         }
         if self.is_corrupt(own) {
             return Err(refuse(format!("the data of {} is corrupt, says an alarm", own.label()))
-                .hint("recover on another survivor, or here with `runner recover --snapshot FILE`"));
+                .hint(format!("recover on another survivor, or here with {}", runner!("recover --snapshot FILE"))));
         }
         // etcd would remove the last voter, and stop.
         if own.member.learner {
@@ -231,7 +236,8 @@ impl<'a> Case<'a> {
         let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
         let problem = Problem::new(format!("{reasons}: a recovery might make a second cluster, or lose writes"))
             .hint(format!(
-                "run `runner status` on the node of {names}: it shows whether that member works, and how new its data is"
+                "run {} on the node of {names}: it shows whether that member works, and how new its data is",
+                runner!("status").elsewhere()
             ))
             .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
         Some(problem)
@@ -248,10 +254,10 @@ impl<'a> Case<'a> {
         };
         let way = match survey.is_own(newest) {
             true if newest.presence.has_quorum() == Fact::Yes => {
-                "leave the cluster as it is, or save them with `runner snapshot`".to_owned()
+                format!("leave the cluster as it is, or save them with {}", runner!("snapshot"))
             }
-            true => "run `runner recover` without --snapshot".to_owned(),
-            false => format!("run `runner recover` on {}", describe_node(newest)),
+            true => format!("run {} without --snapshot", runner!("recover")),
+            false => format!("run {} on {}", runner!("recover").elsewhere(), describe_node(newest)),
         };
         let (its, ours) = (newest.position, survey.source.position);
         if let Some(origin) = survey.find_origin(newest) {
@@ -290,7 +296,10 @@ impl<'a> Case<'a> {
         let problem = Problem::new(format!(
             "{source} has data up to {ours}, and {names} may have more, which cannot be read from here"
         ))
-        .hint(format!("run `runner status` on the node of {names}: it shows how far that node's data reaches"))
+        .hint(format!(
+            "run {} on the node of {names}: it shows how far that node's data reaches",
+            runner!("status").elsewhere()
+        ))
         .hint(format!(
             "{choice} on the node with the highest revision, and on no other: add --survivor NAME, with its member's name"
         ));
@@ -312,7 +321,7 @@ impl<'a> Case<'a> {
             .max_by_key(|other| rank(other))
             .filter(|other| rank(other) > rank(&survey.own))?;
         let problem = Problem::new(format!("{} has the same data as this node, and is the one to recover", winner.label()))
-            .hint(format!("run `runner recover` on {}", describe_node(winner)))
+            .hint(format!("run {} on {}", runner!("recover").elsewhere(), describe_node(winner)))
             .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&survey.own.member.name)));
         Some(problem)
     }

@@ -10,6 +10,7 @@ use runner_core::Problem;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
+use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
@@ -95,8 +96,9 @@ impl Node for InstalledNode {
     }
 
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem> {
-        let data = read_database(&snapshot.path)
-            .map_err(|problem| problem.hint("give a file that `runner snapshot` or `etcdctl snapshot save` has written"))?;
+        let data = read_database(&snapshot.path).map_err(|problem| {
+            problem.hint(format!("give a file that {} or `etcdctl snapshot save` has written", runner!("snapshot")))
+        })?;
         snapshot.check_unchanged()?;
         Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
     }

@@ -11,6 +11,7 @@ use runner_core::diagnosis::Origin;
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::runner;
 use runner_core::{clock, user_file};
 use runner_launch::recovery::Programs;
 use rustix::fs::FileType;
@@ -152,8 +153,10 @@ impl Recovery {
     pub fn refuse_other_command(&self) -> Failure {
         let failure = Failure::bad_input(format!("a recovery of {} is unfinished on this node", self.plan.name));
         match self.phase {
-            Phase::Preparing => failure.hint("`runner resume` finishes it, and `runner rollback` undoes it"),
-            _ => failure.hint("`runner resume` finishes it"),
+            Phase::Preparing => {
+                failure.hint(format!("{} finishes it, and {} undoes it", runner!("resume"), runner!("rollback")))
+            }
+            _ => failure.hint(format!("{} finishes it", runner!("resume"))),
         }
     }
 }

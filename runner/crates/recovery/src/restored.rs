@@ -4,6 +4,7 @@
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Comparison, Fact, Holdings, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
@@ -31,7 +32,7 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
-            .hint("restore the snapshot into that directory, or let `runner recover --snapshot FILE` do it")
+            .hint(format!("restore the snapshot into that directory, or let {} do it", runner!("recover --snapshot FILE")))
     })?;
     let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
@@ -39,7 +40,8 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
         let text = format!("the data in {path} is not that of a voter at {peer_urls}: not started");
         return Err(Failure::new(Outcome::CheckRefused, text).hint(format!(
-            "restore it with --initial-advertise-peer-urls {peer_urls}, or let `runner recover --snapshot FILE` do it"
+            "restore it with --initial-advertise-peer-urls {peer_urls}, or let {} do it",
+            runner!("recover --snapshot FILE")
         )));
     }
     assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
@@ -59,7 +61,7 @@ pub async fn check_superseded(
 ) -> Result<Option<String>, Failure> {
     let Some(first) = endpoints.first() else {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
-            .hint("give the --endpoints that `runner recover` has printed"));
+            .hint(format!("give the --endpoints that {} has printed", runner!("recover"))));
     };
     for endpoint in endpoints {
         check_is_successor(cluster, endpoint, member).await?;
@@ -101,8 +103,8 @@ fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool)
     Err(Failure::new(Outcome::CheckRefused, text)
         .hint("if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted")
         .hint(
-            "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes and never start it \
-             again; then run `runner start` on each old node, and `runner status` here",
+            format!("only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes and never start it \
+             again; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status")),
         ))
 }
 
@@ -113,7 +115,7 @@ async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member
     let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
     if list.get(id).is_some() {
         return Err(refuse(format!("{endpoint} still lists this node's member ({id})"))
-            .hint("give only the --endpoints that `runner recover` has printed")
+            .hint(format!("give only the --endpoints that {} has printed", runner!("recover")))
             .hint("to take the member out of that cluster, run the same command without --after-recovery"));
     }
 
@@ -126,5 +128,5 @@ async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member
         return Ok(());
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
-        .hint("give only the --endpoints that `runner recover` has printed"))
+        .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))))
 }

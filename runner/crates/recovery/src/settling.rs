@@ -2,6 +2,7 @@
 
 use runner_core::cluster::{Alarm, AlarmKind, Member, MemberId, Reason, advice};
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::{etcdctl, runner};
 
 use crate::advice::name_alarm;
 use crate::{Host, LocalMember, Recovery};
@@ -30,8 +31,9 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
 
     if let Ok(Some(requirement)) = cluster.read_requirement(endpoint).await {
         host.warn(&format!(
-            "the restored data requires {requirement} of every change, so the nodes that join need it; `runner policy require` \
-             shows, changes or lifts that"
+            "the restored data requires {requirement} of every change, so the nodes that join need it; {} \
+             shows, changes or lifts that",
+            runner!("policy require")
         ));
     }
 
@@ -62,16 +64,19 @@ fn describe(recovery: &Recovery, alarm: Alarm) -> String {
 
 fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
     let (name, hint) = match kind {
-        AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default()),
-        AlarmKind::Corrupt => {
-            ("CORRUPT", "if you trust this data, run `etcdctl alarm disarm`; otherwise recover from a snapshot")
-        }
+        AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default().to_owned()),
+        AlarmKind::Corrupt => (
+            "CORRUPT",
+            format!("if you trust this data, run {}; otherwise recover from a snapshot", etcdctl!("alarm disarm")),
+        ),
         AlarmKind::Unknown => {
-            ("of an unknown kind", "see `etcdctl alarm list`, and disarm the alarm once its cause is gone")
+            ("of an unknown kind", "see `etcdctl alarm list`, and disarm the alarm once its cause is gone".to_owned())
         }
     };
     let text = format!("{} is recovered, but refuses writes: an alarm {name} is raised", recovery.plan.name);
-    Failure::new(Outcome::Stuck, text).hint(hint).hint("then run the same `runner recover` again, which only tries a write")
+    Failure::new(Outcome::Stuck, text)
+        .hint(hint)
+        .hint(format!("then run the same {} again, which only tries a write", runner!("recover")))
 }
 
 /// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).
@@ -82,9 +87,9 @@ async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, host: 
     for learner in listed.iter().filter(|member| member.learner).filter(is_former) {
         match local.cluster.remove(local.endpoint(), learner.id).await {
             Err(error) if error.reason != Reason::MemberNotFound => host.warn(&format!(
-                "the learner {} is still listed ({error}): run `runner remove {}`",
+                "the learner {} is still listed ({error}): run {}",
                 learner.label(),
-                learner.id
+                runner!("remove {}", learner.id)
             )),
             _ => {}
         }

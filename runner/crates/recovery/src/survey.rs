@@ -7,6 +7,7 @@ use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
 use runner_core::diagnosis::{self, Fact, MAX_ROUNDS, Origin, Position, Presence};
 use runner_core::pipeline::{Failure, Identity};
+use runner_core::runner;
 use tokio::time::{Instant, sleep};
 
 use crate::advice::suggest_own_database;
@@ -282,7 +283,7 @@ fn find_own_entry(local: &LocalMember, stored: Result<StoredData, Problem>) -> R
     let unusable = |text: String| {
         refuse(text)
             .hint("if a disk of this node is not mounted, mount it")
-            .hint("otherwise recover on another survivor, or here with `runner recover --snapshot FILE`")
+            .hint(format!("otherwise recover on another survivor, or here with {}", runner!("recover --snapshot FILE")))
     };
     let identity = local.node.read_identity().map_err(Failure::bad_input)?;
     let identity = identity.ok_or_else(|| unusable(format!("{path} does not hold a member's whole data")))?;
@@ -290,7 +291,10 @@ fn find_own_entry(local: &LocalMember, stored: Result<StoredData, Problem>) -> R
     let own = members.into_iter().find(|member| member.id == identity.member_id && local.is_at(member));
     own.map(|own| (own, identity)).ok_or_else(|| {
         refuse(format!("the data in {path} lists no member {} at {}", identity.member_id, local.plan.peer_urls.join(", ")))
-            .hint("it was removed from its cluster, or had another address; if the cluster works, run `runner leave`")
+            .hint(format!(
+                "it was removed from its cluster, or had another address; if the cluster works, run {}",
+                runner!("leave")
+            ))
             .hint(suggest_own_database(local))
     })
 }

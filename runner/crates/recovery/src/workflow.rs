@@ -6,6 +6,7 @@ use std::time::Duration;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
+use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::recovery::format_archive_time;
 
@@ -68,7 +69,7 @@ pub async fn run(
     match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
         Some(other) => {
             Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label()))
-                .hint("keep all clients away from one of them; `runner status` here says how to end either"))
+                .hint(format!("keep all clients away from one of them; {} here says how to end either", runner!("status"))))
         }
         None => settled,
     }
@@ -83,7 +84,8 @@ pub async fn abandon(
 ) -> Result<(), Failure> {
     reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase == Phase::Preparing {
-        return Err(Failure::bad_input("this recovery can still be undone").hint("run `runner rollback` without --abandon"));
+        return Err(Failure::bad_input("this recovery can still be undone")
+            .hint(format!("run {} without --abandon", runner!("rollback"))));
     }
     exchange(local, journal, recovery, host).await?;
     // The work folder stays, because it may have the pod's manifest.
@@ -94,8 +96,12 @@ pub async fn abandon(
 pub async fn roll_back(local: &LocalMember, journal: &RecoveryJournal, recovery: &mut Recovery) -> Result<(), Failure> {
     reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase != Phase::Preparing {
-        return Err(Failure::bad_input(format!("the recovery of {} can no longer be undone", recovery.plan.name))
-            .hint("its new data may be in place and have clients: `runner resume` finishes it, and keeps the old data"));
+        return Err(Failure::bad_input(format!("the recovery of {} can no longer be undone", recovery.plan.name)).hint(
+            format!(
+                "its new data may be in place and have clients: {} finishes it, and keeps the old data",
+                runner!("resume")
+            ),
+        ));
     }
     let undo = async {
         local.node.discard_staged(&recovery.programs).await?;
@@ -176,7 +182,10 @@ async fn start(
     host.begin_step("verify", "waiting until it serves, and writing an entry");
     local.node.wait_until_serving(local.endpoint(), timeout, interrupt).await.map_err(|failure| match failure.outcome {
         Outcome::TimedOut | Outcome::Interrupted => failure,
-        _ => failure.hint("the same `runner recover` also continues the recovery, and takes other flags for the connection"),
+        _ => failure.hint(format!(
+            "the same {} also continues the recovery, and takes other flags for the connection",
+            runner!("recover")
+        )),
     })?;
     settle(local, recovery, host).await
 }
@@ -207,11 +216,19 @@ async fn check_none_works(local: &LocalMember, recovery: &Recovery) -> Result<()
     let Some(other) = find_second_cluster(local, recovery).await else { return Ok(()) };
     let (label, endpoints) = (other.label(), quote_for_shell(&other.member.client_urls.join(",")));
     let state = if other.presence.has_quorum() == Fact::Yes { "has a quorum" } else { "is being recovered" };
-    Err(Failure::new(Outcome::Stuck, format!("{label} {state} by now: the recovered member would be a second cluster, and stays stopped"))
-        .hint(format!(
-            "to keep that cluster, run `runner rollback --abandon` and then `runner leave --after-recovery --endpoints {endpoints}`"
-        ))
-        .hint("to keep this node's data instead, stop etcd for good on the nodes of that cluster, and run `runner resume`"))
+    Err(Failure::new(
+        Outcome::Stuck,
+        format!("{label} {state} by now: the recovered member would be a second cluster, and stays stopped"),
+    )
+    .hint(format!(
+        "to keep that cluster, run {} and then {}",
+        runner!("rollback --abandon"),
+        runner!("leave --after-recovery --endpoints {endpoints}")
+    ))
+    .hint(format!(
+        "to keep this node's data instead, stop etcd for good on the nodes of that cluster, and run {}",
+        runner!("resume")
+    )))
 }
 
 fn explain_missing_data(local: &LocalMember, recovery: &Recovery) -> Failure {
@@ -244,13 +261,14 @@ fn conclude_undo(mut failure: Failure, undone: Option<Result<(), Failure>>, reco
         Some(Err(undo)) => {
             failure.hints.push(format!("the undo failed, too: {}", undo.message));
             failure.hints.extend(undo.problem.hints);
-            Failure { outcome: Outcome::Stuck, ..failure }.hint("the old data is in place: `runner rollback` tries again")
+            Failure { outcome: Outcome::Stuck, ..failure }
+                .hint(format!("the old data is in place: {} tries again", runner!("rollback")))
         }
-        None => failure.hint("`runner resume` finishes the recovery, and `runner rollback` undoes it"),
+        None => failure.hint(format!("{} finishes the recovery, and {} undoes it", runner!("resume"), runner!("rollback"))),
     }
 }
 
 fn mark_unfinished(failure: Failure) -> Failure {
     let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-    Failure { outcome, ..failure }.hint("the recovery is unfinished: `runner resume` continues it")
+    Failure { outcome, ..failure }.hint(format!("the recovery is unfinished: {} continues it", runner!("resume")))
 }

@@ -6,6 +6,8 @@ use std::io::{self, IsTerminal, Write};
 
 use console::Term;
 
+use runner_core::printed_command::render_plainly;
+
 use super::text::{sanitize, to_ascii};
 
 /// The user's word on colour.
@@ -97,7 +99,8 @@ impl Style {
 
     /// Converts runner's own text to this stream's character set.
     pub fn letters(self, text: &str) -> String {
-        if self.unicode || text.is_ascii() { text.to_owned() } else { to_ascii(text) }
+        let text = render_plainly(text);
+        if self.unicode || text.is_ascii() { text.into_owned() } else { to_ascii(&text) }
     }
 
     /// Returns the Unicode or the ASCII spelling of a sign, as this stream can show it.
@@ -177,7 +180,10 @@ pub fn hint(hint: &str, style: Style) -> String {
 
 /// Writes a line; a closed pipe counts as success.
 fn line(stream: &mut impl Write, text: &str) -> io::Result<()> {
-    let result = stream.write_all(text.as_bytes()).and_then(|()| stream.write_all(b"\n")).and_then(|()| stream.flush());
+    let result = stream
+        .write_all(render_plainly(text).as_bytes())
+        .and_then(|()| stream.write_all(b"\n"))
+        .and_then(|()| stream.flush());
     match result {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,

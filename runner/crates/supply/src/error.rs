@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::Digest;
 use runner_core::Problem;
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::runner;
 use runner_core::user_file::describe_excess;
 
 /// What the reason of [`SupplyError::Unreachable`] begins with if the registry is busy or down.
@@ -289,41 +290,51 @@ impl SupplyError {
             }
             Self::NewerLock { .. } => one("use the version of runner that wrote it, or a newer one"),
             Self::NotLocked(_) => vec![
-                "if you trust the plugin, run `runner plugin add SOURCE` to accept it; --key FILE requires a signature"
-                    .to_owned(),
-                "run `runner plugin list` to see the accepted plugins".to_owned(),
+                format!(
+                    "if you trust the plugin, run {} to accept it; --key FILE requires a signature",
+                    runner!("plugin add SOURCE")
+                ),
+                format!("run {} to see the accepted plugins", runner!("plugin list")),
             ],
             Self::NameTaken(name) => {
                 vec![format!(
-                    "run `runner plugin update {name} SOURCE` to see the difference and accept it, or \
-                     give the new plugin another name with --name"
+                    "run {} to see the difference and accept it, or \
+                     give the new plugin another name with --name",
+                    runner!("plugin update {name} SOURCE")
                 )]
             }
             Self::SourceChanged { name, .. } => {
-                vec![format!("run `runner plugin update {name}` to see the difference; it asks before it accepts anything")]
+                vec![format!(
+                    "run {} to see the difference; it asks before it accepts anything",
+                    runner!("plugin update {name}")
+                )]
             }
             Self::OtherManifest { name, source_text, .. } => vec![format!(
-                "run `runner plugin update {name} {source_text}` to see the difference; it asks before it accepts anything"
+                "run {} to see the difference; it asks before it accepts anything",
+                runner!("plugin update {name} {source_text}")
             )],
             Self::ComponentMissing { name, .. } | Self::ComponentChanged { name, .. } | Self::KeptSignature { name, .. } => {
                 vec![format!(
-                    "find out who changed the store, then run `runner plugin update {name}` to fetch the plugin \
-                     again (with --key FILE if its signature is lost)"
+                    "find out who changed the store, then run {} to fetch the plugin \
+                     again (with --key FILE if its signature is lost)",
+                    runner!("plugin update {name}")
                 )]
             }
             Self::OtherContract { name, .. } | Self::OtherImports { name, .. } => {
                 vec![format!(
-                    "find out who changed the lock file, then run `runner plugin update {name}` to see the difference; \
-                     it asks before it accepts anything"
+                    "find out who changed the lock file, then run {} to see the difference; \
+                     it asks before it accepts anything",
+                    runner!("plugin update {name}")
                 )]
             }
             Self::WrongDigest { .. } => one(
                 "find out which digest is right before you accept anything: the source was changed, or the digest belongs to \
                  another version",
             ),
-            Self::NotAPlugin { .. } => {
-                one("push it with `runner plugin push`, `wkg oci push` or another tool that supports the CNCF Wasm layout")
-            }
+            Self::NotAPlugin { .. } => one(&format!(
+                "push it with {}, `wkg oci push` or another tool that supports the CNCF Wasm layout",
+                runner!("plugin push")
+            )),
             Self::NotFound(_) => one(
                 "check the repository and the tag; a registry may also report this if you are not logged in (`docker login`)",
             ),
@@ -345,15 +356,17 @@ impl SupplyError {
             Self::BadKey { .. } => one(
                 "a public key is a cosign.pub (`cosign generate-key-pair`), or what `openssl pkey -pubout` prints (ECDSA P-256, Ed25519)",
             ),
-            Self::NotSigned { .. } => one(
+            Self::NotSigned { .. } => one(&format!(
                 "sign it with `cosign sign --key` (an index: with `--recursive`; a file: `cosign sign-blob --key --bundle \
-                 FILE.sigstore.json`), or with `runner plugin push --sign-key`",
-            ),
+                 FILE.sigstore.json`), or with {}",
+                runner!("plugin push --sign-key")
+            )),
             Self::BadSignature { .. } => one("do not use it until you know who signed it; --key names the key to trust"),
             Self::NobodyToAsk(_) => one("run the command on a terminal, or pass --yes after you have read the difference"),
-            Self::BadBundle { .. } => one(
-                "create it with `runner plugin bundle`, and compare its digest (`sha256sum`) with the one that this command prints",
-            ),
+            Self::BadBundle { .. } => one(&format!(
+                "create it with {}, and compare its digest (`sha256sum`) with the one that this command prints",
+                runner!("plugin bundle")
+            )),
             Self::File { .. } | Self::TooLarge { .. } | Self::Registry { .. } | Self::Declined(_) => Vec::new(),
         }
     }

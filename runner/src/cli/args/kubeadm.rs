@@ -9,6 +9,8 @@ use runner_node::defaults::documents::layered;
 use runner_node::kubeadm_config_map::{self, CONFIG_MAP};
 use runner_node::paths::absolute;
 
+use runner_core::runner;
+
 use crate::cli::invocation::context::Context;
 use crate::config::kubeadm::{Documents, NodeDocument, NodeKind, Notice};
 use crate::kubernetes::Api;
@@ -138,13 +140,16 @@ fn fits(node: &NodeDocument, kind: NodeKind, path: &Path) -> Result<(), Failure>
             return Err(Failure::bad_input(format!(
                 "{location}: an InitConfiguration starts a new cluster, but this node joins an existing one"
             ))
-            .hint("write a JoinConfiguration with `controlPlane`; only to start a new cluster, use `runner init`"));
+            .hint(format!(
+                "write a JoinConfiguration with `controlPlane`; only to start a new cluster, use {}",
+                runner!("init")
+            )));
         }
         (NodeKind::Join, NodeKind::Init) => {
             return Err(Failure::bad_input(format!(
                 "{location}: a JoinConfiguration joins an existing cluster, but this node starts a new one"
             ))
-            .hint("write an InitConfiguration, or join with `runner join`"));
+            .hint(format!("write an InitConfiguration, or join with {}", runner!("join"))));
         }
         _ => {}
     }

@@ -7,6 +7,8 @@ use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::policy::store::StoreFolder;
 
+use runner_core::runner;
+
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::print::confirm::confirmed;
 use crate::pipeline::Failure;
@@ -77,8 +79,9 @@ impl StoreArgs {
     pub(crate) fn existing(&self, defaults: &Defaults) -> Result<Store, Failure> {
         let folder = self.folder(defaults)?;
         let none = || Failure::bad_input(format!("there is no plugin store at {}", folder.display()));
-        Store::open(&folder)?
-            .ok_or_else(|| none().hint("create it with `runner plugin add SOURCE`, or give another one with --store"))
+        Store::open(&folder)?.ok_or_else(|| {
+            none().hint(format!("create it with {}, or give another one with --store", runner!("plugin add SOURCE")))
+        })
     }
 
     fn folder(&self, defaults: &Defaults) -> Result<PathBuf, Failure> {

@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use runner_core::diagnosis::choose_snapshot_source;
+use runner_core::runner;
 use runner_node::paths::absolute;
 
 use crate::cli::args::cluster::ClusterArgs;
@@ -50,7 +51,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     if !chosen.has_quorum && args.require_quorum {
         let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
         return Err(Failure::new(Outcome::Unreachable, text)
-            .hint("`runner status` says why; without --require-quorum, its data is saved"));
+            .hint(format!("{} says why; without --require-quorum, its data is saved", runner!("status"))));
     }
     if !chosen.has_quorum {
         context.printer.print_warning(&format!(

@@ -3,6 +3,8 @@
 use runner_node::state::unfinished::{Run, find_unfinished};
 
 use self::reading::Reading;
+use runner_core::runner;
+
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
@@ -79,10 +81,15 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
 fn describe_run(Run { member, run, is_recovery }: &Run) -> String {
     match is_recovery {
         true => {
-            format!("the recovery of {member} (run {run}) is unfinished: unless it still runs, `runner resume` finishes it")
+            format!(
+                "the recovery of {member} (run {run}) is unfinished: unless it still runs, {} finishes it",
+                runner!("resume")
+            )
         }
         false => format!(
-            "the join of {member} (run {run}) is unfinished: `runner resume` continues it, `runner rollback` undoes it"
+            "the join of {member} (run {run}) is unfinished: {} continues it, {} undoes it",
+            runner!("resume"),
+            runner!("rollback")
         ),
     }
 }

@@ -9,6 +9,8 @@ use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
 
+use runner_core::runner;
+
 use crate::config::profile::ProfileFile;
 use crate::pipeline::Failure;
 
@@ -35,8 +37,10 @@ fn in_force(distribution: &Distribution, named: Option<PathBuf>, machine: &Path)
                 named.display(),
                 distribution.title()
             );
-            Err(Failure::bad_input(text)
-                .hint("omit --profile and unset RUNNER_PROFILE; `runner profile show` prints the active defaults"))
+            Err(Failure::bad_input(text).hint(format!(
+                "omit --profile and unset RUNNER_PROFILE; {} prints the active defaults",
+                runner!("profile show")
+            )))
         }
         (Some(named), _) => ProfileFile::read(&absolute(named)).map(Some).map_err(Failure::bad_input),
         (None, Some(text)) => {

@@ -1,8 +1,7 @@
 //! Completes the commands in messages, so that a pasted one reaches the same cluster under the same
 //! policy, and has the name of a vendor's program.
 //!
-//! A message puts a command in backquotes. One that is followed by "on", as in "`runner leave` on
-//! its node", is for another machine and gets none of this one's flags.
+//! A command that is for another machine gets none of this machine's flags.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -11,6 +10,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use clap::parser::ValueSource;
 use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::printed_command::{self, PrintedCommand, Program};
 use runner_core::summary::{PolicySummary, RunSummary};
 use runner_node::paths::{absolute, is_same_file};
 use runner_node::policy::choice::is_policy;
@@ -32,9 +32,6 @@ const JOURNAL_FLAG: &str = "state-dir";
 /// Flags that apply to one invocation only.
 const DROPPED_FLAGS: [&str; 9] =
     ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
-/// The commands of etcdctl that change a cluster. The removal is printed without backquotes.
-const ETCDCTL_CHANGES: [&str; 3] = ["`etcdctl member update ", "`etcdctl alarm disarm", "`etcdctl downgrade cancel"];
-const ETCDCTL_REMOVAL: &str = "etcdctl member remove ";
 /// The key of the flags in a journal's set-up.
 const SETUP_KEY: &str = "flags";
 
@@ -162,30 +159,27 @@ impl PrintedCommands {
         self.flags.extend(stored);
     }
 
-    /// Returns the text with every command in it completed.
+    /// Returns the text with every command that runner has put into it completed.
     pub(crate) fn complete(&self, text: &str) -> String {
-        let mut insertions: Vec<(usize, String)> = Vec::new();
-        let find_end = |start: usize| text[start + 1..].find('`').map(|length| start + 1 + length);
-        for (start, _) in text.match_indices("`runner ") {
-            let Some(end) = find_end(start).filter(|end| !text[*end..].starts_with("` on ")) else { continue };
-            let words: Vec<&str> = text[start..end].split([' ', '=']).collect();
-            let Some(accepted) = self.accepted.get(words[1]) else { continue };
-            let is_wanted = |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
-            insertions.push((end, render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))));
-        }
-        let changes = ETCDCTL_CHANGES.iter().flat_map(|command| text.match_indices(command));
-        let removals = text.match_indices(ETCDCTL_REMOVAL).map(|(start, command)| {
-            text.len() - text[start + command.len()..].trim_start_matches(|c: char| c.is_ascii_alphanumeric()).len()
-        });
-        let ends = changes.filter_map(|(start, _)| find_end(start)).chain(removals);
-        insertions.extend(ends.map(|end| (end, render(self.etcdctl_flags.iter()))));
+        printed_command::render(text, |command| self.spell(command)).into_owned()
+    }
 
-        insertions.sort();
-        let mut completed = text.to_owned();
-        for (at, flags) in insertions.iter().rev() {
-            completed.insert_str(*at, flags);
+    fn spell(&self, command: &PrintedCommand) -> String {
+        command.spell(&self.program, &self.choose_flags(command))
+    }
+
+    fn choose_flags(&self, command: &PrintedCommand) -> String {
+        let words: Vec<&str> = command.words.split([' ', '=']).collect();
+        match self.accepted.get(words[0]) {
+            _ if command.is_elsewhere => String::new(),
+            _ if command.program == Program::Etcdctl => render(self.etcdctl_flags.iter()),
+            Some(accepted) => {
+                let is_wanted =
+                    |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
+                render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))
+            }
+            None => String::new(),
         }
-        completed.replace("`runner ", &format!("`{} ", self.program))
     }
 
     /// Completes the commands in a message and its hints.
@@ -205,16 +199,11 @@ impl PrintedCommands {
         events.iter().map(|event| self.complete_event(event.clone())).collect()
     }
 
-    /// Completes runner's own texts. Plugins' findings stay as they are.
     fn complete_event(&self, mut event: Event) -> Event {
         let texts: Vec<&mut String> = match &mut event.kind {
-            // The reason for an override is the operator's own text.
-            EventKind::Finding { source, code, message, remedy, .. }
-                if source == "runner" && code != "emergency-override" =>
-            {
-                remedy.iter_mut().chain([message]).collect()
-            }
-            EventKind::Forecast(forecast) => forecast.fix.iter_mut().collect(),
+            EventKind::Finding { message, remedy, .. } => remedy.iter_mut().chain([message]).collect(),
+            EventKind::Forecast(forecast) => forecast.fix.iter_mut().chain([&mut forecast.why]).collect(),
+            EventKind::StepFinished { summary, .. } | EventKind::Undone { summary, .. } => vec![summary],
             EventKind::Waiting { reason, .. } => vec![reason],
             EventKind::StepFailed { error, .. } => vec![error],
             EventKind::UndoFailed { error, remedy, .. } => vec![error, remedy],

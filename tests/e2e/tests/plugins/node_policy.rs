@@ -154,3 +154,24 @@ async fn plugins_are_neither_asked_nor_told_outside_their_operations() {
     assert!(joined.events_of("plugin-verdict").is_empty(), "{}", joined.stdout);
     assert!(list_codes(&joined).contains(&"not-judged".to_owned()), "{}", joined.stdout);
 }
+
+#[tokio::test]
+async fn commands_in_an_override_and_in_a_plugins_message_stay_as_typed() {
+    const MESSAGE: &str = "ask the owners before `runner remove m0`, or `etcdctl alarm disarm`";
+    const REASON: &str = "INC-4711: `runner remove m1` was refused, and etcdctl member remove hangs";
+    let stage = Stage::set(3, &newest(), Tls::On).await;
+    let policy = write_policy(&stage, "gate", &GATE.replace("not today", &format!("'{MESSAGE}'")));
+    let remove = || make_command(&stage, "remove", &policy);
+
+    let refused = finish(remove(), &["m3", "--yes"]).await.expect_code(11);
+    for (kind, field) in [("step-failed", "error"), ("run-finished", "message")] {
+        assert!(refused.events_of(kind)[0][field].as_str().unwrap().contains(MESSAGE), "{}", refused.stdout);
+    }
+
+    let overridden = finish(remove(), &["m3", "--yes", "--override-policy", REASON]).await.expect_code(0);
+    let records = std::fs::read_dir(stage.node.state_dir.join("promotions")).unwrap().map(|entry| entry.unwrap().path());
+    let records: String = records.filter_map(|path| std::fs::read_to_string(path).ok()).collect();
+    for text in [&overridden.stdout, &records] {
+        assert!(text.contains(REASON) && text.matches("INC-4711").count() == text.matches(REASON).count(), "{text}");
+    }
+}

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use runner_core::runner;
+
 use super::certificates::CertificateSettings;
 use super::environment;
 use super::keys::{self, Argument, Arguments};
@@ -96,9 +98,10 @@ impl ClusterDocument {
         let etcd = keys.etcd.unwrap_or_default();
         if etcd.external.is_some() {
             let what = "this cluster uses external etcd, but runner reads this configuration only for members on control-plane nodes";
-            return Err(reader.at(document, &["etcd", "external"], what).hint(
-                "run `runner join --endpoints …` on the new etcd host itself, without this file; kubeadm joins this node without etcd",
-            ));
+            return Err(reader.at(document, &["etcd", "external"], what).hint(format!(
+                "run {} on the new etcd host itself, without this file; kubeadm joins this node without etcd",
+                runner!("join --endpoints …").elsewhere()
+            )));
         }
         let gates = keys.feature_gates.unwrap_or_default();
         let gate = ["featureGates", LEARNER_GATE];

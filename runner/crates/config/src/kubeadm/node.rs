@@ -4,6 +4,8 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use runner_core::runner;
+
 use super::keys;
 use super::quantities::{self, GoDuration};
 use super::reader::{Notice, Reader};
@@ -120,7 +122,12 @@ impl NodeDocument {
         let what = "the document asks for a dry run, which runner does not support";
         let mut diagnostic = Diagnostic::of_file(file, what).at(self.dry_run?);
         diagnostic.path = "dryRun".to_owned();
-        Some(diagnostic.hint("to see whether a join would be accepted, run `runner check`; to join, remove `dryRun`"))
+        Some(
+            diagnostic.hint(format!(
+                "to see whether a join would be accepted, run {}; to join, remove `dryRun`",
+                runner!("check")
+            )),
+        )
     }
 
     fn bare(kind: NodeKind, version: DocumentVersion, location: Location) -> Self {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use runner_core::runner;
+
 use super::certificates::{self, CertificateFiles};
 use super::model::{Profile, name_in_program};
 use super::trust;
@@ -145,9 +147,10 @@ impl ProfileFile {
                     .hint("give each plugin its own name: verdicts and policies refer to plugins by name"));
             }
             if plugin.digest.is_none() && name_in_program(&plugin.source).is_none() {
-                return Err(at("digest", format!("the mandatory plugin {name} has no digest")).hint(
-                    "add the digest that `runner plugin inspect` prints: it keeps others from replacing the component",
-                ));
+                return Err(at("digest", format!("the mandatory plugin {name} has no digest")).hint(format!(
+                    "add the digest that {} prints: it keeps others from replacing the component",
+                    runner!("plugin inspect")
+                )));
             }
             if let Some((key, what)) = plugin.find_mistake() {
                 return Err(at(key, what.to_owned()));

@@ -5,6 +5,8 @@
 //! `not enough started members` reaches the client as `Unknown`. One message is a prefix of another. So whole messages
 //! are compared, and the code is used only for errors without a message of etcd's.
 
+use crate::printed_command::intern;
+use crate::{etcdctl, runner};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -180,15 +182,20 @@ pub fn advice(reason: Reason) -> Option<&'static str> {
             "with etcd authentication enabled, membership calls need the root role: give a user with that role (--user), or a client \
              certificate whose common name is one"
         }
-        Reason::NoLeader | Reason::RequestTimedOut => {
-            "the cluster may have lost its quorum: bring voters back first (`runner start` on their nodes); `runner status` \
-             shows which are missing, and what to do if they are gone for good"
+        Reason::NoLeader | Reason::RequestTimedOut => intern(format!(
+            "the cluster may have lost its quorum: bring voters back first ({} on their nodes); {} \
+             shows which are missing, and what to do if they are gone for good",
+            runner!("start").elsewhere(),
+            runner!("status")
+        )),
+        Reason::NoSpace => {
+            intern(format!("compact and defragment the database, then disarm the alarm: {}", etcdctl!("alarm disarm")))
         }
-        Reason::NoSpace => "compact and defragment the database, then disarm the alarm: `etcdctl alarm disarm`",
-        Reason::Corrupt => {
+        Reason::Corrupt => intern(format!(
             "a member's data differs from the other members': find that member with etcdctl endpoint hashkv, stop its etcd \
-             unless the quorum needs it, remove it, run `etcdctl alarm disarm`, and join its node again; with only two members, remove neither until you know which one is right"
-        }
+             unless the quorum needs it, remove it, run {}, and join its node again; with only two members, remove neither until you know which one is right",
+            etcdctl!("alarm disarm")
+        )),
         Reason::TooManyLearners => {
             "the cluster already has a learner, which etcdctl member list shows: wait until it has joined, or remove it if no join is in \
              progress for it"

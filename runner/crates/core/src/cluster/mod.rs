@@ -1,6 +1,7 @@
 //! The types of an etcd cluster (members, status, endpoint roles, error classes) and the calls that runner makes to
 //! one.
 
+use crate::unchecked;
 use async_trait::async_trait;
 use jiff::Timestamp;
 
@@ -70,6 +71,10 @@ pub trait Cluster: Send + Sync {
     /// Returns the time on the other member's clock, if it tells it. Succeeds without a connection if nothing is known of
     /// the new member's certificate.
     async fn try_peer_port(&self, peer_url: &str) -> Result<Option<Timestamp>> {
+        unchecked::note(
+            "Cluster::try_peer_port",
+            "whether the members accept the new member's certificate, and whether their clocks agree",
+        );
         self.peer_members(peer_url).await.map(|_| None)
     }
 
@@ -80,6 +85,7 @@ pub trait Cluster: Send + Sync {
 
     /// Whether the member at this endpoint is connected to another one. `None` if that is not known.
     async fn connected(&self, _endpoint: &str, _other: MemberId) -> Result<Option<bool>> {
+        unchecked::note("Cluster::connected", "whether the members are connected to each other");
         Ok(None)
     }
 
@@ -100,23 +106,27 @@ pub trait Cluster: Send + Sync {
     /// If not, [`connected`](Self::connected) may be true only because the voter's first attempt
     /// has not timed out yet. By default, that answer is trusted at once.
     async fn has_dialled(&self, _endpoint: &str, _voter: &Member, _learner: &Member) -> bool {
+        unchecked::note("Cluster::has_dialled", "whether each voter has opened its connection to the learner");
         true
     }
 
     /// Returns which policy the cluster requires, as the voter at this endpoint has it. By default a cluster stores none.
     #[doc(hidden)]
     async fn read_requirement(&self, _endpoint: &str) -> Result<Option<crate::requirement::Requirement>> {
+        unchecked::note("Cluster::read_requirement", "whether the cluster requires a policy");
         Ok(None)
     }
 
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer
     /// port. `list` has the other members, whose connections may be there.
     async fn lacks_connection_from(&self, _voter: &Member, _learner: &Member, _list: &MemberList) -> bool {
+        unchecked::note("Cluster::lacks_connection_from", "whether a voter without metrics is connected to the learner");
         false
     }
 
     /// Whether the member at this endpoint was started with `--force-new-cluster`, or `None` if it does not tell.
     async fn is_forced(&self, _endpoint: &str) -> Option<bool> {
+        unchecked::note("Cluster::is_forced", "whether a member runs with --force-new-cluster");
         None
     }
 
@@ -128,6 +138,7 @@ pub trait Cluster: Send + Sync {
 
     /// Returns the version that the cluster is being downgraded to, or `None` if it is not.
     async fn downgrade_target(&self, _endpoint: &str) -> Result<Option<String>> {
+        unchecked::note("Cluster::downgrade_target", "whether the cluster is being downgraded");
         Ok(None)
     }
 

@@ -5,6 +5,8 @@
 use std::fmt;
 
 use super::MemberId;
+use crate::printed_command::render_plainly;
+use crate::{etcdctl, runner};
 
 /// An instruction for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,14 +102,14 @@ const ASIDE: &str = " aside";
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Resume => f.write_str("`runner resume`"),
-            Self::Rollback => f.write_str("`runner rollback`"),
-            Self::Start => f.write_str("`runner start`"),
-            Self::Abandon { only } => write!(f, "{}{ABANDON}", only.clause()),
+            Self::Resume => runner!("resume").fmt(f),
+            Self::Rollback => runner!("rollback").fmt(f),
+            Self::Start => runner!("start").fmt(f),
+            Self::Abandon { only } => write!(f, "{}{}", only.clause(), runner!("rollback --abandon")),
             Self::RemoveMember { id, only: only @ Only::GoneForGood } => {
-                write!(f, "{}{REMOVE_WITH_PROOF}{id}`", only.clause())
+                write!(f, "{}{}", only.clause(), runner!("remove {id}"))
             }
-            Self::RemoveMember { id, only } => write!(f, "{}{REMOVE}{id}", only.clause()),
+            Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), etcdctl!("member remove {id}").bare()),
             Self::MoveAside { path, only } => write!(f, "{}{MOVE}{path}{ASIDE}", only.clause()),
         }
     }
@@ -128,7 +130,7 @@ impl Remedy {
     pub fn read(text: &str) -> Vec<Self> {
         let mut found: Vec<(usize, Self)> = Vec::new();
         for plain in [Self::Resume, Self::Rollback, Self::Start] {
-            found.extend(text.match_indices(&plain.to_string()).map(|(at, _)| (at, plain.clone())));
+            found.extend(text.match_indices(&*render_plainly(&plain.to_string())).map(|(at, _)| (at, plain.clone())));
         }
         for (at, _) in text.match_indices(ABANDON) {
             found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));

@@ -9,6 +9,7 @@ use super::survey::Survey;
 use super::{Cause, Diagnosis, Known};
 use crate::clock;
 use crate::cluster::Cluster;
+use crate::runner;
 use crate::terms::Severity;
 
 /// How long before its end a certificate is reported: time for a planned renewal on every node.
@@ -44,13 +45,13 @@ pub(super) async fn find_expiring(
     let ends = join_all(ports.iter().map(|(_, _, url)| cluster.certificate_end(url))).await;
     let served = ports.into_iter().zip(ends).filter_map(|((member, kind, _), end)| {
         let cause = judge_end(&format!("the {kind} certificate of {}", member.label()), end?)?;
-        Some(cause.about(member.id).then("run `runner certs renew` on its node"))
+        Some(cause.about(member.id).then(format!("run {} on its node", runner!("certs renew").elsewhere())))
     });
     let files = known.certificates.iter().filter_map(|file| {
         let cause = judge_end(&file.path.display().to_string(), file.not_after)?;
         Some(cause.then(match file.is_ca {
-            true => "replace the CA: its certificates stop working with it, even renewed ones",
-            false => "run `runner certs renew` on this node",
+            true => "replace the CA: its certificates stop working with it, even renewed ones".to_owned(),
+            false => format!("run {} on this node", runner!("certs renew")),
         }))
     });
     served.chain(files).collect()

@@ -7,6 +7,7 @@ use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
 use crate::pipeline::{Failure, surely_takes_part};
 use crate::terms::{Outcome, Severity};
+use crate::{etcdctl, runner};
 
 /// A member that is not healthy.
 pub(super) struct Fault {
@@ -54,7 +55,10 @@ pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving
     );
     Failure::new(Outcome::CheckRefused, text)
         .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
-        .hint(format!("only if you accept a removal without the proof and the policy: etcdctl member remove {leaving}"))
+        .hint(format!(
+            "only if you accept a removal without the proof and the policy: {}",
+            etcdctl!("member remove {leaving}").bare()
+        ))
 }
 
 /// Whether a member that does not answer takes part in the cluster, or `None` if nobody tells.
@@ -77,19 +81,22 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
         Some(false) => {
             let message = format!("{name} is down, and the leader does not hear from it either: {error}");
             return Cause::new(Severity::Warning, "member-down", message)
-                .then("if it has its data, start it: `runner start` on its node")
+                .then(format!("if it has its data, start it: {} on its node", runner!("start").elsewhere()))
                 .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
         }
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
-        Reason::Tls => "look at its server certificate; if that has expired, run `runner certs renew` on its node",
-        _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints",
+        Reason::Tls => format!(
+            "look at its server certificate; if that has expired, run {} on its node",
+            runner!("certs renew").elsewhere()
+        ),
+        _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
     });
     if works.is_some() {
         return cause;
     }
     cause
-        .then("if its etcd is stopped and has its data, start it: `runner start` on its node")
+        .then(format!("if its etcd is stopped and has its data, start it: {} on its node", runner!("start").elsewhere()))
         .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string())
 }
 
@@ -97,7 +104,10 @@ fn explain_stall(seen: &MemberView, detail: Option<&String>) -> Cause {
     let detail = detail.cloned().unwrap_or_else(|| seen.describe_fault());
     Cause::new(Severity::Warning, "voter-stalled", format!("{} answers, but {detail}", seen.member.label()))
         .then("look at its disk, at its link to the leader and at etcd's log on its node")
-        .then(format!("if it does not catch up, run `runner replace {}` on a new node", seen.member.argument()))
+        .then(format!(
+            "if it does not catch up, run {} on a new node",
+            runner!("replace {}", seen.member.argument()).elsewhere()
+        ))
 }
 
 fn explain_isolation(seen: &MemberView) -> Cause {

@@ -9,6 +9,7 @@ use super::survey::{Survey, Witness};
 use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
+use crate::runner;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
 
@@ -83,7 +84,9 @@ async fn find_writes_left_behind(
     let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
     let cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own).then(format!(
         "to keep them, stop etcd on the node of {names} and never start it again, which gives up its own writes; then run \
-         `runner start` on each old node, and `runner status` here"
+         {} on each old node, and {} here",
+        runner!("start").elsewhere(),
+        runner!("status")
     ));
     (comparison.has_more == Fact::Yes).then_some(cause)
 }
@@ -102,7 +105,10 @@ async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Referenc
     let message =
         format!("there are separate clusters with the same ids, whose clients see different data: {}", urls.join(", "));
     let cause = Cause::new(Severity::Error, "second-cluster", message)
-        .then("decide which one counts, and keep all clients away from the others; `runner snapshot` with --endpoints saves each")
+        .then(format!(
+            "decide which one counts, and keep all clients away from the others; {} with --endpoints saves each",
+            runner!("snapshot")
+        ))
         .then("on the other nodes, stop etcd for good and move its data aside; then join them to the cluster that counts");
     (urls.len() > 1).then_some(cause)
 }
@@ -219,7 +225,10 @@ fn explain_second_cluster(view: &View, other: &MemberList) -> Cause {
         message.push_str("; the first was recovered or founded again, and the second is what remains of the old one");
     }
     Cause::new(Severity::Error, "second-cluster", message)
-        .then("decide which one counts, and keep all clients away from the other; `runner snapshot` with --endpoints saves either")
+        .then(format!(
+            "decide which one counts, and keep all clients away from the other; {} with --endpoints saves either",
+            runner!("snapshot")
+        ))
         .then(first.describe_choice(&second))
         .then(second.describe_choice(&first))
 }
@@ -234,7 +243,7 @@ fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {
 /// Returns the command that ends a member which the cluster at this URL does not list. Without these flags, it would
 /// ask the member's old cluster.
 fn describe_leave(url: &str) -> String {
-    format!("`runner leave --after-recovery --endpoints={}`", quote_for_shell(url))
+    runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere().to_string()
 }
 
 fn explain_endpoint(url: &str, fault: &str) -> Cause {

@@ -8,6 +8,7 @@ use super::survey::{Survey, rank_data};
 use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
 use crate::clock;
 use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View, advice};
+use crate::runner;
 use crate::terms::Severity;
 
 pub(super) async fn diagnose_stopped(
@@ -154,19 +155,27 @@ fn explain_lost_quorum(
     let newest = newest.and_then(|seen| Some((seen.member.label(), seen.status.as_ref().ok()?.raft_index)));
     let step = match (newest, running.as_slice()) {
         (Some((name, index)), _) => {
-            format!("`runner recover` on the node of {name}, which has the newest data (raft index {index})")
+            format!(
+                "{} on the node of {name}, which has the newest data (raft index {index})",
+                runner!("recover").elsewhere()
+            )
         }
         (None, [only]) if only.voter() => {
-            format!("`runner recover` on the node of {}, the only voter that runs", only.label())
+            format!("{} on the node of {}, the only voter that runs", runner!("recover").elsewhere(), only.label())
         }
         (None, _) => format!(
-            "`runner recover --survivor NAME` on one node only. The data of {} cannot be compared from here: run `runner status` \
+            "{} on one node only. The data of {} cannot be compared from here: run {} \
              on each of their nodes, and choose the member with the highest revision",
-            list_names(running)
+            runner!("recover --survivor NAME").elsewhere(),
+            list_names(running),
+            runner!("status").elsewhere()
         ),
     };
     Cause::new(Severity::Error, "quorum-lost", message)
-        .then(format!("bring back {names} if the data is still there, which loses nothing: `runner start` on each node"))
+        .then(format!(
+            "bring back {names} if the data is still there, which loses nothing: {} on each node",
+            runner!("start").elsewhere()
+        ))
         .then(format!("only if they are gone for good, not just cut off from here: {step}"))
 }
 
@@ -181,7 +190,7 @@ fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {
     if missing.is_empty() {
         return cause;
     }
-    cause.then(format!("bring back {}: `runner start` on each node", list_names(missing)))
+    cause.then(format!("bring back {}: {} on each node", list_names(missing), runner!("start").elsewhere()))
 }
 
 fn explain_unknown_quorum(view: &View) -> Cause {
@@ -190,8 +199,10 @@ fn explain_unknown_quorum(view: &View) -> Cause {
         Err(error) => format!("{}: {error}", seen.member.label()),
     });
     let message = format!("this machine cannot tell whether the cluster works: {}", faults.collect::<Vec<_>>().join("; "));
-    Cause::new(Severity::Error, "quorum-unknown", message)
-        .then("try again after an election has had time, or run `runner status` on a member's own node")
+    Cause::new(Severity::Error, "quorum-unknown", message).then(format!(
+        "try again after an election has had time, or run {} on a member's own node",
+        runner!("status").elsewhere()
+    ))
 }
 
 async fn explain_silence(
@@ -208,16 +219,17 @@ async fn explain_silence(
     let mut cause = Cause::new(Severity::Error, "cluster-unreachable", format!("no member can be read: {error}"));
     if error.reason == Reason::Tls && cluster.certificate_end(&error.endpoint).await.is_some_and(|end| end < clock::today())
     {
-        cause = cause.then("run `runner certs renew` on that member's node");
+        cause = cause.then(format!("run {} on that member's node", runner!("certs renew").elsewhere()));
     } else if error.class() == Class::Fatal {
         cause.next_steps.extend(advice(error.reason).map(str::to_owned));
     } else if known.own.is_some() {
-        cause = cause.then("if this node's etcd is stopped, start it with `runner start`, and look again");
+        cause = cause.then(format!("if this node's etcd is stopped, start it with {}, and look again", runner!("start")));
         cause = cause.then("for other addresses or another cluster, give --endpoints");
     } else if survey.errors.contains_key(&error.endpoint) && cluster.listens(&error.endpoint).await {
-        cause = cause.then(
-            "the port is open, so etcd may hang or wait for a quorum: `runner status` on its node, without --endpoints, tells more",
-        );
+        cause = cause.then(format!(
+            "the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints, tells more",
+            runner!("status").elsewhere()
+        ));
     } else {
         cause.next_steps.extend(advice(error.reason).map(str::to_owned));
     }

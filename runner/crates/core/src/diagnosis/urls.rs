@@ -6,6 +6,7 @@ use url::{Host, Url};
 use super::Cause;
 use super::survey::Survey;
 use crate::cluster::{Cluster, MemberView, View, leads_here};
+use crate::etcdctl;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
 
@@ -100,7 +101,7 @@ fn describe_update(seen: &MemberView, url: &str) -> String {
         return "remove that learner, and join its node again with the right --advertise-address".to_owned();
     }
     format!(
-        "if its etcd listens for peers at {url} (--listen-peer-urls), run `etcdctl member update {} --peer-urls={url}`",
-        seen.member.id
+        "if its etcd listens for peers at {url} (--listen-peer-urls), run {}",
+        etcdctl!("member update {} --peer-urls={url}", seen.member.id)
     )
 }

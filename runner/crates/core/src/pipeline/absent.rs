@@ -12,6 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
+use crate::unchecked;
 
 /// How often a member is looked at.
 const EVERY: Duration = Duration::from_secs(5);
@@ -155,13 +156,13 @@ impl Returns {
         let now = Arc::clone(&looked);
         let was_listening = Arc::new(AtomicBool::new(false));
         let first_look = Arc::clone(&was_listening);
-        let task = AbortOnDropHandle::new(tokio::spawn(async move {
+        let task = AbortOnDropHandle::new(tokio::spawn(unchecked::collect(async move {
             first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
             while !runs(&*cluster, &endpoints, &member).await {
                 *now.lock().unwrap_or_else(PoisonError::into_inner) = Moment::present();
                 sleep(EVERY).await;
             }
-        }));
+        })));
         Self { task, looked, was_listening }
     }
 

@@ -8,6 +8,7 @@ use super::{DataDir, Identity};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberList};
 use crate::text::quote_for_shell;
+use crate::{etcdctl, runner};
 
 /// The code for a listed member's data on a node with another address.
 pub(super) const AT_OTHER_URL: &str = "member-at-other-url";
@@ -110,7 +111,8 @@ fn of_removed_member(path: &str, id: MemberId) -> Blocker {
         code: "data-of-removed-member",
         message: format!("{path} holds the data of member {id}, which is no longer in the cluster"),
         remedy: format!(
-            "run `runner leave`, or take away the unit or manifest that starts its etcd and then, {} and run the join again: a removed member's data can never be used again",
+            "run {}, or take away the unit or manifest that starts its etcd and then, {} and run the join again: a removed member's data can never be used again",
+            runner!("leave"),
             Remedy::move_aside(path, Only::NotInUse)
         ),
     }
@@ -129,10 +131,14 @@ pub fn has_its_data(old: &Member, path: &str) -> Blocker {
     Blocker {
         code: "data-of-replaced-member",
         message: format!("{path} holds the data of {} ({}), which is to be replaced", old.label(), old.id),
-        remedy: "if a disk of this node is not mounted, mount it; if this data is whole, start that member again instead: \
-                 `runner start`, or the way it was started before; if the data is damaged or the disk is new, `runner leave` \
-                 removes the member and the unit or manifest that restarts it, and then `runner join` adds this node"
-            .to_owned(),
+        remedy: format!(
+            "if a disk of this node is not mounted, mount it; if this data is whole, start that member again instead: \
+             {}, or the way it was started before; if the data is damaged or the disk is new, {} \
+             removes the member and the unit or manifest that restarts it, and then {} adds this node",
+            runner!("start"),
+            runner!("leave"),
+            runner!("join")
+        ),
     }
 }
 
@@ -199,9 +205,9 @@ pub(super) fn at_other_url(member: &Member, peer_urls: &[String], path: &str) ->
     let update = match member.learner {
         true => String::new(),
         false => format!(
-            "; if the node's address has changed, stop its etcd, run `etcdctl member update {} --peer-urls={}` and then `runner join`",
-            member.id,
-            quote_for_shell(&peer_urls.join(","))
+            "; if the node's address has changed, stop its etcd, run {} and then {}",
+            etcdctl!("member update {} --peer-urls={}", member.id, quote_for_shell(&peer_urls.join(","))),
+            runner!("join")
         ),
     };
     Blocker {
@@ -214,7 +220,8 @@ pub(super) fn at_other_url(member: &Member, peer_urls: &[String], path: &str) ->
         ),
         remedy: format!(
             "keep this data, that member needs it: if this is the member's node, give its URL as --peer-url{update}; to give up that member \
-             and join anew, run `runner leave` first"
+             and join anew, run {} first",
+            runner!("leave")
         ),
     }
 }

@@ -15,6 +15,7 @@ use crate::cluster::{
 use crate::diagnosis::is_local;
 use crate::human;
 use crate::terms::{Severity, StaleLearner};
+use crate::{etcdctl, runner};
 
 pub(super) mod replacement;
 
@@ -130,7 +131,10 @@ pub fn for_worker(view: &View) -> Vec<Finding> {
         );
         let mut found = finding(Severity::Warning, "learner-present", text);
         found.member = Some(learner.id.to_string());
-        findings.push(with_remedy(found, "wait until it has joined; `runner status` on its node shows an unfinished run"));
+        findings.push(with_remedy(
+            found,
+            format!("wait until it has joined; {} on its node shows an unfinished run", runner!("status").elsewhere()),
+        ));
     }
     views_agree(view, None, &mut findings);
     findings
@@ -178,10 +182,13 @@ fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
         // The member list was read with a quorum, so voters that do not answer may well work.
         let remedy = match view.voters().any(|m| m.status.is_err()) {
             true => {
-                "if they run, and only this machine cannot reach them, add a URL that leads to each to --endpoints; otherwise bring \
-                 voters back first; `runner status` tells which it is"
+                format!(
+                    "if they run, and only this machine cannot reach them, add a URL that leads to each to --endpoints; otherwise bring \
+                     voters back first; {} tells which it is",
+                    runner!("status")
+                )
             }
-            false => "bring voters back first: a cluster without quorum accepts no change",
+            false => "bring voters back first: a cluster without quorum accepts no change".to_owned(),
         };
         findings.push(with_remedy(finding(Severity::Error, "no-quorum", text), remedy));
     } else if healthy < voters {
@@ -318,21 +325,25 @@ pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<
         let mut found = finding(Severity::Error, code, format!("an alarm is raised: {label} {what}"));
         found.member = Some(alarm.member.to_string());
         found.remedy = match view.get(alarm.member) {
-            None if alarm.member != MemberId(0) && replaced.is_none() => {
-                Some("that member has left, and an alarm outlives its member: run `etcdctl alarm disarm` once no other alarm is raised".to_owned())
-            }
+            None if alarm.member != MemberId(0) && replaced.is_none() => Some(format!(
+                "that member has left, and an alarm outlives its member: run {} once no other alarm is raised",
+                etcdctl!("alarm disarm")
+            )),
             seen if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => {
-                let is_needed = seen.is_some_and(|seen| seen.member.voter() && seen.healthy()) && view.fault_tolerance() == 0;
+                let is_needed =
+                    seen.is_some_and(|seen| seen.member.voter() && seen.healthy()) && view.fault_tolerance() == 0;
                 let first = if is_needed { "keep its etcd running, as the quorum needs it" } else { "stop its etcd" };
                 Some(format!(
-                    "make sure with etcdctl endpoint hashkv that {label} is the one that differs; then {first}, run `runner remove {}`, \
-                     then `etcdctl alarm disarm`, and join a node in its place",
-                    alarm.member
+                    "make sure with etcdctl endpoint hashkv that {label} is the one that differs; then {first}, run {}, \
+                     then {}, and join a node in its place",
+                    runner!("remove {}", alarm.member),
+                    etcdctl!("alarm disarm")
                 ))
             }
             None if replaced.is_some() => Some(format!(
-                "{label} is the member that is replaced: stop its etcd, run `runner remove {}`, then `etcdctl alarm disarm`, and join this node",
-                alarm.member
+                "{label} is the member that is replaced: stop its etcd, run {}, then {}, and join this node",
+                runner!("remove {}", alarm.member),
+                etcdctl!("alarm disarm")
             )),
             _ => advice(reason).map(str::to_owned),
         };

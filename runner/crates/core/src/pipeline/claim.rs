@@ -12,6 +12,7 @@ use super::{DataDir, Failure, Identity};
 use crate::Problem;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberList};
+use crate::runner;
 use crate::terms::{Outcome, Step};
 
 /// What a run may still do with its member.
@@ -85,10 +86,11 @@ fn judge(run: &Run, list: &MemberList, dir: &DataDir, path: &str) -> Claim {
     if let (None, Some(learner)) = (state.member(), at_our_url.filter(|member| member.learner)) {
         // It may be the result of our own add, but now it belongs to the operator or tool that has started it.
         return Claim::Overtaken(format!(
-            "the learner {} ({}) with this node's peer URL was started by another operator or tool (a new `runner join` takes it over; or, \
+            "the learner {} ({}) with this node's peer URL was started by another operator or tool (a new {} takes it over; or, \
              {})",
             learner.label(),
             learner.id,
+            runner!("join"),
             Remedy::remove(learner.id, Only::NobodyJoins)
         ));
     }
@@ -114,8 +116,9 @@ fn judge(run: &Run, list: &MemberList, dir: &DataDir, path: &str) -> Claim {
 /// Returns why a run is over if another operator or tool starts its learner now.
 pub(super) fn shared(id: MemberId, shows: &str) -> String {
     format!(
-        "another operator or tool is joining this run's learner {id}: {shows} (if the learner catches up, a new `runner join` takes it \
+        "another operator or tool is joining this run's learner {id}: {shows} (if the learner catches up, a new {} takes it \
          over; or, {})",
+        runner!("join"),
         Remedy::remove(id, Only::NobodyJoins)
     )
 }

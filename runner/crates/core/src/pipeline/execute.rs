@@ -9,7 +9,9 @@ use super::step::{begin, finish};
 use super::workflows::{Ending, describe_end, join, promote, remove};
 use super::{JoinPlan, Services, steps, summary};
 use crate::event::{Event, EventKind};
+use crate::printed_command::render_plainly;
 use crate::terms::{RunKind, Step};
+use crate::unchecked;
 
 /// What a run is to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +29,17 @@ pub enum Operation {
 /// The journal must be empty for [`Operation::Join`], and hold an unfinished run for the others. A
 /// promotion or a removal has nothing to undo: resuming repeats it, and a rollback only closes it.
 pub async fn execute(
+    operation: Operation,
+    plan: JoinPlan,
+    setup: serde_json::Value,
+    services: Services,
+    journal: Journal,
+    interrupt: Interrupt,
+) -> Conclusion {
+    unchecked::collect(Box::pin(execute_workflow(operation, plan, setup, services, journal, interrupt))).await
+}
+
+async fn execute_workflow(
     operation: Operation,
     plan: JoinPlan,
     setup: serde_json::Value,
@@ -73,7 +86,7 @@ pub async fn execute(
 async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusion {
     let Ending { conclusion, is_changed, stays_open } = ending;
     if !stays_open && let Err(failure) = run.record(Record::Finished { outcome: conclusion.outcome }) {
-        tracing::warn!("{}", failure.message);
+        tracing::warn!("{}", render_plainly(&failure.message));
     }
 
     let finished = Event::now(describe_end(&run, &conclusion));

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// How long to wait for a cluster that answers but has no leader: several elections.
@@ -91,7 +92,10 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
         return Err(Failure::new(Outcome::CheckRefused, text)
             .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first")
-            .hint("if `runner recover` has made one of them, give that one alone as --endpoints, with --after-recovery"));
+            .hint(format!(
+                "if {} has made one of them, give that one alone as --endpoints, with --after-recovery",
+                runner!("recover")
+            )));
     }
     let (endpoints, mut lists): (Vec<_>, Vec<_>) = lists.into_iter().unzip();
     Ok(Membership { list: lists.swap_remove(0), endpoints })

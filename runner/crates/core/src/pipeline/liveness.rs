@@ -4,6 +4,7 @@ use futures::future::join_all;
 
 use super::Failure;
 use crate::cluster::{Cluster, ClusterError, Member, MemberView, Reason, Result as ClusterResult, View};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// Whether a member takes part in the cluster, even if it does not answer this node: behind a firewall, with an expired
@@ -29,8 +30,8 @@ pub async fn surely_takes_part(cluster: &dyn Cluster, view: &View, seen: &Member
             let label = seen.member.label();
             let text = format!("{label} does not answer, and the other members do not tell whether it runs: {error}");
             Err(Failure::new(Outcome::CheckRefused, text).hint(format!(
-                "look at its machine; if that is lost, `runner remove {}` removes the member",
-                seen.member.id
+                "look at its machine; if that is lost, {} removes the member",
+                runner!("remove {}", seen.member.id)
             )))
         }
     }

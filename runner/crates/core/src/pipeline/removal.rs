@@ -13,6 +13,7 @@ use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// How long to try. etcd itself gives up a proposal after 7 s, unless its election timeout is longer.
@@ -85,8 +86,10 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
     loop {
         let failure = match View::observe(cluster, endpoints).await {
             Ok(view) if view.leader_view().is_some_and(|leader| leader.status.is_ok()) => return Ok(view),
-            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached")
-                .hint("`runner status` names it: add a URL that leads to it to --endpoints, or run the command on its node"),
+            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached").hint(format!(
+                "{} names it: add a URL that leads to it to --endpoints, or run the command on its node",
+                runner!("status")
+            )),
             Err(error) => {
                 let failure = Failure::cluster("cannot read the cluster", &error);
                 let failure = Failure { outcome: Outcome::Unreachable, ..failure };
@@ -228,13 +231,14 @@ pub(super) async fn locked(
     if requested && !answers && chosen.voter() {
         let text = format!("the removal of {} was requested, and the cluster has stopped answering", chosen.label());
         return Err(Failure::new(Outcome::Stuck, text)
-            .hint("make sure that the other voters run and reach each other, then look at `runner status`"));
+            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status"))));
     }
     ended.map_err(|mut failure| {
         if requested {
-            failure
-                .message
-                .push_str("; its removal was requested, and may take effect all the same: look at `runner status`");
+            failure.message.push_str(&format!(
+                "; its removal was requested, and may take effect all the same: look at {}",
+                runner!("status")
+            ));
         }
         failure
     })
@@ -284,11 +288,11 @@ pub(super) async fn under_lock(
         if of(&now.member) != of(chosen) {
             let text =
                 format!("{label} has changed since it was chosen: it has got a vote or other peer URLs, or was started");
-            return Err(refused(text).hint("look at `runner status` and choose again"));
+            return Err(refused(text).hint(format!("look at {} and choose again", runner!("status"))));
         }
         if let Some(gone) = before.voters().find(|voter| chosen.voter() && view.get(voter.member.id).is_none()) {
             let text = format!("{label} stays, because somebody else has removed {} meanwhile", gone.member.label());
-            return Err(refused(text).hint("look at `runner status` and choose again"));
+            return Err(refused(text).hint(format!("look at {} and choose again", runner!("status"))));
         }
         let leader = leader(&view)?;
         match &condition {

@@ -3,6 +3,7 @@
 use super::plan::workflow::RemovalCondition;
 use super::{Failure, Replaced, observe_led, removable, surely_takes_part, takes_part};
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// Plans the replacement of this member. A voter that works leaves last; any other member leaves
@@ -58,8 +59,9 @@ pub fn check_promotable(member: &Member, replaces: bool) -> Result<(), Failure> 
         return Err(Failure::new(Outcome::CheckRefused, format!("{label} is a voter already, and takes nobody's place")));
     }
     if member.learner && !member.started() {
-        return Err(Failure::new(Outcome::CheckRefused, format!("{label} was added, but its etcd has not started"))
-            .hint("start it first; if its node joins with runner, `runner join` on that node does both"));
+        return Err(Failure::new(Outcome::CheckRefused, format!("{label} was added, but its etcd has not started")).hint(
+            format!("start it first; if its node joins with runner, {} on that node does both", runner!("join").elsewhere()),
+        ));
     }
     Ok(())
 }
@@ -82,9 +84,9 @@ pub async fn check_lost_voter(
     if surely_takes_part(cluster, view, old).await? {
         let hint = match old.healthy() {
             true => format!(
-                "once all voters are healthy, promote {} without --replace, and then `runner remove {}`",
+                "once all voters are healthy, promote {} without --replace, and then {}",
                 learner.label(),
-                old.member.id
+                runner!("remove {}", old.member.id)
             ),
             false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
                 .to_owned(),

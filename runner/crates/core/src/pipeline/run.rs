@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::state::{AddState, CheckState, MemberState, Reports, SeedState};
 use super::adoption::{self, Adoption};
+use super::findings;
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
@@ -16,6 +17,7 @@ use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEn
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::terms::Outcome;
+use crate::{runner, unchecked};
 
 mod state;
 
@@ -150,6 +152,9 @@ impl Run {
 
     /// Sends an event to the event sink, and keeps it for the notifiers.
     pub(super) fn emit(&mut self, kind: EventKind) {
+        for message in unchecked::take() {
+            findings::warn(self, "not-checked", &message);
+        }
         let event = Event::now(kind);
         let kept =
             !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::CopyProgress(_) | EventKind::PluginLog { .. });
@@ -386,7 +391,7 @@ fn settle(launcher: &dyn Launcher) -> Duration {
 pub(super) fn journal_failure(error: &JournalError) -> Failure {
     let failure = Failure::new(Outcome::RolledBack, error.to_string());
     match error {
-        JournalError::Busy { .. } => failure.hint("wait for it to end; `runner status` shows what it is doing"),
+        JournalError::Busy { .. } => failure.hint(format!("wait for it to end; {} shows what it is doing", runner!("status"))),
         JournalError::Untrusted { .. } => failure.hint(
             "check who created it (`ls -ld`); if runner wrote it, compare it with `etcdctl member list`, then make sure that only you own \
              and can write to it and its directory (chown, chmod go-w)",

@@ -2,6 +2,7 @@
 
 use super::Finding;
 use crate::cluster::{Cluster, Version, View};
+use crate::etcdctl;
 use crate::terms::Severity;
 
 /// A defect of released versions that affects a join.
@@ -169,7 +170,10 @@ pub(super) async fn check_downgrade(cluster: &dyn Cluster, view: &View, findings
         severity: Severity::Error,
         code: "downgrade-enabled".to_owned(),
         message: format!("the cluster is being downgraded to {target}, and etcd starts no new member meanwhile"),
-        remedy: Some("finish the downgrade, or cancel it with `etcdctl downgrade cancel`; it does not finish while a lost member is listed".to_owned()),
+        remedy: Some(format!(
+            "finish the downgrade, or cancel it with {}; it does not finish while a lost member is listed",
+            etcdctl!("downgrade cancel")
+        )),
         member: None,
     });
 }

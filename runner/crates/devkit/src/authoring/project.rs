@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use runner_config::document::{Diagnostic, Format};
 use runner_config::grants::Capability;
 use runner_core::Problem;
+use runner_core::runner;
 use runner_host::Role;
 
 /// The project file's name.
@@ -111,9 +112,10 @@ impl Project {
         let dir = dir.as_ref();
         let file = dir.join(PROJECT_FILE);
         if !file.exists() {
-            return Err(Problem::new(format!("there is no {PROJECT_FILE} in {}", dir.display())).hint(
-                "name the directory of a project, or create one with `runner plugin new NAME --lang LANGUAGE --role ROLE`",
-            ));
+            return Err(Problem::new(format!("there is no {PROJECT_FILE} in {}", dir.display())).hint(format!(
+                "name the directory of a project, or create one with {}",
+                runner!("plugin new NAME --lang LANGUAGE --role ROLE")
+            )));
         }
         let bytes = FORMAT.read(&file)?;
         Ok(Self::of_bytes(dir, &bytes)?)

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use runner_core::runner;
+
 use super::file::Scenario;
 use runner_config::document::{Diagnostic, Format};
 
@@ -65,13 +67,14 @@ fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Sce
         }
         match (subject, scenario.expect.decision) {
             (Some(Subject::Policy), None) => {
-                return Err(at(&["expect"], "a policy's scenario must expect a `decision`".to_owned()).hint(
-                    "write `decision: allowed`, `refused` or `waiting`; `runner plugin test` checks one plugin's answer",
-                ));
+                return Err(at(&["expect"], "a policy's scenario must expect a `decision`".to_owned()).hint(format!(
+                    "write `decision: allowed`, `refused` or `waiting`; {} checks one plugin's answer",
+                    runner!("plugin test")
+                )));
             }
             (Some(Subject::Plugin), Some(_)) => {
                 return Err(at(&["expect", "decision"], "only a whole policy makes a decision".to_owned())
-                    .hint("run this scenario with `runner policy test`"));
+                    .hint(format!("run this scenario with {}", runner!("policy test"))));
             }
             _ => {}
         }

@@ -16,6 +16,7 @@ pub use holder::Holder;
 use record::{Decision, Identity, Observer};
 use runner_core::clock;
 use runner_core::pipeline::Queue;
+use runner_core::runner;
 pub use store::{ApiLease, LeaseStore};
 
 mod holder;
@@ -167,8 +168,8 @@ impl JoinLease {
             "the Lease {namespace}/{name} of {} (run {}) was not renewed in time and has been taken over",
             before.node, before.run
         );
-        let remedy = "if that run should continue: `runner resume` on its node";
-        self.warnings.warn("lease-taken-over", text, Some(remedy));
+        let remedy = format!("if that run should continue: {} on its node", runner!("resume").elsewhere());
+        self.warnings.warn("lease-taken-over", text, Some(&remedy));
     }
 }
 

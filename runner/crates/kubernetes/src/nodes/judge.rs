@@ -6,6 +6,7 @@ use super::facts::{self, Minor};
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Member, MemberView, View};
 use runner_core::pipeline::{Finding, Severity};
+use runner_core::runner;
 
 /// How many minors a kubelet may be older than its API server (Kubernetes' version skew policy).
 const OLDEST_KUBELET: u32 = 3;
@@ -71,7 +72,7 @@ fn other(node: &Node, member: Option<&MemberView>, view: &View, findings: &mut V
             Severity::Info,
             "node-without-voter",
             text,
-            "if it should have one: `runner join` on that node, after this join has finished",
+            &format!("if it should have one: {} on that node, after this join has finished", runner!("join").elsewhere()),
         ));
     }
     if let Some(how) = facts::cordoned(node) {

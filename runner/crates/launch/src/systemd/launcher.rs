@@ -318,4 +318,9 @@ impl Launcher for SystemdLauncher {
     async fn free_space(&self) -> Option<u64> {
         data_dir::free_space(&self.config.member.data_dir).await
     }
+
+    /// Only kubeadm continues another tool's join, and only with a static pod.
+    async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
 }

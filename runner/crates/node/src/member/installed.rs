@@ -2,6 +2,7 @@
 
 use runner_core::Problem;
 use runner_core::pipeline::JoinPlan;
+use runner_core::runner;
 use runner_launch::{Installation, PodRestart};
 
 use crate::host::Host;
@@ -57,7 +58,7 @@ pub(crate) async fn forbid_bootstraps(
 /// Warns that a correction was not made, or has not taken effect yet.
 pub(crate) fn warn_uncorrected(installation: &Installation, mut problem: Problem, host: &dyn Host) {
     if installation.can_bootstrap() {
-        problem = problem.hint("run `runner start` here once all voters are healthy");
+        problem = problem.hint(format!("run {} here once all voters are healthy", runner!("start")));
     }
     let text = format!(
         "the etcd of {} would found a second cluster if it lost its data: {}; {}",

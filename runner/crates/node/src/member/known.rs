@@ -5,6 +5,7 @@ use std::sync::Arc;
 use runner_core::close::record_founding;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal};
+use runner_core::runner;
 use runner_launch::Installation;
 use runner_recovery::LocalMember;
 use runner_tls::pki;
@@ -41,7 +42,10 @@ impl KnownMember {
             if folder.member(member).peek()?.is_some_and(|seen| seen.state.unfinished()) {
                 return Err(Failure::bad_input(format!("a join of {member} is unfinished on this node"))
                     .hint("recover on another survivor, if there is one")
-                    .hint("if the quorum is lost for good, close that run with `runner rollback --abandon`"));
+                    .hint(format!(
+                        "if the quorum is lost for good, close that run with {}",
+                        runner!("rollback --abandon")
+                    )));
             }
         }
 
@@ -66,11 +70,15 @@ impl KnownMember {
             return Err(Failure::bad_input(text)
                 .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
                 .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
-                .hint(
-                    "if this node has a member's data, but no state folder: stop its etcd, run `runner init` with the old CA and \
+                .hint(format!(
+                    "if this node has a member's data, but no state folder: stop its etcd, run {} with the old CA and \
                      another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
-                )
-                .hint("if no node is left: run `runner init` here with the old CA, and recover with --snapshot"));
+                    runner!("init")
+                ))
+                .hint(format!(
+                    "if no node is left: run {} here with the old CA, and recover with --snapshot",
+                    runner!("init")
+                )));
         };
         Self::adopt(&found, Action::Recover, connection, host)
     }
@@ -153,7 +161,7 @@ pub(crate) fn adopt_restored(state: &MemberState, host: &dyn Host) -> Result<(),
     let held = state.member_journal()?;
     if held.journal.state().unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint("if its cluster is gone for good, close it with `runner rollback --abandon`"));
+            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon"))));
     }
     let (planned, config, remembered) = read_installed(state)?
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;

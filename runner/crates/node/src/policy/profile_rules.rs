@@ -8,6 +8,7 @@ use runner_config::policy::{self, Diagnostic, HumanDuration, PolicyFile};
 use runner_config::profile::{Profile, ProfileFile};
 use runner_core::pipeline::{Failure, FailurePolicy, Mode};
 use runner_core::requirement::PolicyId;
+use runner_core::runner;
 use runner_host as plugins;
 use runner_supply::{Digest, Store};
 
@@ -268,7 +269,9 @@ pub(crate) fn check_resumed(defaults: &Defaults, plugins: &[ChosenPlugin]) -> Re
         let name = Profile::plugin_name(plugin);
         if !plugins.iter().any(|chosen| chosen.name == name && chosen.mandatory.is_some()) {
             let text = format!("the run was begun without {name}, which is mandatory in the profile {}", profile.title());
-            return Err(Failure::bad_input(text).hint("`runner rollback` undoes the run; a new join asks the plugin"));
+            return Err(
+                Failure::bad_input(text).hint(format!("{} undoes the run; a new join asks the plugin", runner!("rollback")))
+            );
         }
     }
     Ok(())

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use jiff::SignedDuration;
 use runner_core::clock;
 use runner_core::pipeline::{Finding, Severity};
+use runner_core::runner;
 use runner_launch::MemberTls;
 use runner_tls::pki;
 
@@ -70,7 +71,10 @@ fn ends_soon(path: &Path, ca: bool) -> Option<Finding> {
                     .to_owned()
             }
             false => {
-                "renew it now: `runner certs renew` if runner issued it, `kubeadm certs renew all` if kubeadm did".to_owned()
+                format!(
+                    "renew it now: {} if runner issued it, `kubeadm certs renew all` if kubeadm did",
+                    runner!("certs renew")
+                )
             }
         }),
         member: None,

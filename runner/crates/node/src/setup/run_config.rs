@@ -11,6 +11,7 @@ use runner_core::pipeline::{
     Services,
 };
 use runner_core::requirement::AppliedPolicy;
+use runner_core::runner;
 use runner_core::workflow::{Workflow, chain_backups};
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_host::Recorder;
@@ -166,7 +167,9 @@ impl RunConfig {
             return Err(Failure::bad_input(text).hint(match seen.busy {
                 true => "wait until that join has ended, or choose another --data-dir".to_owned(),
                 false => format!(
-                    "undo that join with `runner rollback --name {name}`, or go on with `runner resume --name {name}`"
+                    "undo that join with {}, or go on with {}",
+                    runner!("rollback --name {name}"),
+                    runner!("resume --name {name}")
                 ),
             }));
         }

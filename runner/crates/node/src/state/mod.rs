@@ -5,6 +5,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::{Failure, Journal, JournalError, Peeked};
+use runner_core::runner;
 use runner_recovery::Recovery;
 
 mod history;
@@ -71,7 +72,8 @@ impl StateDir {
                     .hint(format!("give one of this node's members as --name: {}", all.join(", "))))
             }
             (None, []) if !self.former_members().is_empty() => {
-                Err(Failure::bad_input("this node's member has left its cluster").hint("`runner join` adds a new one"))
+                Err(Failure::bad_input("this node's member has left its cluster")
+                    .hint(format!("{} adds a new one", runner!("join"))))
             }
             (Some(name), _) => Err(Failure::bad_input(format!("there is no run of {name} in {folder}"))),
             (None, [name]) => Ok(name.clone()),
@@ -192,7 +194,7 @@ impl MemberState {
         let Some((plan, _)) = &state.begun else { return Ok(journal) };
         if state.unfinished() {
             return Err(Failure::bad_input(format!("an earlier join of {} is unfinished ({})", plan.name, path.display()))
-                .hint("continue it with `runner resume`, or undo it with `runner rollback`"));
+                .hint(format!("continue it with {}, or undo it with {}", runner!("resume"), runner!("rollback"))));
         }
         let kept = self.folder.join(format!("journal-{}", plan.run));
         std::fs::rename(&path, &kept).map_err(|e| Failure::bad_input(format!("cannot rename {}: {e}", path.display())))?;

@@ -13,6 +13,7 @@ use runner_core::pipeline::{
     DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Severity, Started,
 };
 use runner_core::plain_record::PlainRecord;
+use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
@@ -47,8 +48,11 @@ pub struct Founding<'a> {
 pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), Failure> {
     state.refuse_during_recovery()?;
     if state.peek()?.is_some_and(|seen| seen.state.unfinished()) {
-        return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name))
-            .hint("continue it with `runner resume`, or undo it with `runner rollback`"));
+        return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name)).hint(format!(
+            "continue it with {}, or undo it with {}",
+            runner!("resume"),
+            runner!("rollback")
+        )));
     }
     Ok(())
 }
@@ -160,7 +164,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
         };
         if let Err(failure) = known {
-            host.warn(&format!("`runner start` will not be able to start this member: {}", failure.message));
+            host.warn(&format!("{} will not be able to start this member: {}", runner!("start"), failure.message));
         }
 
         // After the journal, so that any later command finishes this if `init` is killed here.
@@ -215,7 +219,11 @@ fn refuse_second_founding(
     );
     Err(Failure::bad_input(text)
         .hint("if a disk of this node is not mounted, mount it")
-        .hint("if the data is lost and the cluster has other members, run `runner leave`, and then `runner join`")
+        .hint(format!(
+            "if the data is lost and the cluster has other members, run {}, and then {}",
+            runner!("leave"),
+            runner!("join")
+        ))
         .hint(format!(
             "if that whole cluster is gone for good: {}; then remove {}, and run the same command again",
             installation.manual_stop(),

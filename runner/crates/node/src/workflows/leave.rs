@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record, read_membership};
+use runner_core::runner;
 use runner_launch::recovery::set_manifest_aside;
 use runner_launch::{Installation, PodRestart};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
@@ -144,10 +145,11 @@ fn refuse_unfinished(folder: &StateDir, name: Option<&str>) -> Result<(), Failur
     for other in folder.members().into_iter().filter(|other| name.is_none_or(|name| name == other)) {
         if folder.member(&other).peek()?.is_some_and(|seen| seen.state.unfinished()) {
             return Err(Failure::bad_input(format!("a join of {other} is unfinished on this node"))
-                .hint("undo it with `runner rollback`, or finish it with `runner resume`")
-                .hint(
-                    "if its member is a voter that cannot run, close the run with `runner rollback --abandon`, then leave",
-                ));
+                .hint(format!("undo it with {}, or finish it with {}", runner!("rollback"), runner!("resume")))
+                .hint(format!(
+                    "if its member is a voter that cannot run, close the run with {}, then leave",
+                    runner!("rollback --abandon")
+                )));
         }
     }
     Ok(())
@@ -157,7 +159,7 @@ fn refuse_unfinished(folder: &StateDir, name: Option<&str>) -> Result<(), Failur
 fn refuse_unknown(text: String) -> Failure {
     Failure::bad_input(text)
         .hint("if a disk of this node is not mounted, mount it")
-        .hint("otherwise remove the member with `runner remove MEMBER` on another member's node")
+        .hint(format!("otherwise remove the member with {} on another member's node", runner!("remove MEMBER").elsewhere()))
         .hint(format!("once the member is no longer listed, {MANUAL_STEPS}"))
 }
 
@@ -174,8 +176,11 @@ fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<Membe
             folder.path.display()
         );
         return Err(Failure::bad_input(text)
-            .hint("if it has, give the --state-dir that it used; if `runner init` was killed, repeat that first")
-            .hint("if kubeadm or another tool has, remove the member with `runner remove MEMBER`")
+            .hint(format!(
+                "if it has, give the --state-dir that it used; if {} was killed, repeat that first",
+                runner!("init")
+            ))
+            .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
             .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")));
     }
     Ok(Some(folder.member(&folder.the_member(name)?)))
@@ -345,6 +350,9 @@ impl OwnMember {
 
 fn refuse_other_member(problem: Problem) -> Failure {
     problem
-        .hint("runner takes away only the member that it has set up; `runner status` shows the cluster's members")
+        .hint(format!(
+            "runner takes away only the member that it has set up; {} shows the cluster's members",
+            runner!("status")
+        ))
         .ends(Outcome::CheckRefused)
 }

@@ -3,6 +3,7 @@
 use runner_core::Problem;
 use runner_core::close::{self, NodeFiles as _};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome};
+use runner_core::runner;
 use runner_launch::UNFINISHED;
 
 use super::join::execute_run;
@@ -87,7 +88,7 @@ fn only_one(state: &StateDir) -> Result<String, Failure> {
     match unfinished.as_slice() {
         [name] => Ok(name.clone()),
         [] => Err(Failure::bad_input(format!("no run in {} is unfinished", state.path.display()))
-            .hint("there is nothing to resume or to undo; `runner status` shows the members")),
+            .hint(format!("there is nothing to resume or to undo; {} shows the members", runner!("status")))),
         names => {
             Err(Failure::bad_input(format!("several runs are unfinished: {}", names.join(", ")))
                 .hint("choose one with --name"))

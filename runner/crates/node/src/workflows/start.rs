@@ -6,6 +6,7 @@ use runner_core::cluster::Cluster;
 use runner_core::pipeline::{
     DataDir, Failure, FromData, JoinPlan, Journal, JournalState, Launcher, Outcome, Running, start_from_data,
 };
+use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
 
@@ -64,10 +65,11 @@ async fn start_found(
         );
         return Err(Failure::bad_input(text)
             .hint("if a disk of this node is not mounted, mount it")
-            .hint(
-                "if the data is lost for good, run `runner remove MEMBER` on another member's node, and add this node again",
-            )
-            .hint("if no other voter is left, run `runner recover --snapshot FILE`"));
+            .hint(format!(
+                "if the data is lost for good, run {} on another member's node, and add this node again",
+                runner!("remove MEMBER").elsewhere()
+            ))
+            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
     };
     start(&known.sketch_journal(identity)?, order.timeout, host).await
 }
@@ -103,7 +105,8 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
         }
         Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
         Err(failure) => {
-            return Err(failure.hint("if it was removed, or its cluster was recovered without it, run `runner leave`"));
+            return Err(failure
+                .hint(format!("if it was removed, or its cluster was recovered without it, run {}", runner!("leave"))));
         }
     }
     Ok(is_started)
@@ -132,26 +135,36 @@ pub(crate) async fn from_data(
         FromData::NoData(_) if state.unfinished() => {
             Err(Failure::bad_input(format!("there is no member's data in {path}, and the join of {name} is unfinished"))
                 .hint("if a disk of this node is not mounted, mount it first")
-                .hint("`runner resume` continues the join, `runner rollback` undoes it"))
+                .hint(format!("{} continues the join, {} undoes it", runner!("resume"), runner!("rollback"))))
         }
         FromData::NoData(_) => {
             let text = format!("there is no member's data in {path}: runner cannot start a member from it");
             Err(Failure::bad_input(text)
-                .hint("`runner status` shows whether the cluster still counts this member")
-                .hint("if a disk is not mounted, mount it; if the data is lost for good, run `runner leave`, and join again")
-                .hint("if no other voter is left, run `runner recover --snapshot FILE`"))
+                .hint(format!("{} shows whether the cluster still counts this member", runner!("status")))
+                .hint(format!(
+                    "if a disk is not mounted, mount it; if the data is lost for good, run {}, and join again",
+                    runner!("leave")
+                ))
+                .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))))
         }
         FromData::Others(theirs) => {
             let text = format!("{path} holds the data of member {}, not of {name}: not started", theirs.member_id);
             Err(Failure::new(Outcome::CheckRefused, text)
-                .hint("if you have restored a snapshot there, run `runner start --restored`")
-                .hint(
-                    "otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run",
-                ))
+                .hint(format!("if you have restored a snapshot there, run {}", runner!("start --restored")))
+                .hint(format!(
+                    "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
+                    runner!("rollback")
+                )))
         }
         FromData::Replaced(other) => {
             let text = format!("member {} ({}) now has {name}'s peer URL: not started", other.label(), other.id);
-            refused(text, "that member has replaced the one in this data directory; `runner status` shows where it runs")
+            refused(
+                text,
+                &format!(
+                    "that member has replaced the one in this data directory; {} shows where it runs",
+                    runner!("status")
+                ),
+            )
         }
     }
 }

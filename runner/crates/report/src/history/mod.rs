@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use runner_core::runner;
 use runner_core::{Problem, user_file};
 use serde::Serialize;
 
@@ -96,9 +97,12 @@ impl History {
         match matches.as_slice() {
             [run] => Ok(run),
             [first, .., last] if matches.iter().all(|run| run.run == first.run) => Ok(last),
-            [] => Err(Problem::new(format!("no run's id begins with {id:?}")).hint("`runner runs` lists the ids")),
+            [] => {
+                Err(Problem::new(format!("no run's id begins with {id:?}"))
+                    .hint(format!("{} lists the ids", runner!("runs"))))
+            }
             many => Err(Problem::new(format!("the ids of {} runs begin with {id:?}", many.len()))
-                .hint("give more of the id; `runner runs` lists them")),
+                .hint(format!("give more of the id; {} lists them", runner!("runs")))),
         }
     }
 

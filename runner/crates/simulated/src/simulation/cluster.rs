@@ -12,8 +12,9 @@ use super::faults::{Fault, Op};
 use super::members::{Entry, Progress, Proposal};
 use super::state::State;
 use super::{By, Shared};
+use jiff::Timestamp;
 use runner_core::cluster::oracle::Change;
-use runner_core::cluster::{AlarmKind, Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
+use runner_core::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 
 /// The simulated cluster as the runner calls it.
 #[derive(Debug)]
@@ -190,6 +191,27 @@ impl Cluster for SimulatedCluster {
         };
         self.caller.end(&begun, Op::Metrics, metrics_url, result.as_ref().err().map(|e| e.reason)).await;
         result
+    }
+
+    /// A simulated connection needs no time and no certificate.
+    async fn has_dialled(&self, _: &str, _: &Member, _: &Member) -> bool {
+        true
+    }
+
+    async fn lacks_connection_from(&self, _: &Member, _: &Member, _: &MemberList) -> bool {
+        false
+    }
+
+    async fn try_peer_port(&self, peer_url: &str) -> Result<Option<Timestamp>> {
+        self.peer_members(peer_url).await.map(|_| None)
+    }
+
+    async fn is_forced(&self, _: &str) -> Option<bool> {
+        Some(false)
+    }
+
+    async fn downgrade_target(&self, _: &str) -> Result<Option<String>> {
+        Ok(None)
     }
 }
 

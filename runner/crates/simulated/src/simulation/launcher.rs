@@ -13,8 +13,8 @@ use super::faults::{Fault, Op};
 use super::node::{Data, Node};
 use super::state::{Done, LaunchCall, Pending, State};
 use runner_core::Problem;
-use runner_core::cluster::Reason;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::{Member, MemberId, Reason};
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 /// Starts and stops etcd on one simulated machine. The machine outlives the launcher: a process that it started keeps
 /// running after it is dropped.
@@ -138,6 +138,27 @@ impl Launcher for SimulatedLauncher {
 
     fn metrics_url(&self) -> Option<String> {
         Some(self.metrics_url.clone())
+    }
+
+    /// A simulated node has no host names, units, quota or disk.
+    async fn check_new_member(&self, _: &[String], _: &[String], _: &[Member]) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    async fn check_former_member(&self, _: Option<MemberId>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    fn quota(&self) -> Option<u64> {
+        None
+    }
+
+    async fn free_space(&self) -> Option<u64> {
+        None
     }
 }
 

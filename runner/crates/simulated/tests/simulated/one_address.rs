@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::event::EventKind;
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
 use runner_simulated::Faults;
@@ -94,5 +95,28 @@ fn the_address_is_asked_only_who_is_there() {
         let end = virtually(world.run(Operation::Join));
         assert_eq!(end.outcome, Outcome::Joined, "{first}: {end:?}\n{}", world.story());
         assert_eq!(*misled.lock().unwrap(), Vec::<&str>::new(), "{first}");
+    }
+}
+
+#[test]
+fn a_run_names_the_checks_that_a_wrapper_does_not_forward() {
+    let list_unchecked = |is_wrapped: bool| {
+        let mut world = World::of("3.6.16", 3, Faults::none());
+        if is_wrapped {
+            world.over(Box::new(|cluster| {
+                Arc::new(Balancer { cluster, members: Vec::new(), calls: AtomicUsize::new(0), misled: Arc::default() })
+            }));
+        }
+        assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
+        let warnings = world.events().into_iter().filter_map(|event| match event.kind {
+            EventKind::Finding { code, message, .. } if code == "not-checked" => Some(message),
+            _ => None,
+        });
+        warnings.collect::<Vec<_>>()
+    };
+    assert_eq!(list_unchecked(false), [""; 0]);
+    let warnings = list_unchecked(true);
+    for method in ["Cluster::connected", "Cluster::read_requirement", "Cluster::is_forced", "Cluster::downgrade_target"] {
+        assert_eq!(warnings.iter().filter(|warning| warning.ends_with(method)).count(), 1, "{warnings:#?}");
     }
 }

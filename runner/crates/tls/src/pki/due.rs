@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_core::Problem;
+use runner_core::runner;
 
 use super::renew::{Inspection, NodeCertificate};
 use super::served::is_served_at;
@@ -108,10 +109,13 @@ impl Entry {
         let path = certificate.path.display();
         match is_served_at(certificate, url) {
             Ok(true) => self.served_at.push(url.to_owned()),
-            Ok(false) => self.problems.push(Problem::new(format!("{url} serves another certificate than {path}")).hint(
-                "check which file its etcd reads; a container that mounts the file instead of its folder needs a \
-                 restart, once `runner status` shows that the other members are healthy",
-            )),
+            Ok(false) => {
+                self.problems.push(Problem::new(format!("{url} serves another certificate than {path}")).hint(format!(
+                    "check which file its etcd reads; a container that mounts the file instead of its folder needs a \
+                     restart, once {} shows that the other members are healthy",
+                    runner!("status")
+                )))
+            }
             Err(error) => self.warnings.push(format!(
                 "cannot check that {url} serves {path}: {error}; if the member is stopped, it reads the file when it starts"
             )),

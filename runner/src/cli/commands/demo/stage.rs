@@ -9,6 +9,8 @@ use futures::future::join_all;
 use runner_node::member::process::end_demo_member;
 use tempfile::TempDir;
 
+use runner_core::runner;
+
 use crate::cluster::etcd::EtcdCluster;
 use crate::launch::{MemberConfig, ProcessConfig};
 use crate::pipeline::{Failure, Outcome};
@@ -110,17 +112,18 @@ impl Stage {
         let path = |path: Option<PathBuf>| path.unwrap_or_default().display().to_string();
         let folder = self.folder().display();
         format!(
-            "\nThe cluster keeps running. To use it with etcdctl and `runner status`:\n\
+            "\nThe cluster keeps running. To use it with etcdctl and {}:\n\
              \x20   export ETCDCTL_API=3 ETCDCTL_ENDPOINTS={}\n\
              \x20   export ETCDCTL_CACERT={}\n\
              \x20   export ETCDCTL_CERT={}\n\
              \x20   export ETCDCTL_KEY={}\n\
              To stop it and remove its files:\n\
              \x20   pkill -KILL -f -- --data-dir={folder}/; rm -r {folder}",
+            runner!("status"),
             endpoints.join(","),
             path(tls.ca),
             path(tls.cert),
-            path(tls.key),
+            path(tls.key)
         )
     }
 

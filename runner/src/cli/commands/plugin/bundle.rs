@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use serde_json::json;
 
+use runner_core::runner;
+
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -32,7 +34,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     let names: Vec<String> = bundle.names().into_iter().map(str::to_owned).collect();
     if names.is_empty() {
         return Err(Failure::bad_input("no plugin is accepted, so there is nothing to bundle")
-            .hint("accept one with `runner plugin add SOURCE`"));
+            .hint(format!("accept one with {}", runner!("plugin add SOURCE"))));
     }
     let (digest, size) = bundle.write(&args.file)?;
     let text = format!(

@@ -1,5 +1,7 @@
 //! `runner plugin list`
 
+use runner_core::runner;
+
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -25,7 +27,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     show(context, &table(lock.entries()), &lock.entries());
     // On stderr, because scripts take every row of stdout for an accepted plugin.
     if context.global.output == Output::Text {
-        context.printer.say("\nbuilt in (`runner plugin inspect builtin:NAME` shows the settings):");
+        context.printer.say(&format!("\nbuilt in ({} shows the settings):", runner!("plugin inspect builtin:NAME")));
         Builtin::all().iter().for_each(|builtin| context.printer.say(&format!("  {}", builtin.source())));
     }
     Ok(ExitStatus::Success)
@@ -47,7 +49,7 @@ fn show_builtins(context: &Context) {
 
 fn table(entries: &[Entry]) -> String {
     if entries.is_empty() {
-        return "no plugin is accepted yet; add one with `runner plugin add SOURCE`".to_owned();
+        return format!("no plugin is accepted yet; add one with {}", runner!("plugin add SOURCE"));
     }
     let signer = |entry: &Entry| entry.signer.as_ref().map_or_else(|| "-".to_owned(), |signer| signer.key.short());
     let row = |entry: &Entry| {

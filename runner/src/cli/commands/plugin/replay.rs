@@ -5,6 +5,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use runner_core::runner;
 use runner_core::user_file;
 use runner_node::policy::builtins;
 use runner_node::state::{RecordingFile, StateDir};
@@ -125,7 +126,7 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
             Err(Failure::bad_input(format!("several recorded runs begin with {run}")).hint("give more of the id"))
         }
         (None, None, _) => Err(Failure::bad_input(format!("there is no recorded run {run} in {}", state.path.display()))
-            .hint("`runner plugin replay` lists the recorded runs")),
+            .hint(format!("{} lists the recorded runs", runner!("plugin replay")))),
     }
 }
 

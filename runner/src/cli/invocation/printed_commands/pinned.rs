@@ -6,13 +6,37 @@ use std::fs;
 use super::tests::parse;
 use super::*;
 
-/// Test code, and texts that are no messages.
-const SKIPPED_PATHS: [&str; 6] = ["tests", "simulat", "fixture.rs", "printed_commands", "reference", "authoring/build/"];
+const TEST_PATHS: [&str; 5] = ["tests", "simulat", "fixture.rs", "printed_command", "reference"];
 
-fn read_sources(folder: &Path, sources: &mut Vec<String>) {
+/// The files with texts that are no messages: a command's help, a comment in a generated file, or a pattern.
+const OTHER_TEXTS: [&str; 12] = [
+    "commands/alerts.rs",
+    "commands/kubeadm.rs",
+    "commands/leave.rs",
+    "commands/remove.rs",
+    "commands/replace.rs",
+    "commands/start.rs",
+    "commands/watch/mod.rs",
+    "build/javascript.rs",
+    "build/javascript/imports.rs",
+    "build/python.rs",
+    "cluster/remedy.rs",
+    "supply/src/lock.rs",
+];
+
+/// Returns the product's code without its comments, by the file's path.
+fn read_product() -> Vec<(String, String)> {
+    let mut sources = Vec::new();
+    for folder in ["src", "crates"] {
+        read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut sources);
+    }
+    sources
+}
+
+fn read_sources(folder: &Path, sources: &mut Vec<(String, String)>) {
     for path in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
         let name = path.strip_prefix(env!("CARGO_MANIFEST_DIR")).unwrap().to_string_lossy().into_owned();
-        if SKIPPED_PATHS.iter().any(|skipped| name.contains(skipped)) && !name.ends_with("build/mod.rs") {
+        if TEST_PATHS.iter().any(|skipped| name.contains(skipped)) {
             continue;
         }
         if path.is_dir() {
@@ -20,7 +44,7 @@ fn read_sources(folder: &Path, sources: &mut Vec<String>) {
         } else if name.ends_with(".rs") {
             let text = fs::read_to_string(&path).unwrap();
             let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap().lines().map(str::trim);
-            sources.push(code.filter(|line| !line.starts_with("//")).collect::<Vec<_>>().join("\n").replace("\\\n", ""));
+            sources.push((name, code.filter(|line| !line.starts_with("//")).collect()));
         }
     }
 }
@@ -30,25 +54,42 @@ fn fill(template: &str) -> String {
     template.split(['{', '}']).step_by(2).collect::<Vec<_>>().join("X")
 }
 
-fn list_commands(source: &str) -> Vec<String> {
-    let starts = source.match_indices("`runner ").chain(source.match_indices("`etcdctl "));
-    let commands = starts.filter_map(|(start, _)| {
-        let end = start + 2 + source[start + 1..].find('`')?;
-        Some(fill(&source[start..end]) + if source[end..].starts_with(" on ") { " on " } else { "" })
-    });
-    commands.collect()
+fn list_commands(source: &str) -> Vec<PrintedCommand> {
+    let mut commands = Vec::new();
+    for (opening, program) in [("runner!(\"", Program::Runner), ("etcdctl!(\"", Program::Etcdctl)] {
+        for rest in source.split(opening).skip(1) {
+            let (words, rest) = rest.split_once('"').unwrap();
+            let mut depth = 1;
+            let after = rest.split_once(|c| {
+                depth += i32::from(c == '(') - i32::from(c == ')');
+                depth == 0
+            });
+            let command = PrintedCommand::new(program, fill(words));
+            commands.push(if after.unwrap().1.starts_with(".elsewhere()") { command.elsewhere() } else { command });
+        }
+    }
+    commands
 }
 
 #[test]
 fn every_printed_command_keeps_its_flags() {
-    let mut sources = Vec::new();
-    read_sources(Path::new(env!("CARGO_MANIFEST_DIR")), &mut sources);
     let trust = Trust { insecure: false, ca: None, cert: None, key: None, user: None };
     let invocation = parse(&["acme", "join", "--policy=/p.yaml", "--endpoints=a", "--state-dir=/s", "--name=n"]);
     let invocation = invocation.for_run(&["a".to_owned()], &trust);
 
-    let commands = sources.iter().flat_map(|source| list_commands(source));
-    let printed = commands.map(|command| invocation.complete(&command).trim_end_matches(" on ").to_owned());
-    let printed: BTreeSet<String> = printed.filter(|it| it.starts_with("`acme") || it.ends_with("=a`")).collect();
+    let commands = read_product().into_iter().flat_map(|(_, code)| list_commands(&code));
+    let printed: BTreeSet<String> = commands.map(|command| invocation.spell(&command)).collect();
     insta::assert_snapshot!(Vec::from_iter(printed).join("\n"));
+}
+
+/// Such a command would be printed without the policy of the run.
+#[test]
+fn no_message_has_a_command_as_plain_text() {
+    let changes =
+        ["`runner ", "etcdctl member remove", "etcdctl member update", "etcdctl alarm disarm", "etcdctl downgrade"];
+    for (path, code) in read_product().iter().filter(|(path, _)| !OTHER_TEXTS.iter().any(|other| path.ends_with(other))) {
+        for change in changes {
+            assert!(!code.contains(change), "{path} has {change:?} in a string: make the command with runner! or etcdctl!");
+        }
+    }
 }

@@ -6,6 +6,7 @@ use crate::pipeline::Finding;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::plan::workflow::{Replacement, Workflow};
 use crate::pipeline::run::Run;
+use crate::runner;
 use crate::terms::Severity;
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
@@ -47,9 +48,9 @@ pub(in crate::pipeline) fn find_taken_slot(run: &Run, view: &View, old: &Member)
         "{label} is a learner, and this node's etcd would allow only {limit} (--max-learners), so it may not be added"
     );
     let way_on = if learner.healthy() && old.voter() {
-        format!("`runner promote {} --replace {}` gives that learner the place", learner.member.argument(), old.id)
+        format!("{} gives that learner the place", runner!("promote {} --replace {}", learner.member.argument(), old.id))
     } else {
-        format!("if {label} is not needed any more, `runner remove {}` makes room", learner.member.id)
+        format!("if {label} is not needed any more, {} makes room", runner!("remove {}", learner.member.id))
     };
     Some(
         Problem::new(text).hint(format!(
@@ -66,7 +67,7 @@ pub(in crate::pipeline) fn describe_promoted_learner(run: &Run) -> Problem {
 /// Says that the member which was to leave was removed by somebody else.
 pub(in crate::pipeline) fn describe_missing_member(run: &Run, member: &Member) -> Problem {
     Problem::new(format!("somebody else has removed {} already", member.label())).hint(match run.workflow {
-        Workflow::Promote { .. } => "if the cluster still needs a voter, promote the learner without --replace",
-        _ => "if the cluster still needs a voter, `runner join` adds this node beside the other members",
+        Workflow::Promote { .. } => "if the cluster still needs a voter, promote the learner without --replace".to_owned(),
+        _ => format!("if the cluster still needs a voter, {} adds this node beside the other members", runner!("join")),
     })
 }

@@ -4,6 +4,7 @@ use super::Replaced;
 use super::workflow::{Role, Workflow};
 use crate::cluster::{Member, View};
 use crate::pipeline::{Failure, JournalState};
+use crate::runner;
 
 /// How a join that is to replace a member goes on after an earlier run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +38,7 @@ pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&
         (None, None) => return Ok(()),
     };
     Err(Failure::bad_input(format!("an earlier join of this node is unfinished, and {does}"))
-        .hint(format!("run the command {flag} to go on with that join, or undo it first with `runner rollback`")))
+        .hint(format!("run the command {flag} to go on with that join, or undo it first with {}", runner!("rollback"))))
 }
 
 /// Decides how the replacement of the member with this name or id goes on.

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::Problem;
 use crate::cluster::{Member, MemberId};
 use crate::pipeline::Finding;
+use crate::unchecked;
 
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
 pub const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -143,6 +144,7 @@ pub trait Launcher: Send + Sync {
     /// Returns what speaks against a new member with these URLs beside these other members, such as
     /// a host name that leads elsewhere. Changes nothing.
     async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
+        unchecked::note("Launcher::check_new_member", "whether the new member's addresses and files fit this node");
         let _ = (peer_urls, client_urls, others);
         Vec::new()
     }
@@ -151,6 +153,10 @@ pub trait Launcher: Send + Sync {
     /// directory that is being prepared. `ours` is the joining member, if it has been added.
     /// Changes nothing.
     async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {
+        unchecked::note(
+            "Launcher::check_former_member",
+            "whether an earlier member's unit or manifest would start during the join",
+        );
         let _ = ours;
         Ok(())
     }
@@ -207,6 +213,7 @@ pub trait Launcher: Send + Sync {
     /// Returns what shows, as a clause, that another operator or tool starts this member now and continues the join
     /// that this run began. `None` if nothing shows that, or if the data that they start belongs to another member.
     async fn taken_over(&self, whose: &Identity) -> Result<Option<String>, Problem> {
+        unchecked::note("Launcher::taken_over", "whether another tool has taken over the learner");
         let _ = whose;
         Ok(None)
     }
@@ -218,6 +225,7 @@ pub trait Launcher: Send + Sync {
     /// Returns the database size in bytes at which the member will raise NOSPACE, or `None` if it never does or that is
     /// not known.
     fn quota(&self) -> Option<u64> {
+        unchecked::note("Launcher::quota", "whether the database fits the new member's quota");
         None
     }
 
@@ -243,6 +251,7 @@ pub trait Launcher: Send + Sync {
 
     /// Returns the free space in bytes for the member's data on this node, or `None` if that is not known.
     async fn free_space(&self) -> Option<u64> {
+        unchecked::note("Launcher::free_space", "whether the database fits the new member's disk");
         None
     }
 

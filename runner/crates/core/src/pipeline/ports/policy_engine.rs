@@ -14,6 +14,7 @@ use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
 use crate::summary::PolicySummary;
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
+use crate::unchecked;
 
 /// The joining member, as planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -134,6 +135,9 @@ pub trait PolicyEngine: Send + Sync {
 
     /// Whether some plugin may be asked about a change of this kind.
     fn is_asked_about(&self, change: ChangeKind) -> bool {
+        if change == ChangeKind::Remove {
+            unchecked::note("PolicyEngine::is_asked_about", "whether the policy allows this removal");
+        }
         change != ChangeKind::Remove
     }
 
@@ -156,6 +160,7 @@ pub trait PolicyEngine: Send + Sync {
     /// If the policy's files have changed since the last call, returns the plugins that they have now and this engine lacks.
     #[doc(hidden)]
     fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
+        unchecked::note("PolicyEngine::reload", "whether the policy's files have changed during the run");
         Ok(None)
     }
 }

@@ -6,6 +6,7 @@ use crate::human;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Finding, Source};
+use crate::runner;
 use crate::terms::{Outcome, Seed, Severity};
 
 /// How many entries a follower may be behind to be preferred to the leader: more than are written between two questions.
@@ -126,7 +127,7 @@ pub(in crate::pipeline) fn possible(run: &Run, view: &View, tried: usize) -> Res
     suitable(view, run.services.launcher.version().as_deref())?;
     source(&run.staying(view), tried).ok_or_else(|| {
         Failure::new(Outcome::CheckRefused, "there is no healthy voter without an alarm to copy from")
-            .hint("`runner status` shows the state of each voter; or join without a copy: --seed never")
+            .hint(format!("{} shows the state of each voter; or join without a copy: --seed never", runner!("status")))
     })
 }
 

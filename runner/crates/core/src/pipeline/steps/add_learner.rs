@@ -20,6 +20,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
+use crate::runner;
 use crate::terms::{Outcome, StaleLearner, Step};
 
 /// Adds the learner; the undo removes it by its id.
@@ -148,9 +149,12 @@ impl Reversible for AddLearner {
                     if !member.has_peer_urls(&run.plan.peer_urls) {
                         return Err(UndoError {
                             error: format!("member {id} now has different peer URLs: it may no longer belong to this node"),
-                            remedy: "find out who changed them; if the member gets its old peer URLs back, run `runner rollback` again; if \
-                                     it keeps the new ones, `runner rollback --abandon` closes the run and changes nothing else"
-                                .to_owned(),
+                            remedy: format!(
+                                "find out who changed them; if the member gets its old peer URLs back, run {} again; if \
+                                 it keeps the new ones, {} closes the run and changes nothing else",
+                                runner!("rollback"),
+                                runner!("rollback --abandon")
+                            ),
                         });
                     }
                     if member.voter() && !run.member.promotion_sent {
@@ -328,8 +332,10 @@ fn taken_slot(other: &Member) -> String {
 fn slot_failure(text: &str, other: &Member) -> Failure {
     let failure = Failure::new(Outcome::CheckRefused, text);
     let failure = match other.started() {
-        true => failure
-            .hint(format!("if it stands by on purpose, give it its vote first: `runner promote {}`", other.argument())),
+        true => failure.hint(format!(
+            "if it stands by on purpose, give it its vote first: {}",
+            runner!("promote {}", other.argument())
+        )),
         false => failure,
     };
     failure.hint(Remedy::remove(other.id, Only::NobodyJoins).to_string())
@@ -348,14 +354,14 @@ pub(super) fn removed_by_other(id: MemberId) -> Failure {
 fn promoted_by_others(id: MemberId) -> UndoError {
     UndoError {
         error: format!("member {id} is a voter now"),
-        remedy: "run `runner resume` to verify it; runner does not remove a voter".to_owned(),
+        remedy: format!("run {} to verify it; runner does not remove a voter", runner!("resume")),
     }
 }
 
 fn by_hand(run: &Run, error: &str) -> UndoError {
     let what = match run.journal.state().added {
         Some(id) => {
-            format!("run `runner rollback` when the cluster answers again; or, {}", Remedy::remove(id, Only::Learner))
+            format!("run {} when the cluster answers again; or, {}", runner!("rollback"), Remedy::remove(id, Only::Learner))
         }
         None => format!(
             "run {} when the cluster answers again: it finds and removes the member that an unanswered request may have added",

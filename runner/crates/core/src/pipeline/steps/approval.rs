@@ -14,6 +14,7 @@ use crate::decision::{Round, Ruling, conclude_round};
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Sample, findings, notices};
+use crate::runner;
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
 
 /// The longest time for which a watcher does not ask plugins that name no time themselves.
@@ -111,8 +112,12 @@ fn not_approved(run: &Run, reasons: &[String]) -> Failure {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),
         OnApprovalTimeout::Leave => run.offer_recovery(
             Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote")),
-            "`runner resume` asks the plugins again, `runner rollback` undoes the join; until then, a watcher may promote the learner \
-             under its own policy",
+            &format!(
+                "{} asks the plugins again, {} undoes the join; until then, a watcher may promote the learner \
+                 under its own policy",
+                runner!("resume"),
+                runner!("rollback")
+            ),
         ),
     }
 }

@@ -22,6 +22,7 @@ use crate::pipeline::seed::reach::{find_kept_entries, suggest_kept_entries, whil
 use crate::pipeline::seed::removal;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{Copied, CopyError, DataDir, Failure, Identity, Seeder, Source};
+use crate::runner;
 use crate::terms::{Outcome, Seed, Step};
 
 /// Makes the copy; the undo removes it.
@@ -102,8 +103,9 @@ impl Reversible for Copy {
         let there = discarded.map_err(|problem| UndoError {
             error: format!("the copy could not be removed, and it holds every secret of the cluster: {}", problem.message),
             remedy: format!(
-                "{}run `runner rollback` again",
-                problem.hints.iter().map(|hint| format!("{hint}; then ")).collect::<String>()
+                "{}run {} again",
+                problem.hints.iter().map(|hint| format!("{hint}; then ")).collect::<String>(),
+                runner!("rollback")
             ),
         })?;
         run.seed.copy = None;

@@ -14,6 +14,7 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
 use crate::pipeline::{Failure, Interrupt, Services, backup, notices, removable};
+use crate::runner;
 use crate::terms::{Outcome, Step};
 
 /// Checks that this member can leave, and asks the health checks that a policy names for removals.
@@ -80,7 +81,7 @@ impl Action for Remove<'_> {
             locked(&*cluster, &*lock, &endpoints, Removal { chosen: member, condition, cancel: &interrupt.undo }, run);
 
         let Some(ended) = interrupt.leave.run_until_cancelled(removal).await else {
-            let text = "interrupted; the member may have been removed: look at `runner status`";
+            let text = format!("interrupted; the member may have been removed: look at {}", runner!("status"));
             return Err(Failure::new(Outcome::Interrupted, text));
         };
         ended.map(|()| format!("member {}", member.id))

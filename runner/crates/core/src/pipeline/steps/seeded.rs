@@ -14,6 +14,7 @@ use crate::pipeline::run::Run;
 use crate::pipeline::seed::choice::{LARGEST, proved};
 use crate::pipeline::seed::standstill::Standstill;
 use crate::pipeline::{Comparison, DataDir, Failure};
+use crate::runner;
 use crate::terms::{Outcome, Step};
 
 /// How often a comparison is tried until there is a result, and the pause between two tries: a member reads all of its
@@ -213,8 +214,8 @@ fn differs(name: &str, revision: i64) -> Failure {
              writes wait while the leader reads its data"
         ))
         .hint(
-            "if the members differ, one is corrupt: stop the etcd of the one that differs from the majority, and then `runner replace` it. With \
-             only two members, remove neither until you know which one is right",
+            format!("if the members differ, one is corrupt: stop the etcd of the one that differs from the majority, and then {} it. With \
+             only two members, remove neither until you know which one is right", runner!("replace")),
         )
         .hint("if the members agree, check this node's disk and memory")
 }

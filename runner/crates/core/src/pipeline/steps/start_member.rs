@@ -20,6 +20,7 @@ use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{DataDir, Discard, Failure, Guarded, Identity, MemberSpec, Running};
+use crate::runner;
 use crate::serving::choose_retry_delay;
 use crate::terms::{Outcome, Step};
 
@@ -97,9 +98,11 @@ impl Action for StartMember {
                     .wait(run, "the member is not running yet: whatever started it before this run must start it again")
                     .await;
                 waited.map_err(|failure| {
-                    failure.hint(
-                        "start it the way it was started before; then run `runner resume`, or `runner join` if this run was undone",
-                    )
+                    failure.hint(format!(
+                        "start it the way it was started before; then run {}, or {} if this run was undone",
+                        runner!("resume"),
+                        runner!("join")
+                    ))
                 })?;
                 continue;
             }
@@ -171,7 +174,7 @@ impl Reversible for StartMember {
 /// Returns the error for a stop or a discard that failed. The remedy is another rollback, because it first checks whose
 /// process and data these are, which the operator would otherwise have to do.
 fn failed(error: Problem) -> UndoError {
-    let again = "run `runner rollback` again";
+    let again = format!("run {} again", runner!("rollback"));
     let remedy = match error.hints.as_slice() {
         [] => again.to_owned(),
         hints => format!("{}; then {again}", hints.join("; ")),

@@ -10,6 +10,7 @@ use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
+use crate::runner;
 use crate::terms::{Outcome, Step};
 
 /// Verifies the new voter. There is no undo: for a voter, the step can only be repeated.
@@ -100,8 +101,11 @@ fn gone(run: &Run) -> Failure {
     let id = run.journal.state().member().map(|id| id.to_string()).unwrap_or_default();
     run.offer_recovery(
         Failure::new(Outcome::Stuck, format!("member {id} was promoted but is no longer in the member list")),
-        "another operator or tool removed it: find out which before joining again; `runner rollback` moves \
-         its data aside and closes the run",
+        &format!(
+            "another operator or tool removed it: find out which before joining again; {} moves \
+             its data aside and closes the run",
+            runner!("rollback")
+        ),
     )
 }
 
@@ -109,7 +113,11 @@ fn gone(run: &Run) -> Failure {
 fn unverified(run: &Run, reason: &str) -> Failure {
     run.offer_recovery(
         Failure::new(Outcome::Stuck, format!("the member is a voter, but could not be verified: {reason}")),
-        "runner does not remove a voter; if it is not running, start it with `runner start`; after fixing \
-         the cause, verify it with `runner resume`",
+        &format!(
+            "runner does not remove a voter; if it is not running, start it with {}; after fixing \
+             the cause, verify it with {}",
+            runner!("start"),
+            runner!("resume")
+        ),
     )
 }

@@ -26,6 +26,7 @@ use super::{Absent, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
 use crate::human;
+use crate::runner;
 
 mod consent;
 mod obstacle;
@@ -476,8 +477,8 @@ impl Learner {
             tell(match (seen.member.started(), &seen.status) {
                 (false, _) => format!(
                     "{who} has not published its name for {time}: it may be loading a large database, or not be running; if nobody will start \
-                     it, `runner remove {}` makes room for another one",
-                    seen.member.id
+                     it, {} makes room for another one",
+                    runner!("remove {}", seen.member.id)
                 ),
                 (true, Err(error)) => format!("{who} has not answered for {time}, look at its etcd's log: {error}"),
                 (true, Ok(_)) => format!("{who} has made no progress for {time}, look at its etcd's log"),

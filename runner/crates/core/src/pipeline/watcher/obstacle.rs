@@ -9,6 +9,7 @@ use crate::human;
 use crate::pipeline::absent::Presence;
 use crate::pipeline::removal::makes_way;
 use crate::pipeline::{Absent, Outcome};
+use crate::runner;
 
 /// What keeps a voter in its place. It holds nothing that changes while the cause stays the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,11 +98,14 @@ impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NobodyAnswers => f.write_str("no voter answers this machine, so it may be this machine that is cut off"),
-            Self::NoQuorum => f.write_str("no member can be changed without a quorum; `runner status` shows the way on"),
+            Self::NoQuorum => {
+                write!(f, "no member can be changed without a quorum; {} shows the way on", runner!("status"))
+            }
             Self::Unreadable => f.write_str("the watcher cannot read the cluster"),
             Self::NotEnabled(voter) => write!(
                 f,
-                "the watcher runs without --replace-lost; if the voter is gone for good, `runner remove {voter}` frees its place"
+                "the watcher runs without --replace-lost; if the voter is gone for good, {} frees its place",
+                runner!("remove {voter}")
             ),
             Self::Excepted => f.write_str("it is among the exceptions"),
             Self::Node => f.write_str("its Node is missing or cannot be read, and could make it an exception"),

@@ -6,6 +6,7 @@ use crate::event::EventKind;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::undo_step;
 use crate::pipeline::{Conclusion, Failure, steps};
+use crate::runner;
 use crate::terms::Outcome;
 use crate::text::is_plain_name;
 
@@ -82,7 +83,8 @@ fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
         _ => format!("the node of {}", old.label()),
     };
     Some(format!(
-        "run `runner leave` on {node}, also if it comes back later; if runner did not set it up, first take away \
-         what starts its etcd (kubeadm's manifest, a unit), and only then its data"
+        "run {} on {node}, also if it comes back later; if runner did not set it up, first take away \
+         what starts its etcd (kubeadm's manifest, a unit), and only then its data",
+        runner!("leave").elsewhere()
     ))
 }

@@ -11,6 +11,7 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
 use crate::pipeline::{Failure, Interrupt};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// The steps before any member changes.
@@ -70,7 +71,9 @@ async fn fail(run: &mut Run, mut failure: Failure, initiator: Initiator) -> Endi
         // Once the old voter has left, the learner gets its vote without it.
         let old = run.workflow.leaving_member().filter(|_| loss.is_none());
         let replace = old.map(|old| format!(" --replace {}", old.id)).unwrap_or_default();
-        failure.hints.extend(name_in_command(run).map(|learner| format!("`runner promote {learner}{replace}` tries again")));
+        failure
+            .hints
+            .extend(name_in_command(run).map(|learner| format!("{} tries again", runner!("promote {learner}{replace}"))));
     }
     let stays_open = failure.outcome == Outcome::Stuck || (failure.outcome == Outcome::Interrupted && is_promoted);
     Ending { conclusion: failure.conclude(), is_changed, stays_open }

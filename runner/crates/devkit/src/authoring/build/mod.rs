@@ -11,6 +11,7 @@ use super::files;
 use super::{Language, PROJECT_FILE, Project, go};
 use runner_config::grants::Capability;
 use runner_core::Problem;
+use runner_core::runner;
 use runner_host::{Description, Role};
 
 mod c;
@@ -159,8 +160,8 @@ fn source_of(project: &Project, path: &str) -> Result<PathBuf, Problem> {
         return Ok(file);
     }
     Err(Problem::new(format!("{} is missing", file.display())).hint(format!(
-        "run `runner plugin new {} --lang {}` in another directory to see which files a project has",
-        project.name, project.language
+        "run {} in another directory to see which files a project has",
+        runner!("plugin new {} --lang {}", project.name, project.language)
     )))
 }
 

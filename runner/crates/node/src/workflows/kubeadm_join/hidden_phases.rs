@@ -2,6 +2,7 @@
 
 use runner_core::cluster::{MemberId, View};
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::runner;
 use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;
@@ -45,7 +46,10 @@ impl NodeJoin<'_> {
     fn describe_hidden_join(&self, evidence: &str) -> Failure {
         let version = &self.program.version;
         Failure::new(Outcome::Stuck, format!("kubeadm {version} may have joined etcd in a hidden phase: {evidence}"))
-            .hint("look at the members with `runner status`, and do not `kubeadm reset` this node while its member votes")
+            .hint(format!(
+                "look at the members with {}, and do not `kubeadm reset` this node while its member votes",
+                runner!("status")
+            ))
             .hint("use a runner version that knows this kubeadm, or complete the node with kubeadm itself")
     }
 }

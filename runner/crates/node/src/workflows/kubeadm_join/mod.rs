@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
+use runner_core::runner;
 use runner_launch::kubeadm::{
     CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
 };
@@ -299,18 +300,20 @@ impl NodeJoin<'_> {
         let again: Vec<String> = self.typed.iter().filter(|argument| *argument != "--standby").cloned().collect();
         self.host.say("the node stands by: its API server works once its etcd member has a vote");
         self.host.say(&format!(
-            "`runner kubeadm-join {}` gives it the vote and completes the node, also if `runner watch` has promoted it; a token in \
+            "{} gives it the vote and completes the node, also if {} has promoted it; a token in \
              --config must be valid then",
-            self.secrets.redact(&shell(&again))
+            runner!("kubeadm-join {}", self.secrets.redact(&shell(&again))),
+            runner!("watch")
         ));
-        self.host.say(&self.host.complete(
-            "`runner leave` removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
-        ));
+        self.host.say(&self.host.complete(&format!(
+            "{} removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
+            runner!("leave")
+        )));
     }
 
     fn say_how_kubeadm_stands(&self) {
         let again = self.secrets.redact(&shell(&self.typed));
-        let goes_on = format!("run `runner kubeadm-join {again}` to continue from here");
+        let goes_on = format!("run {} to continue from here", runner!("kubeadm-join {again}"));
         let peeked = self.state.peek().ok().flatten();
         let state = peeked.map(|seen| seen.state).filter(JournalState::unfinished);
         // `kubeadm reset` removes the member from the cluster only if the node is registered, but always deletes the
@@ -323,7 +326,8 @@ impl NodeJoin<'_> {
         }
         if state.is_some() {
             self.host.say(&format!(
-                "{goes_on}; to undo the join instead, run `runner rollback`, and `kubeadm reset` only after that has succeeded"
+                "{goes_on}; to undo the join instead, run {}, and `kubeadm reset` only after that has succeeded",
+                runner!("rollback")
             ));
         } else if self.etcd_is_here() {
             self.host.say(&format!("{goes_on}; {DO_NOT_RESET}"));

@@ -1,6 +1,7 @@
 //! What becomes of the node's etcd member.
 
 use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
+use runner_core::runner;
 use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement, plan_standby};
 
 use super::arguments::JoinArguments;
@@ -45,8 +46,11 @@ impl NodePurpose {
                 return Ok(());
             }
             RepeatedReplacement::AlreadyVoter => {
-                let text = "this node's member is a voter already, and replaces no other; `runner remove` removes a member";
-                host.say(text);
+                let text = format!(
+                    "this node's member is a voter already, and replaces no other; {} removes a member",
+                    runner!("remove")
+                );
+                host.say(&text);
                 return Ok(());
             }
             RepeatedReplacement::AlreadyLeft(member) => {

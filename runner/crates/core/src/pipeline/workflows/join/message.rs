@@ -5,6 +5,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
 use crate::pipeline::workflows::voter;
+use crate::runner;
 use crate::terms::Outcome;
 
 /// How far a join has come.
@@ -40,9 +41,9 @@ impl JoinEnd {
 
 fn describe_standby(run: &Run) -> Ending {
     let message = format!(
-        "{} is a learner and keeps up; `runner promote {}` gives it a vote",
+        "{} is a learner and keeps up; {} gives it a vote",
         run.plan.name,
-        name_in_command(run).unwrap_or_default()
+        runner!("promote {}", name_in_command(run).unwrap_or_default())
     );
     Ending::succeed(run, Outcome::StandingBy, message, run.workflow.leaving_member())
 }
@@ -65,7 +66,7 @@ async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) 
     }
     failure.hints.extend(offer_removal(run));
     if loss.is_some() {
-        failure.hints.push("`runner join` adds this node".to_owned());
+        failure.hints.push(format!("{} adds this node", runner!("join")));
     }
 
     // Undoing the work of an earlier process is a change.
@@ -78,10 +79,11 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
     let state = run.journal.state();
     if super::is_held_by_todays_policy(run, &failure) {
         failure.message.push_str("; the run stays as it is");
-        failure.hints.push(
-            "`runner resume` asks again, and takes --policy and --override-policy; `runner rollback` undoes the join"
-                .to_owned(),
-        );
+        failure.hints.push(format!(
+            "{} asks again, and takes --policy and --override-policy; {} undoes the join",
+            runner!("resume"),
+            runner!("rollback")
+        ));
         return Ending { conclusion: failure.conclude(), is_changed: false, stays_open: true };
     }
 
@@ -90,8 +92,8 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
     if failure.outcome == Outcome::Interrupted {
         failure.message.push_str("; the run can be resumed");
         failure.hints.push(match state.promoted {
-            true => "continue it with `runner resume`".to_owned(),
-            false => "continue it with `runner resume`, or undo it with `runner rollback`".to_owned(),
+            true => format!("continue it with {}", runner!("resume")),
+            false => format!("continue it with {}, or undo it with {}", runner!("resume"), runner!("rollback")),
         });
     }
 
@@ -103,5 +105,5 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
 /// Says what becomes of a replaced member that is still there although its successor votes.
 fn offer_removal(run: &Run) -> Option<String> {
     let old = run.leaves_last().filter(|_| run.journal.state().promoted)?;
-    Some(format!("`runner resume` also removes {}, and `runner rollback` keeps it", old.label()))
+    Some(format!("{} also removes {}, and {} keeps it", runner!("resume"), old.label(), runner!("rollback")))
 }

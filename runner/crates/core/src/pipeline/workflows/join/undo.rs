@@ -7,6 +7,7 @@ use crate::cluster::remedy::{Only, Remedy};
 use crate::pipeline::claim::{Claim, claim, overtaken, shared};
 use crate::pipeline::step::{Reversible, UndoError, undo_step};
 use crate::pipeline::{Failure, Record, findings, steps};
+use crate::runner;
 use crate::terms::{Outcome, Step};
 
 /// The steps that an undo goes through, in order. The member is removed from the list *before* its process is stopped:
@@ -56,7 +57,7 @@ impl Unpromoted<'_> {
                     }
                     let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
                     let stuck = Failure::new(outcome, "the member is a voter: it was promoted before it could be removed")
-                        .hint("run `runner resume` to verify it; runner does not remove a voter");
+                        .hint(format!("run {} to verify it; runner does not remove a voter", runner!("resume")));
                     return JoinEnd::Left(stuck);
                 }
                 Err(unread) => {
