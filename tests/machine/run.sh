@@ -12,6 +12,7 @@ scripts=$(dirname "$0")
 . "$scripts/guests.sh"
 . "$scripts/cluster.sh"
 . "$scripts/stages.sh"
+. "$scripts/foreign.sh"
 
 save_journals() {
     local n

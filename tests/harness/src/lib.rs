@@ -25,6 +25,8 @@ pub use mock_proxy::MockProxy;
 pub use mock_server::{MockServer, Reply};
 pub use monitoring::{Alertmanager, Prometheus, run_promtool};
 pub use node::Node;
+#[cfg(target_arch = "x86_64")]
+pub use node_faults::{NodeFault, Struck, strike, try_each_call};
 pub use own_process::in_a_process_of_its_own;
 pub use ports::free_port;
 pub use registry::Registry;
@@ -53,6 +55,8 @@ mod mock_proxy;
 mod mock_server;
 mod monitoring;
 mod node;
+#[cfg(target_arch = "x86_64")]
+mod node_faults;
 mod own_process;
 mod pod;
 mod ports;

@@ -19,20 +19,21 @@ use crate::{
 };
 
 /// The stages of `tests/machine/stages.sh`, in their order.
-const STAGES: [&str; 10] =
-    ["install", "init", "resume", "rollback", "join", "recover", "reboot", "replace", "leave", "faults"];
+const STAGES: [&str; 11] =
+    ["install", "foreign", "init", "resume", "rollback", "join", "recover", "reboot", "replace", "leave", "faults"];
 
 /// The guests' release of Debian.
 const SUITE: &str = "bookworm";
 
 /// The programs that this machine needs, each with its Debian package.
-const PROGRAMS: [(&str, &str); 8] = [
+const PROGRAMS: [(&str, &str); 9] = [
     ("qemu-system-x86_64", "qemu-system-x86"),
     ("qemu-img", "qemu-utils"),
     ("mmdebstrap", "mmdebstrap"),
     ("mkfs.ext4", "e2fsprogs"),
     ("ip", "iproute2"),
     ("ssh", "openssh-client"),
+    ("openssl", "openssl"),
     ("setpriv", "util-linux"),
     ("xz", "xz-utils"),
 ];
@@ -159,7 +160,7 @@ mod tests {
 
     #[test]
     fn stages_are_selected_with_the_one_before() {
-        assert_eq!(select_stages("install", "init").unwrap(), (None, &["install", "init"][..]));
+        assert_eq!(select_stages("install", "foreign").unwrap(), (None, &["install", "foreign"][..]));
         assert_eq!(select_stages("leave", "leave").unwrap(), (Some("replace"), &["leave"][..]));
         assert!(select_stages("leave", "init").is_err());
     }

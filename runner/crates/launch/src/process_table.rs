@@ -67,7 +67,7 @@ pub(super) fn find_scripts(data_dir: &Path, program: &Path) -> Vec<Pid> {
     list_ids().filter(|pid| is_running_script(*pid, data_dir, program)).collect()
 }
 
-fn list_ids() -> impl Iterator<Item = Pid> {
+pub(super) fn list_ids() -> impl Iterator<Item = Pid> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
 }
@@ -276,7 +276,7 @@ pub(super) fn option_of(pid: Pid, flag: &str) -> Option<String> {
     option(&proc, &arguments_of(&proc)?, flag)
 }
 
-fn arguments_of(proc: &Path) -> Option<Vec<String>> {
+pub(super) fn arguments_of(proc: &Path) -> Option<Vec<String>> {
     let line = fs::read(proc.join("cmdline")).ok()?;
     Some(line.split(|b| *b == 0).map(|argument| String::from_utf8_lossy(argument).into_owned()).collect())
 }
@@ -316,7 +316,7 @@ fn release(rest: &str) -> bool {
 
 /// Whether the path in another process means our directory. Compares the directories themselves, as that process sees
 /// them, because the same path in a container is another directory.
-fn same_dir(proc: &Path, theirs: &Path, ours: &Path) -> bool {
+pub(super) fn same_dir(proc: &Path, theirs: &Path, ours: &Path) -> bool {
     let absolute = match theirs.is_absolute() {
         true => theirs.to_owned(),
         false => fs::read_link(proc.join("cwd")).unwrap_or_default().join(theirs),

@@ -193,6 +193,9 @@ impl ClusterArgs {
         let is_local = kubeconfig.is_none_or(|path| {
             path == defaults.kubeconfig || found.iter().flatten().any(|member| member.is_own_kubeconfig(&path))
         });
+        if is_local && let Ok([only]) = found.as_deref() {
+            only.supervisor().into_iter().for_each(|supervisor| context.commands.defer_to(supervisor));
+        }
         let may_help =
             is_local && !found.as_ref().is_ok_and(Vec::is_empty) && !settings.as_ref().is_some_and(|it| it.required);
         if !may_help || discovered(settings.as_ref(), self.trust.plain().clients).await.is_ok() {

@@ -30,7 +30,7 @@ pub(crate) struct Args {
     #[command(flatten)]
     launcher: LauncherArgs,
     /// Time for the member to serve its first read
-    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "1m", help_heading = "Limits")]
+    #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration, default_value = "1m", help_heading = "Limits")]
     start_timeout: Duration,
 }
 

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use clap::parser::ValueSource;
 use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
 use runner_core::printed_command::{self, PrintedCommand, Program};
 use runner_core::summary::{PolicySummary, RunSummary};
+use runner_node::member::supervisor::Supervisor;
 use runner_node::paths::{absolute, is_same_file};
 use runner_node::policy::choice::is_policy;
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
@@ -48,6 +49,8 @@ pub(crate) struct PrintedCommands {
     etcdctl_flags: Vec<Flag>,
     /// The flags of each completed subcommand.
     accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
+    /// The program that runs the nodes of the cluster. It becomes known only when the cluster is looked for.
+    supervisor: Arc<OnceLock<Supervisor>>,
 }
 
 impl PrintedCommands {
@@ -81,7 +84,13 @@ impl PrintedCommands {
             node_policy: None,
             etcdctl_flags: Vec::new(),
             accepted: Arc::new(accepted.collect()),
+            supervisor: Arc::default(),
         }
+    }
+
+    /// Prints the supervisor's commands from now on, in place of those that refuse on its nodes.
+    pub(crate) fn defer_to(&self, supervisor: Supervisor) {
+        self.supervisor.get_or_init(|| supervisor);
     }
 
     /// Returns the commands for a node with this policy, which none of them displaces.
@@ -127,7 +136,7 @@ impl PrintedCommands {
         ]));
         flags.extend(entry.user.iter().map(|user| flag("user", user)));
         flags.extend(entry.endpoints.iter().map(|url| flag("endpoints", url)));
-        Self { flags, node_policy: None, ..self.clone() }
+        Self { flags, node_policy: None, supervisor: Arc::default(), ..self.clone() }
     }
 
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
@@ -165,7 +174,11 @@ impl PrintedCommands {
     }
 
     fn spell(&self, command: &PrintedCommand) -> String {
-        command.spell(&self.program, &self.choose_flags(command))
+        let subcommand = command.words.split(' ').next().unwrap_or_default();
+        match self.supervisor.get().and_then(|supervisor| supervisor.translate(subcommand)) {
+            Some(line) => format!("`{line}`"),
+            None => command.spell(&self.program, &self.choose_flags(command)),
+        }
     }
 
     fn choose_flags(&self, command: &PrintedCommand) -> String {

@@ -12,6 +12,7 @@ use crate::cluster::etcd::EtcdCluster;
 use crate::kubernetes::KubernetesSettings;
 use crate::pipeline::{Failure, Outcome};
 use crate::pki;
+use crate::pki::renew::advise_renewal;
 
 /// A client, and where to ask with it.
 #[derive(Clone)]
@@ -62,7 +63,7 @@ impl Inquiry {
         // A file that cannot be used is reported where it is needed.
         let certificates = files.into_iter().filter_map(|(path, is_ca)| {
             let path = path?;
-            Some(CertificateFile { not_after: pki::end_of(&path).ok()?, path, is_ca })
+            Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: advise_renewal(&path), path, is_ca })
         });
         let known = Known { endpoints, certificates: certificates.collect(), ..known };
         Ok(Self { client, trust, known, kubernetes, unreached })

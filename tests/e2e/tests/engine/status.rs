@@ -204,6 +204,8 @@ async fn a_certificate_near_its_end_is_seen_in_the_handshake() {
         assert!(messages.contains(part), "{messages}");
     }
 
+    assert!(messages.contains("healthcheck-client.crt with the tool that issued it"), "{messages}");
+
     // Nothing changes any more, so no write shows the watch that its reader has gone.
     let mut watch = status().arg("--watch").stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(watch.stdout.take().unwrap()).lines();

@@ -24,6 +24,8 @@ pub struct CertificateFile {
     pub not_after: Timestamp,
     /// Whether it is a CA's.
     pub is_ca: bool,
+    /// How its issuer renews it on this node.
+    pub renewal: String,
 }
 
 pub(super) async fn find_expiring(
@@ -45,16 +47,25 @@ pub(super) async fn find_expiring(
     let ends = join_all(ports.iter().map(|(_, _, url)| cluster.certificate_end(url))).await;
     let served = ports.into_iter().zip(ends).filter_map(|((member, kind, _), end)| {
         let cause = judge_end(&format!("the {kind} certificate of {}", member.label()), end?)?;
-        Some(cause.about(member.id).then(format!("run {} on its node", runner!("certs renew").elsewhere())))
+        Some(cause.about(member.id).then(advise_renewal_on("its node")))
     });
     let files = known.certificates.iter().filter_map(|file| {
         let cause = judge_end(&file.path.display().to_string(), file.not_after)?;
         Some(cause.then(match file.is_ca {
             true => "replace the CA: its certificates stop working with it, even renewed ones".to_owned(),
-            false => format!("run {} on this node", runner!("certs renew")),
+            false => file.renewal.clone(),
         }))
     });
     served.chain(files).collect()
+}
+
+/// Says how to renew another node's certificate, whose issuer is not known here.
+pub(super) fn advise_renewal_on(node: &str) -> String {
+    format!(
+        "run {} on {node} if runner issued the certificate; otherwise renew it with the tool that did, as with \
+         `kubeadm certs renew all`",
+        runner!("certs renew").elsewhere()
+    )
 }
 
 fn judge_end(subject: &str, end: Timestamp) -> Option<Cause> {

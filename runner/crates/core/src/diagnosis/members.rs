@@ -2,6 +2,7 @@
 
 use futures::future::join_all;
 
+use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
@@ -86,10 +87,7 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
         }
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
-        Reason::Tls => format!(
-            "look at its server certificate; if that has expired, run {} on its node",
-            runner!("certs renew").elsewhere()
-        ),
+        Reason::Tls => format!("look at its server certificate; if that has expired, {}", advise_renewal_on("its node")),
         _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
     });
     if works.is_some() {

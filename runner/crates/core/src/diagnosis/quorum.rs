@@ -4,6 +4,7 @@
 
 use futures::future::join_all;
 
+use super::certificates::advise_renewal_on;
 use super::survey::{Survey, rank_data};
 use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
 use crate::clock;
@@ -219,7 +220,7 @@ async fn explain_silence(
     let mut cause = Cause::new(Severity::Error, "cluster-unreachable", format!("no member can be read: {error}"));
     if error.reason == Reason::Tls && cluster.certificate_end(&error.endpoint).await.is_some_and(|end| end < clock::today())
     {
-        cause = cause.then(format!("run {} on that member's node", runner!("certs renew").elsewhere()));
+        cause = cause.then(advise_renewal_on("that member's node"));
     } else if error.class() == Class::Fatal {
         cause.next_steps.extend(advice(error.reason).map(str::to_owned));
     } else if known.own.is_some() {

@@ -2,8 +2,10 @@
 
 pub use launcher::{ForeignUnit, ForeignUnitConfig};
 pub use options::{Described, read_config_file};
+pub use running::find_processes;
 pub use unit_file::find_units;
 
 mod launcher;
 mod options;
+mod running;
 mod unit_file;

@@ -1,12 +1,16 @@
 //! The members that this node's files start, whoever has written those: a manifest, a unit, or a supervisor's configuration.
+//! An etcd that runs without such a file is a member, too.
 
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::{DataDir, Failure, Identity, MemberSpec};
-use runner_launch::foreign::{find_units, read_config_file};
+use runner_core::runner;
+use runner_core::text::quote_for_shell;
+use runner_launch::foreign::{Described, find_processes, find_units, read_config_file};
 use runner_launch::recovery::{Staging, describe_pod};
 use runner_launch::{MemberTls, ProcessConfig, resolved};
 
+use super::MANUAL_STEPS;
 pub(crate) use super::supervisor::Action;
 use super::supervisor::Supervisor;
 use crate::defaults::Defaults;
@@ -17,12 +21,24 @@ use crate::setup::trust::{Connection, Trust};
 /// The names of the client certificates that kubeadm, and k3s and RKE2, keep beside the server's.
 const CLIENT_NAMES: [&str; 2] = ["healthcheck-client", "client"];
 
+/// What starts a member.
+#[derive(Clone, Copy)]
+enum Starter {
+    /// The manifest or the unit of its launcher.
+    Launcher,
+    Supervisor(Supervisor),
+    /// Something that runner does not know has started this process.
+    Unknown {
+        pid: u32,
+    },
+}
+
 /// A member that needs no journal to be known.
 pub struct FoundMember {
     pub(crate) spec: MemberSpec,
-    /// For a supervisor's member, it only says where the files are.
+    /// With another starter, it only says where the files are.
     launcher: ChosenLauncher,
-    supervisor: Option<Supervisor>,
+    starter: Starter,
     client_files: Option<(PathBuf, PathBuf)>,
 }
 
@@ -32,14 +48,13 @@ impl FoundMember {
         let mut all = Vec::new();
         for (supervisor, file) in Supervisor::find_all(&defaults.data_dir) {
             let found = read_config_file(&file, Path::new("/")).map_err(Failure::bad_input)?;
-            let launcher = ChosenLauncher::Process(ProcessConfig { member: found.member, ..ProcessConfig::default() });
-            all.push(Self { spec: found.spec, launcher, supervisor: Some(supervisor), client_files: None });
+            all.push(Self::without_launcher(found, Starter::Supervisor(supervisor)));
         }
         match describe_pod(defaults.locate_kubelet()) {
             Ok(pod) => all.extend(pod.map(|(spec, pod)| Self {
                 spec,
                 launcher: ChosenLauncher::StaticPod(pod),
-                supervisor: None,
+                starter: Starter::Launcher,
                 client_files: None,
             })),
             // RKE2's manifest has no flags, only the file that was just read.
@@ -48,9 +63,33 @@ impl FoundMember {
         }
         for (unit, found) in find_units().await.map_err(Failure::bad_input)? {
             let launcher = ChosenLauncher::ForeignUnit(unit);
-            all.push(Self { spec: found.spec, launcher, supervisor: None, client_files: found.client_files });
+            all.push(Self { spec: found.spec, launcher, starter: Starter::Launcher, client_files: found.client_files });
+        }
+        // An etcd on another port may be a developer's. One without data may only be printing its version.
+        let usual_port = format!(":{}", defaults.client_port);
+        for (pid, found) in find_processes() {
+            let member = Self::without_launcher(found, Starter::Unknown { pid });
+            if member.spec.client_urls.iter().any(|url| url.trim_end_matches('/').ends_with(&usual_port))
+                && member.read_identity().is_some()
+                && all.iter().all(|known| known.resolve_data_dir() != member.resolve_data_dir())
+            {
+                all.push(member);
+            }
         }
         Ok(all)
+    }
+
+    fn without_launcher(found: Described, starter: Starter) -> Self {
+        let launcher = ChosenLauncher::Process(ProcessConfig { member: found.member, ..ProcessConfig::default() });
+        Self { spec: found.spec, launcher, starter, client_files: found.client_files }
+    }
+
+    /// Returns k3s or RKE2, if one of them starts the member.
+    pub fn supervisor(&self) -> Option<Supervisor> {
+        match self.starter {
+            Starter::Supervisor(supervisor) => Some(supervisor),
+            Starter::Launcher | Starter::Unknown { .. } => None,
+        }
     }
 
     /// Returns the member of this name, or the only one.
@@ -90,14 +129,15 @@ impl FoundMember {
 
     /// Whether this kubeconfig is the one that the member's supervisor has written.
     pub fn is_own_kubeconfig(&self, path: &Path) -> bool {
-        self.supervisor.is_some_and(|supervisor| supervisor.kubeconfig() == path)
+        self.supervisor().is_some_and(|supervisor| supervisor.kubeconfig() == path)
     }
 
-    pub(crate) fn describe_starter(&self) -> &str {
-        match (&self.supervisor, &self.launcher) {
-            (Some(supervisor), _) => supervisor.program,
-            (None, ChosenLauncher::ForeignUnit(config)) => &config.unit,
-            (None, _) => "the kubelet",
+    pub(crate) fn describe_starter(&self) -> String {
+        match (self.starter, &self.launcher) {
+            (Starter::Supervisor(supervisor), _) => supervisor.program.to_owned(),
+            (Starter::Unknown { pid }, _) => format!("process {pid}"),
+            (Starter::Launcher, ChosenLauncher::ForeignUnit(config)) => config.unit.clone(),
+            (Starter::Launcher, _) => "the kubelet".to_owned(),
         }
     }
 
@@ -109,17 +149,38 @@ impl FoundMember {
         }
     }
 
-    /// Returns the set-up for a command that changes the node. Fails if only the member's supervisor may do that.
+    /// Returns the set-up for a command that changes the node. Fails if runner cannot start and stop the member.
     pub(crate) fn configure(&self, action: Action, connection: Connection<'_>) -> Result<RunConfig, Failure> {
         let name = &self.spec.name;
-        if let Some(supervisor) = self.supervisor {
-            return Err(supervisor.refuse(action, name));
+        match self.starter {
+            Starter::Launcher => {}
+            Starter::Supervisor(supervisor) => return Err(supervisor.refuse(action, name)),
+            Starter::Unknown { pid } => return Err(self.refuse_process(action, pid)),
         }
         // The name becomes that of a folder.
         if name.is_empty() || name.starts_with('.') || name.contains('/') {
             return Err(Failure::bad_input(format!("runner cannot keep a journal for a member named {name:?}")));
         }
         Ok(self.configure_for_reading(connection))
+    }
+
+    fn refuse_process(&self, action: Action, pid: u32) -> Failure {
+        let name = &self.spec.name;
+        let text = format!("{name} runs as process {pid}, but runner knows no manifest or unit that starts it");
+        let failure = Failure::bad_input(text);
+        match action {
+            Action::Start => failure.hint("it needs no start; after it has stopped, start it as you did before"),
+            Action::Leave => failure
+                .hint(format!("to take it out of its cluster, run {}", runner!("remove {}", quote_for_shell(name))))
+                .hint(format!("after the removal, {MANUAL_STEPS}")),
+            Action::Recover => failure
+                .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
+                .hint(format!(
+                    "otherwise save its data with {}, and stop it for good; then give it a unit that runs etcd itself, with the \
+                     same options, and run the same command again",
+                    runner!("snapshot FILE")
+                )),
+        }
     }
 
     /// Returns the set-up with the member's own certificates, unless the usual ones are there and fit.

@@ -152,8 +152,8 @@ pub(crate) fn record_member(
     identity: Identity,
     members: MemberList,
 ) -> Result<(), Failure> {
-    let Some(mut journal) = state.journal_for_founding(&plan.run)? else { return Ok(()) };
-    record_founding(&mut journal, plan.clone(), setup.clone(), members, identity)
+    let Some(empty) = state.journal_for_founding(&plan.run)? else { return Ok(()) };
+    state.replace_journal(empty, |journal| record_founding(journal, plan.clone(), setup.clone(), members, identity))
 }
 
 /// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.

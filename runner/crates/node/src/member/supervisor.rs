@@ -16,14 +16,19 @@ pub(crate) enum Action {
     Leave,
 }
 
+/// A program that starts the node's etcd, and lets no other program do that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Supervisor {
+pub struct Supervisor {
     pub(crate) program: &'static str,
     unit: &'static str,
+    /// The command that ends its etcd for good.
+    retire: &'static str,
 }
 
-const K3S: Supervisor = Supervisor { program: "k3s", unit: "k3s" };
-const RKE2: Supervisor = Supervisor { program: "rke2", unit: "rke2-server" };
+const K3S: Supervisor = Supervisor { program: "k3s", unit: "k3s", retire: "systemctl disable --now k3s" };
+/// Its pods outlive its unit.
+const RKE2: Supervisor =
+    Supervisor { program: "rke2", unit: "rke2-server", retire: "systemctl disable --now rke2-server && rke2-killall.sh" };
 
 impl Supervisor {
     /// Returns each supervisor that has written a configuration for etcd, with that file. A profile may name its `data_dir`.
@@ -34,16 +39,30 @@ impl Supervisor {
             let is_rke2 = data_dir.iter().any(|name| name == RKE2.program);
             folders = vec![(if is_rke2 { RKE2 } else { K3S }, data_dir.to_owned())];
         }
-        folders.into_iter().map(|(it, folder)| (it, folder.join("config"))).filter(|(_, file)| file.exists()).collect()
+        // Only root may enter their folders. For another user, reading the file then fails with the true cause.
+        let files = folders.into_iter().map(|(it, folder)| (it, folder.join("config")));
+        files.filter(|(_, file)| file.try_exists().unwrap_or(true)).collect()
     }
 
     pub(crate) fn kubeconfig(self) -> PathBuf {
         format!("/etc/rancher/{0}/{0}.yaml", self.program).into()
     }
 
+    /// Returns the supervisor's command in place of a subcommand of runner that does not work on its nodes.
+    pub fn translate(self, subcommand: &str) -> Option<String> {
+        let Self { program, unit, retire } = self;
+        Some(match subcommand {
+            "start" => format!("systemctl start {unit}"),
+            "recover" => format!("systemctl stop {unit} && {program} server --cluster-reset"),
+            "leave" => retire.to_owned(),
+            "join" | "replace" => format!("{program} server --server URL --token TOKEN"),
+            _ => return None,
+        })
+    }
+
     /// Says how the supervisor does this.
     pub(crate) fn refuse(self, action: Action, name: &str) -> Failure {
-        let Self { program, unit } = self;
+        let Self { program, unit, retire } = self;
         let failure = Failure::bad_input(format!("{program} starts and stops {name} itself, so runner has changed nothing"));
         match action {
             Action::Start => failure.hint(format!("run `systemctl start {unit}`")),
@@ -57,7 +76,7 @@ impl Supervisor {
                 )),
             Action::Leave => failure.hint(format!(
                 "run `kubectl delete node NODE` with this node's name, after which {program} removes its member; then run \
-                 `systemctl disable --now {unit}` here"
+                 `{retire}` here"
             )),
         }
     }

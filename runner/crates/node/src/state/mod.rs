@@ -1,6 +1,6 @@
 //! The folder where runs keep their journal, log and record on this node.
 
-use std::fs::DirBuilder;
+use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -166,6 +166,27 @@ impl MemberState {
     /// Fails if a recovery is unfinished: the member may be stopped on purpose, with its data on the move.
     pub(crate) fn refuse_during_recovery(&self) -> Result<(), Failure> {
         Recovery::find_unfinished(&self.folder)?.map_or(Ok(()), |recovery| Err(recovery.refuse_other_command()))
+    }
+
+    /// Gives the member a journal of one finished run, which `write` writes. `empty` is its empty journal.
+    ///
+    /// The journal appears whole. A part of it would pass for an unfinished join, which an operator would be told to undo.
+    pub(crate) fn replace_journal(
+        &self,
+        empty: Journal,
+        write: impl FnOnce(&mut Journal) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let (draft, path) = (self.folder.join("draft-journal"), self.journal_path());
+        let cannot = |error: std::io::Error| Failure::bad_input(format!("cannot write {}: {error}", path.display()));
+        if draft.exists() {
+            std::fs::remove_file(&draft).map_err(cannot)?;
+        }
+        let mut journal = open(&draft)?;
+        write(&mut journal)?;
+        std::fs::rename(&draft, &path).and_then(|()| File::open(&self.folder)?.sync_all()).map_err(cannot)?;
+        // Its lock has kept other commands away until now.
+        drop(empty);
+        Ok(())
     }
 
     /// Opens an empty journal for the record of a recovered member, or returns `None` if that run's record is complete.

@@ -10,7 +10,8 @@ use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
 use runner_core::human;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Severity, Started,
+    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Running, Severity,
+    Started,
 };
 use runner_core::plain_record::PlainRecord;
 use runner_core::runner;
@@ -28,6 +29,8 @@ use crate::setup::planned::{self, Planned, RunLimits};
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::{Trust, pki_failure};
 use crate::state::MemberState;
+
+const DATA_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A first member, with checked arguments.
 pub struct Founding<'a> {
@@ -62,7 +65,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout } = founding;
     let launcher = chosen.clone().expect_certificates().build(None, |_| {});
     let launcher = launcher.as_ref();
-    let before = launcher.data_dir().await.map_err(Failure::launch)?;
+    let before = read_settled_data(launcher, start_timeout).await?;
     let has_data = matches!(before, DataDir::Member { .. });
     let installation = chosen.installation();
     if let Some(finding) = installation.as_ref().and_then(Installation::find_unapplied_flags) {
@@ -164,7 +167,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
         };
         if let Err(failure) = known {
-            host.warn(&format!("{} will not be able to start this member: {}", runner!("start"), failure.message));
+            let start = runner!("start");
+            host.warn(&format!(
+                "{start} cannot start this member until the same command has run again: {}",
+                failure.message
+            ));
         }
 
         // After the journal, so that any later command finishes this if `init` is killed here.
@@ -200,6 +207,19 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         keep_record(&state, &record, host);
     }
     ended
+}
+
+/// Returns what the data directory holds. The etcd of a killed `init` may be writing its first files, and is given time for that.
+async fn read_settled_data(launcher: &dyn Launcher, timeout: Duration) -> Result<DataDir, Failure> {
+    let began = tokio::time::Instant::now();
+    loop {
+        let is_running = launcher.running().await == Running::Yes;
+        let data = launcher.data_dir().await.map_err(Failure::launch)?;
+        if !is_running || !matches!(data, DataDir::Foreign { .. }) || began.elapsed() >= timeout {
+            return Ok(data);
+        }
+        tokio::time::sleep(DATA_POLL_INTERVAL).await;
+    }
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
@@ -251,7 +271,7 @@ fn remember(
         },
     };
     let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
-    record_founding(&mut state.fresh_journal()?, plan, run_config, before, founder)
+    state.replace_journal(state.fresh_journal()?, |journal| record_founding(journal, plan, run_config, before, founder))
 }
 
 fn identity(dir: &DataDir) -> Option<Identity> {

@@ -10,6 +10,7 @@ use runner_launch::{Installation, PodRestart};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
+use crate::member::MANUAL_STEPS;
 use crate::member::choice::{Source, choose_source};
 use crate::member::found::Action;
 use crate::member::installed::{choose_launcher, forbid_bootstraps};
@@ -19,11 +20,6 @@ use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::{Connection, Trust};
 use crate::state::{MemberJournal, MemberState, StateDir};
-
-/// What to do with an etcd that runner does not start. The order matters.
-const MANUAL_STEPS: &str = "first make sure that nothing starts its etcd again: take its manifest out of the \
-    kubelet's folder (kubeadm's is /etc/kubernetes/manifests/etcd.yaml), or disable and stop its unit; \
-    only when that etcd has ended, move its data directory aside";
 
 /// This node's member, as the state folder describes it.
 struct OwnMember {

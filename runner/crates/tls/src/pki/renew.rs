@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, clock};
 use tokio_rustls::rustls::pki_types::CertificateDer;
@@ -61,6 +62,29 @@ pub fn list_certificates(pki: &Pki) -> Vec<NodeCertificate> {
     });
     // A file that this user may not look at must be reported, not passed over.
     certificates.filter(|certificate| certificate.path.try_exists().unwrap_or(true)).collect()
+}
+
+/// Says how to renew the certificate in this file on this node, by who has issued it.
+pub fn advise_renewal(path: &Path) -> String {
+    let is_own = || Some(read_own_usage(&pem::parse(pem::certificates(path).ok()?.first()?, path).ok()?).is_some());
+    match is_own() {
+        Some(true) => format!("run {} on this node", runner!("certs renew")),
+        _ => advise_foreign_renewal(path),
+    }
+}
+
+/// kubeadm and kubespray give their CAs the same name, so the folder tells the issuer.
+fn advise_foreign_renewal(path: &Path) -> String {
+    let is_below = |folder: &str| path.ancestors().any(|ancestor| ancestor.ends_with(folder));
+    if is_below("kubernetes/pki") {
+        "run `kubeadm certs renew all` on this node, and restart its API server".to_owned()
+    } else if is_below("rancher/k3s") {
+        "run `systemctl restart k3s` on this node: k3s renews certificates near their end when it starts".to_owned()
+    } else if is_below("rancher/rke2") {
+        "run `systemctl restart rke2-server` on this node: RKE2 renews certificates near their end when it starts".to_owned()
+    } else {
+        format!("renew {} with the tool that issued it; etcd needs no restart", path.display())
+    }
 }
 
 impl Inspection {
@@ -132,7 +156,7 @@ impl NodeCertificate {
     fn explain_foreign(&self) -> Problem {
         Problem::new(format!("{} was not issued by runner", self.path.display())).hint(match &self.kubeadm_command {
             Some(command) => format!("if it is kubeadm's, run `{command}`; otherwise renew it with the tool that issued it"),
-            None => format!("renew {} with the tool that issued it; etcd needs no restart", self.path.display()),
+            None => advise_foreign_renewal(&self.path),
         })
     }
 }

@@ -19,6 +19,8 @@ enum Layout {
     Debian,
     K3s,
     Rke2,
+    /// A shell starts etcd, so only the process says what the member is.
+    Script,
 }
 
 struct Server {
@@ -38,7 +40,7 @@ impl Server {
             Layout::K3s => node.data_dir = folder.join("rancher/k3s/server/db/etcd"),
             Layout::Rke2 => node.data_dir = folder.join("rancher/rke2/server/db/etcd"),
             Layout::Debian => node.data_dir = folder.join("etcd/default"),
-            Layout::Kubeadm | Layout::Kubespray => {}
+            Layout::Kubeadm | Layout::Kubespray | Layout::Script => {}
         }
         let kubelet = Kubelet::start(KubeletOptions::under(&folder, name));
         Self { node, layout, systemd: Systemd::under(&folder.join("systemd")), kubelet, folder, files: Vec::new() }
@@ -112,6 +114,10 @@ impl Server {
                 self.write(self.folder.join("etcd.env"), variables(""));
                 format!("Type=notify\nEnvironmentFile={folder}/etcd.env\nExecStart={etcd}\nRestart=always")
             }
+            Layout::Script => {
+                self.write(self.folder.join("etcd.sh"), format!("set -a\n{}exec {etcd}\n", variables("'")));
+                format!("EnvironmentFile=/dev/null\nExecStart=/bin/sh {folder}/etcd.sh")
+            }
             Layout::Debian => {
                 self.write(self.folder.join("default/etcd"), variables("\""));
                 format!(
@@ -147,19 +153,26 @@ impl Server {
         eventually("etcd to end", SOON, is_gone).await;
     }
 
-    /// Runs a command. The profile only says where this machine's folders are.
     async fn run(&self, line: &str) -> Finished {
+        Spawned::start(self.make_command(line)).finish(SOON).await
+    }
+
+    /// The profile only says where this machine's folders are.
+    fn make_command(&self, line: &str) -> Command {
         let (manifests, data) = (&self.kubelet.manifests, &self.node.data_dir);
         let mut profile =
             format!("apiVersion = \"runner.dev/v1alpha1\"\nname = \"test\"\n[paths]\nmanifests = {manifests:?}\n");
         profile.extend(matches!(self.layout, Layout::K3s | Layout::Rke2).then(|| format!("data = {data:?}\n")));
+        if self.layout == Layout::Script {
+            profile += &format!("[ports]\nclient = {}\n", self.node.client_url().rsplit_once(':').unwrap().1);
+        }
         fs::write(self.folder.join("profile.toml"), profile).unwrap();
 
         let words: Vec<&str> = line.split(' ').collect();
         let mut command = self.node.command(words[0]);
         command.args(&words[1..]).env("RUNNER_PROFILE", self.folder.join("profile.toml")).current_dir(&self.folder);
         self.systemd.serve(&mut command);
-        Spawned::start(command).finish(SOON).await
+        command
     }
 
     /// Waits until `status` prints these words.
@@ -175,7 +188,7 @@ impl Server {
     async fn await_health(&self) {
         eventually("a healthy cluster", SOON, async || {
             let status = self.run("status --check").await;
-            if matches!(status.code(), Some(0 | 4)) && !status.stdout.contains("runner start") {
+            if matches!(status.code(), Some(0 | 4)) && !status.stdout.contains(" start") {
                 Ok(())
             } else {
                 Err(format!("{status:?}"))
@@ -191,9 +204,9 @@ impl Server {
     }
 }
 
-async fn make_cluster(scratch: &Scratch, layout: Layout) -> [Server; 3] {
+async fn start_servers<const N: usize>(scratch: &Scratch, layout: Layout, names: [&str; N]) -> [Server; N] {
     let ca = write_ca(&scratch.join("ca"));
-    let mut servers = ["etcd1", "etcd2", "etcd3"].map(|name| Server::plan(scratch, name, layout));
+    let mut servers = names.map(|name| Server::plan(scratch, name, layout));
     let cluster = servers.each_ref().map(|server| format!("{}={}", server.node.name, server.node.peer_url())).join(",");
     for server in &mut servers {
         write_member(&ca, &server.folder.join("tls"), &server.node.name);
@@ -202,8 +215,17 @@ async fn make_cluster(scratch: &Scratch, layout: Layout) -> [Server; 3] {
     for server in &servers {
         server.await_health().await;
     }
+    servers
+}
+
+async fn make_cluster(scratch: &Scratch, layout: Layout) -> [Server; 3] {
+    let servers = start_servers(scratch, layout, ["etcd1", "etcd2", "etcd3"]).await;
     servers[0].run("plan").await.expect_code(0);
     servers[0].run("snapshot saved.db").await.expect_code(0);
+    let watch = Spawned::start(servers[0].make_command("watch --all"));
+    eventually("the watcher", SOON, async || watch.stderr().contains("watching for").then_some(()).ok_or(watch.stderr()))
+        .await;
+    watch.kill();
     servers
 }
 
@@ -278,11 +300,16 @@ async fn be_sent_to_the_supervisor(layout: Layout, program: &str) {
 
     third.stop().await;
     let unit = third.unit().trim_end_matches(".service");
+    let mut advice = first.await_status(&format!("`systemctl start {unit}` on its node")).await;
     assert!(third.run("start").await.expect_code(2).stderr.contains(&format!("`systemctl start {unit}`")));
     assert!(second.run("leave --yes").await.expect_code(2).stderr.contains("`kubectl delete node"));
-    first.run("remove etcd3 --yes").await.expect_code(0);
+    advice += &first.run("remove etcd3 --yes").await.expect_code(0).stderr;
 
     second.stop().await;
+    advice += &first.await_status(&format!("`systemctl stop {unit} && {program} server --cluster-reset`")).await;
+    for refusing in ["start", "leave", "recover", "join", "replace"] {
+        assert!(!advice.contains(&format!("`runner {refusing}")), "{advice}");
+    }
     assert!(first.run("recover --yes").await.expect_code(2).stderr.contains(&format!("`{program} server --cluster-reset`")));
     assert!(!first.systemd.calls().iter().any(|call| call.starts_with("stop")));
     first.assert_unedited();
@@ -297,6 +324,55 @@ async fn k3s_is_read_and_left_to_itself() {
 #[ignore = "cargo xtask test --full"]
 async fn rke2_is_read_and_left_to_itself() {
     be_sent_to_the_supervisor(Layout::Rke2, "rke2").await;
+}
+
+#[tokio::test]
+async fn a_member_that_a_script_has_started_is_read_from_its_process() {
+    let scratch = Scratch::new();
+    let [_first, _second, third] = make_cluster(&scratch, Layout::Script).await;
+    for line in ["start", "recover --yes"] {
+        assert!(third.run(line).await.expect_code(2).stderr.contains("etcd3 runs as process"));
+    }
+    let refusal = third.run("leave --yes").await.expect_code(2).stderr;
+    let printed = refusal.split('`').find_map(|part| part.strip_prefix("runner remove etcd3")).unwrap();
+    assert!(printed.starts_with(" --") && !runner_harness::running_on(&third.node.data_dir).is_empty());
+    third.run("remove etcd3 --yes").await.expect_code(0);
+}
+
+#[cfg(target_arch = "x86_64")]
+async fn leave_with_fault(layout: Layout, fault: runner_harness::NodeFault, number: usize) -> bool {
+    let scratch = Scratch::new();
+    let [first, second] = start_servers(&scratch, layout, ["etcd1", "etcd2"]).await;
+    let struck = runner_harness::strike(second.make_command("leave --yes"), fault, number).await;
+    if struck.call.is_none() {
+        return false;
+    }
+    first.run("snapshot --require-quorum saved.db").await.expect_code(0);
+    if struck.code != Some(0) {
+        let again = second.run("leave --yes").await;
+        assert_eq!(again.code(), Some(0), "{struck:#?}\n{}", again.stderr);
+    }
+
+    assert!(!first.run("status").await.expect_code(0).stdout.contains("etcd2"), "{struck:#?}");
+    assert!(second.systemd.enabled().is_empty() && !second.kubelet.manifests.join("etcd.yaml").exists(), "{struck:#?}");
+    assert!(!second.node.data_dir.join("member").exists() && runner_harness::running_on(&second.node.data_dir).is_empty());
+    assert!(crate::installed::has_archive(&second.node.data_dir), "{struck:#?}");
+    second.run("start").await.expect_code(2);
+    true
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_unit_leaves_whichever_call_fails() {
+    runner_harness::try_each_call(async |fault, number| leave_with_fault(Layout::Kubespray, fault, number).await);
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_pod_leaves_whichever_call_fails() {
+    runner_harness::try_each_call(async |fault, number| leave_with_fault(Layout::Kubeadm, fault, number).await);
 }
 
 /// kubespray can run a second cluster for Kubernetes' events on the same nodes.

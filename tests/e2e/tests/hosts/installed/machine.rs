@@ -45,8 +45,13 @@ impl Machine {
     pub(super) async fn found(scratch: &Scratch, etcd: &EtcdBinary, kind: Kind) -> Self {
         let first = Self::new(scratch, Node::plan(scratch, "first", etcd, Tls::On), kind);
         run(first.init(), 0).await;
-        first.node.client().await.put("written-before", "by an old member", None).await.expect("it takes writes");
+        first.write_key().await;
         first
+    }
+
+    pub(super) async fn write_key(&self) {
+        let put = async || self.node.client().await.put("written-before", "by an old member", None).await;
+        eventually("a write", SOON, put).await;
     }
 
     /// Joins another machine to this one's cluster.
