@@ -30,6 +30,8 @@ const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "
 /// The subcommands that read their flags from the journal, and only need to find that.
 const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
 const JOURNAL_FLAG: &str = "state-dir";
+/// Of those, the subcommands that also work without a journal. The profile then says where the member's files are.
+const PROFILE_SUBCOMMANDS: [&str; 2] = ["recover", "start"];
 /// Flags that apply to one invocation only.
 const DROPPED_FLAGS: [&str; 9] =
     ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
@@ -62,7 +64,10 @@ impl PrintedCommands {
             let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
             (command.get_name().to_owned(), names.map(str::to_owned).collect())
         });
-        let accepted = accepted.chain(JOURNAL_SUBCOMMANDS.map(|name| (name.to_owned(), [JOURNAL_FLAG.to_owned()].into())));
+        let accepted = accepted.chain(JOURNAL_SUBCOMMANDS.map(|name| {
+            let flags = [JOURNAL_FLAG].into_iter().chain(PROFILE_SUBCOMMANDS.contains(&name).then_some("profile"));
+            (name.to_owned(), flags.map(str::to_owned).collect())
+        }));
 
         let mut flags = Vec::new();
         if let Some((name, matches)) = matches.subcommand()
@@ -91,6 +96,11 @@ impl PrintedCommands {
     /// Prints the supervisor's commands from now on, in place of those that refuse on its nodes.
     pub(crate) fn defer_to(&self, supervisor: Supervisor) {
         self.supervisor.get_or_init(|| supervisor);
+    }
+
+    /// Returns the program that runs the cluster's nodes, if that is k3s or RKE2.
+    pub(crate) fn supervisor(&self) -> Option<Supervisor> {
+        self.supervisor.get().copied()
     }
 
     /// Returns the commands for a node with this policy, which none of them displaces.
@@ -175,7 +185,7 @@ impl PrintedCommands {
 
     fn spell(&self, command: &PrintedCommand) -> String {
         let subcommand = command.words.split(' ').next().unwrap_or_default();
-        match self.supervisor.get().and_then(|supervisor| supervisor.translate(subcommand)) {
+        match self.supervisor().and_then(|supervisor| supervisor.translate(subcommand)) {
             Some(line) => format!("`{line}`"),
             None => command.spell(&self.program, &self.choose_flags(command)),
         }

@@ -65,18 +65,23 @@ impl FoundMember {
             let launcher = ChosenLauncher::ForeignUnit(unit);
             all.push(Self { spec: found.spec, launcher, starter: Starter::Launcher, client_files: found.client_files });
         }
-        // An etcd on another port may be a developer's. One without data may only be printing its version.
-        let usual_port = format!(":{}", defaults.client_port);
         for (pid, found) in find_processes() {
             let member = Self::without_launcher(found, Starter::Unknown { pid });
-            if member.spec.client_urls.iter().any(|url| url.trim_end_matches('/').ends_with(&usual_port))
-                && member.read_identity().is_some()
-                && all.iter().all(|known| known.resolve_data_dir() != member.resolve_data_dir())
-            {
+            if member.is_further_member(&all, defaults.client_port) {
                 all.push(member);
             }
         }
         Ok(all)
+    }
+
+    /// Whether a running etcd counts beside the `known` members. One without data may only be printing its version. One at another
+    /// port may be a developer's, and so may one with etcd's default address beside a real member.
+    fn is_further_member(&self, known: &[Self], usual_port: u16) -> bool {
+        let urls = &self.spec.client_urls;
+        urls.iter().any(|url| url.trim_end_matches('/').ends_with(&format!(":{usual_port}")))
+            && (known.is_empty() || urls != &["http://localhost:2379"])
+            && known.iter().all(|other| other.resolve_data_dir() != self.resolve_data_dir())
+            && self.read_identity().is_some()
     }
 
     fn without_launcher(found: Described, starter: Starter) -> Self {
@@ -154,7 +159,7 @@ impl FoundMember {
         let name = &self.spec.name;
         match self.starter {
             Starter::Launcher => {}
-            Starter::Supervisor(supervisor) => return Err(supervisor.refuse(action, name)),
+            Starter::Supervisor(supervisor) => return Err(supervisor.refuse(action, name, &self.name_in_command())),
             Starter::Unknown { pid } => return Err(self.refuse_process(action, pid)),
         }
         // The name becomes that of a folder.
@@ -164,23 +169,42 @@ impl FoundMember {
         Ok(self.configure_for_reading(connection))
     }
 
+    /// Prefers the id, because a successor on another machine may have the member's name.
+    fn name_in_command(&self) -> String {
+        self.read_identity().map_or_else(|| quote_for_shell(&self.spec.name), |identity| identity.member_id.to_string())
+    }
+
     fn refuse_process(&self, action: Action, pid: u32) -> Failure {
         let name = &self.spec.name;
         let text = format!("{name} runs as process {pid}, but runner knows no manifest or unit that starts it");
-        let failure = Failure::bad_input(text);
+        let failure =
+            Failure::bad_input(text).hint("if runner has started it, give the --state-dir that it was started with");
         match action {
             Action::Start => failure.hint("it needs no start; after it has stopped, start it as you did before"),
             Action::Leave => failure
-                .hint(format!("to take it out of its cluster, run {}", runner!("remove {}", quote_for_shell(name))))
-                .hint(format!("after the removal, {MANUAL_STEPS}")),
+                .hint(format!("if the cluster that counts still lists it, run {}", runner!("remove {}", self.name_in_command())))
+                .hint(format!("once that cluster does not list it, {MANUAL_STEPS}")),
             Action::Recover => failure
                 .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
                 .hint(format!(
-                    "otherwise save its data with {}, and stop it for good; then give it a unit that runs etcd itself, with the \
-                     same options, and run the same command again",
-                    runner!("snapshot FILE")
+                    "otherwise save its data with {}, and stop it for good; then give it an enabled unit that runs etcd itself, with \
+                     the same options and --data-dir={}, and run the same command again",
+                    runner!("snapshot FILE"),
+                    quote_for_shell(&self.resolve_data_dir().unwrap_or_default().to_string_lossy())
                 )),
         }
+    }
+
+    /// Whether a new member would take this member's data directory or its peer address.
+    pub(crate) fn collides_with(&self, data_dir: &Path, peer_urls: &[String]) -> bool {
+        let address = |url: &String| url.split_once("://").map(|(_, address)| address.trim_end_matches('/').to_owned());
+        self.resolve_data_dir() == Some(resolved(data_dir))
+            || self.spec.peer_urls.iter().any(|own| peer_urls.iter().any(|url| address(url) == address(own)))
+    }
+
+    /// Whether this is only a process, with this name and these peer URLs.
+    pub(crate) fn is_process_of(&self, name: &str, peer_urls: &[String]) -> bool {
+        matches!(self.starter, Starter::Unknown { .. }) && self.spec.name == name && self.spec.peer_urls == peer_urls
     }
 
     /// Returns the set-up with the member's own certificates, unless the usual ones are there and fit.

@@ -62,6 +62,12 @@ impl KnownMember {
         }
 
         let Some(found) = FoundMember::find(name.as_deref(), defaults).await? else {
+            if !folder.former_members().is_empty() {
+                return Err(Failure::bad_input(
+                    "this node's member has left its cluster, so there is nothing to recover here",
+                )
+                .hint("run this on a surviving member's node"));
+            }
             let member = name.map_or_else(|| "member".to_owned(), |name| format!("member {name}"));
             let text = format!(
                 "runner starts no {member} on this node ({}), and neither does a manifest or a unit",
@@ -71,7 +77,7 @@ impl KnownMember {
                 .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
                 .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
                 .hint(format!(
-                    "if this node has a member's data, but no state folder: stop its etcd, run {} with the old CA and \
+                    "only if the quorum is lost for good, and this node has a member's data: stop its etcd, run {} with the old CA and \
                      another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
                     runner!("init")
                 ))

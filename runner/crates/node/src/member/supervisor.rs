@@ -3,7 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::diagnosis::Cause;
 use runner_core::pipeline::Failure;
+use runner_core::runner;
 
 /// Where both keep etcd's data and its file `config`, below their own folder.
 const DATA_SUFFIX: &str = "server/db/etcd";
@@ -60,8 +62,35 @@ impl Supervisor {
         })
     }
 
-    /// Says how the supervisor does this.
-    pub(crate) fn refuse(self, action: Action, name: &str) -> Failure {
+    /// Adds the steps that the supervisor's commands leave to the operator, and that runner's own would have made.
+    pub fn amend(self, cause: &mut Cause) {
+        let Self { program, unit, .. } = self;
+        let step = match (cause.code.as_str(), cause.member) {
+            ("quorum-lost", _) => format!("before that reset, stop {unit} on all servers; {}", self.describe_reset_end()),
+            ("second-cluster" | "former-member", _) => {
+                "before such a server joins again, move its folder server/db aside; its writes are only there".to_owned()
+            }
+            ("voter-stalled", Some(id)) => format!("once the new server votes, run {}", runner!("remove {id}")),
+            ("certificate-expired" | "certificate-expires-soon", Some(_)) => {
+                cause.next_steps.clear();
+                format!(
+                    "run `systemctl restart {unit}` on its node: {program} renews certificates near their end when it starts"
+                )
+            }
+            _ => return,
+        };
+        cause.next_steps.push(step);
+    }
+
+    fn describe_reset_end(self) -> String {
+        format!(
+            "after the reset, run `systemctl start {}` there; on each other server, move its folder server/db aside before you start it",
+            self.unit
+        )
+    }
+
+    /// Says how the supervisor does this. `member` is the member's id, or else its name.
+    pub(crate) fn refuse(self, action: Action, name: &str, member: &str) -> Failure {
         let Self { program, unit, retire } = self;
         let failure = Failure::bad_input(format!("{program} starts and stops {name} itself, so runner has changed nothing"));
         match action {
@@ -71,13 +100,10 @@ impl Supervisor {
                     "only if a majority of the servers has lost its data for good: stop {unit} on all servers, and on one of them run \
                      `{program} server --cluster-reset`; with --cluster-reset-restore-path=FILE, it restores a snapshot"
                 ))
-                .hint(format!(
-                    "then run `systemctl start {unit}` there; on each other server, move its folder server/db aside before you start it"
-                )),
-            Action::Leave => failure.hint(format!(
-                "run `kubectl delete node NODE` with this node's name, after which {program} removes its member; then run \
-                 `{retire}` here"
-            )),
+                .hint(self.describe_reset_end()),
+            Action::Leave => failure
+                .hint(format!("run {}, which asks the policy and proves the quorum", runner!("remove {member}")))
+                .hint(format!("after the removal, run `{retire}` here, and `kubectl delete node NODE` with this node's name")),
         }
     }
 }

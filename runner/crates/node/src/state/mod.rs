@@ -73,12 +73,13 @@ impl StateDir {
             }
             (None, []) if !self.former_members().is_empty() => {
                 Err(Failure::bad_input("this node's member has left its cluster")
-                    .hint(format!("{} adds a new one", runner!("join"))))
+                    .hint(format!("add the node again with the tool that has set it up, or with {}", runner!("join"))))
             }
             (Some(name), _) => Err(Failure::bad_input(format!("there is no run of {name} in {folder}"))),
             (None, [name]) => Ok(name.clone()),
             (None, []) => Err(Failure::bad_input(format!("runner has started no member on this node ({folder})"))
-                .hint("give the --state-dir that it was started with")),
+                .hint("if runner has started it, give the --state-dir that it was started with")
+                .hint("if a script or you have started it, start it in the same way, with its data")),
             (None, names) => Err(Failure::bad_input(format!("this node has several members: {}", names.join(", ")))
                 .hint("choose one with --name")),
         }

@@ -22,6 +22,7 @@ use runner_tls::pki::Pki;
 use super::record::{complete_problem, keep_record};
 use super::start;
 use crate::host::Host;
+use crate::member::found::FoundMember;
 use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
 use crate::paths::absolute;
 use crate::setup::launcher::ChosenLauncher;
@@ -94,6 +95,15 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         )));
     }
     launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
+    if known.is_none() && installation.as_ref().and_then(Installation::own_path).is_none() {
+        refuse_other_tools_member(planned, launcher, host).await?;
+    }
+    if has_data && pki.as_ref().is_some_and(|pki| !pki.ca_cert().exists() && !pki.has_given_files()) {
+        let text = format!("{} holds a member's data, and its cluster would not trust a new CA", launcher.data_dir_name());
+        return Err(Failure::bad_input(text)
+            .hint("start that member as you did before, or give the --pki-dir with its cluster's CA")
+            .hint("for a new cluster, give another --data-dir"));
+    }
     if !has_data {
         for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
             let remedy = finding.remedy.unwrap_or_default();
@@ -168,10 +178,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         };
         if let Err(failure) = known {
             let start = runner!("start");
-            host.warn(&format!(
-                "{start} cannot start this member until the same command has run again: {}",
-                failure.message
-            ));
+            let text = format!("{start} cannot start this member until the same command has run again: {}", failure.message);
+            host.warn(&host.complete(&text));
         }
 
         // After the journal, so that any later command finishes this if `init` is killed here.
@@ -220,6 +228,27 @@ async fn read_settled_data(launcher: &dyn Launcher, timeout: Duration) -> Result
         }
         tokio::time::sleep(DATA_POLL_INTERVAL).await;
     }
+}
+
+/// Fails if another tool's member has this data directory or this address. A new cluster there could have the old one's id.
+async fn refuse_other_tools_member(planned: &Planned, launcher: &dyn Launcher, host: &dyn Host) -> Result<(), Failure> {
+    let mut found = FoundMember::find_all(host.defaults()).await.unwrap_or_else(|failure| {
+        host.warn(&format!("not checked whether another tool has a member on this node: {}", failure.message));
+        Vec::new()
+    });
+    // The process of a killed `init` has no journal yet.
+    found.retain(|member| {
+        member.collides_with(&launcher.data_dir_path(), &planned.peer_urls)
+            && !member.is_process_of(&planned.name, &planned.peer_urls)
+    });
+    if found.is_empty() {
+        return Ok(());
+    }
+    let text =
+        format!("this node has the member {}: runner does not found a second cluster", FoundMember::list_labels(&found));
+    Err(Failure::bad_input(text)
+        .hint(format!("{} shows its cluster, and the next step", runner!("status")))
+        .hint(format!("if its quorum is lost for good, run {}", runner!("recover"))))
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a

@@ -29,6 +29,9 @@ pub(super) struct Reading {
 impl Reading {
     pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, context: &Context) -> Self {
         let mut diagnosis = diagnose(&*inquiry.client, &inquiry.known).await;
+        if let Some(supervisor) = context.commands.supervisor() {
+            diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
+        }
         let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
         let commands = context.commands.for_run(&inquiry.known.endpoints, &inquiry.trust);
         for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {

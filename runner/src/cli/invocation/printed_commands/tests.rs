@@ -29,6 +29,7 @@ fn a_command_that_reads_the_journal_gets_only_its_folder() {
     for command in ["resume", "rollback --abandon", "start", "recover", "certs renew"] {
         assert_eq!(commands.spell(&runner!("{command}")), format!("`runner {command} --state-dir=/s`"));
     }
+    assert_eq!(parse(&["runner", "start", "--profile=/p"]).spell(&runner!("recover")), "`runner recover --profile=/p`");
     assert_eq!(commands.spell(&runner!("start").elsewhere()), "`runner start`");
 }
 

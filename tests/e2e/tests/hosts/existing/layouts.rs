@@ -197,6 +197,15 @@ impl Server {
         .await;
     }
 
+    /// With the member's address, and another data directory.
+    async fn assert_init_is_refused(&self) {
+        let mut init = Node { data_dir: self.folder.join("new"), ..self.node.clone() }.init();
+        init.env("RUNNER_PROFILE", self.folder.join("profile.toml")).arg("--launcher=process");
+        self.systemd.serve(&mut init);
+        let refusal = Spawned::start(init).finish(SOON).await.expect_code(2).stderr;
+        assert!(refusal.contains("does not found a second cluster"), "{refusal}");
+    }
+
     fn assert_unedited(&self) {
         for (path, text) in &self.files {
             assert_eq!(&fs::read_to_string(path).unwrap(), text);
@@ -250,11 +259,13 @@ async fn survive_a_bad_day(layout: Layout) {
     assert!(third.systemd.enabled().is_empty() && !third.kubelet.manifests.join("etcd.yaml").exists());
     assert!(third.run("leave --yes").await.expect_code(0).stderr.contains("has already left"));
     third.run("start").await.expect_code(2);
+    assert!(third.run("recover --yes").await.expect_code(2).stderr.contains("has left its cluster"));
     assert!(runner_harness::running_on(&third.node.data_dir).is_empty());
     if layout != Layout::Kubeadm {
         // Its tool may have added it again, and its disk may be missing.
         third.systemd.systemctl(&["enable", third.unit()]);
         third.run("leave --yes").await.expect_code(2);
+        third.assert_init_is_refused().await;
     }
 
     second.stop().await;
@@ -302,11 +313,14 @@ async fn be_sent_to_the_supervisor(layout: Layout, program: &str) {
     let unit = third.unit().trim_end_matches(".service");
     let mut advice = first.await_status(&format!("`systemctl start {unit}` on its node")).await;
     assert!(third.run("start").await.expect_code(2).stderr.contains(&format!("`systemctl start {unit}`")));
-    assert!(second.run("leave --yes").await.expect_code(2).stderr.contains("`kubectl delete node"));
+    let refusal = second.run("leave --yes").await.expect_code(2).stderr;
+    assert!(refusal.contains("`runner remove ") && refusal.contains("`kubectl delete node"), "{refusal}");
+    third.assert_init_is_refused().await;
     advice += &first.run("remove etcd3 --yes").await.expect_code(0).stderr;
 
     second.stop().await;
     advice += &first.await_status(&format!("`systemctl stop {unit} && {program} server --cluster-reset`")).await;
+    assert!(advice.contains("server/db"), "{advice}");
     for refusing in ["start", "leave", "recover", "join", "replace"] {
         assert!(!advice.contains(&format!("`runner {refusing}")), "{advice}");
     }
@@ -334,9 +348,14 @@ async fn a_member_that_a_script_has_started_is_read_from_its_process() {
         assert!(third.run(line).await.expect_code(2).stderr.contains("etcd3 runs as process"));
     }
     let refusal = third.run("leave --yes").await.expect_code(2).stderr;
-    let printed = refusal.split('`').find_map(|part| part.strip_prefix("runner remove etcd3")).unwrap();
-    assert!(printed.starts_with(" --") && !runner_harness::running_on(&third.node.data_dir).is_empty());
-    third.run("remove etcd3 --yes").await.expect_code(0);
+    let printed = refusal.split('`').find_map(|part| part.strip_prefix("runner ")).unwrap();
+    assert!(
+        printed.starts_with("remove ") && !printed.starts_with("remove etcd3"),
+        "a successor may have the name: {printed}"
+    );
+    // The test's own flags are in the printed command.
+    let member = printed.split(' ').nth(1).unwrap();
+    third.run(&format!("remove {member} --yes")).await.expect_code(0);
 }
 
 #[cfg(target_arch = "x86_64")]

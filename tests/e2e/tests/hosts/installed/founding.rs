@@ -123,3 +123,15 @@ async fn a_join_refuses_while_a_former_members_unit_keeps_restarting() {
     run(first.join(&second), 0).await;
     assert_serves(&first.node).await;
 }
+
+#[tokio::test]
+async fn init_makes_no_new_ca_for_existing_data() {
+    let scratch = Scratch::new();
+    let first = Machine::found(&scratch, &newest(), Kind::Process).await;
+    first.power_off().await;
+    for folder in [&first.node.pki_dir, &first.node.state_dir] {
+        fs::remove_dir_all(folder).unwrap();
+    }
+    assert_says(&run(first.init(), 2).await, "would not trust a new CA");
+    assert!(!first.node.pki_dir.exists());
+}
