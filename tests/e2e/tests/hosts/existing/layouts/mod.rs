@@ -11,6 +11,10 @@ use runner_harness::{
 };
 use serde_json::json;
 
+// The harness reads the registers of system calls on this architecture only.
+#[cfg(target_arch = "x86_64")]
+mod faults;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Layout {
     /// Also that of its etcd hosts: there is no Kubernetes API.
@@ -356,42 +360,6 @@ async fn a_member_that_a_script_has_started_is_read_from_its_process() {
     // The test's own flags are in the printed command.
     let member = printed.split(' ').nth(1).unwrap();
     third.run(&format!("remove {member} --yes")).await.expect_code(0);
-}
-
-#[cfg(target_arch = "x86_64")]
-async fn leave_with_fault(layout: Layout, fault: runner_harness::NodeFault, number: usize) -> bool {
-    let scratch = Scratch::new();
-    let [first, second] = start_servers(&scratch, layout, ["etcd1", "etcd2"]).await;
-    let struck = runner_harness::strike(second.make_command("leave --yes"), fault, number).await;
-    if struck.call.is_none() {
-        return false;
-    }
-    first.run("snapshot --require-quorum saved.db").await.expect_code(0);
-    if struck.code != Some(0) {
-        let again = second.run("leave --yes").await;
-        assert_eq!(again.code(), Some(0), "{struck:#?}\n{}", again.stderr);
-    }
-
-    assert!(!first.run("status").await.expect_code(0).stdout.contains("etcd2"), "{struck:#?}");
-    assert!(second.systemd.enabled().is_empty() && !second.kubelet.manifests.join("etcd.yaml").exists(), "{struck:#?}");
-    assert!(!second.node.data_dir.join("member").exists() && runner_harness::running_on(&second.node.data_dir).is_empty());
-    assert!(crate::installed::has_archive(&second.node.data_dir), "{struck:#?}");
-    second.run("start").await.expect_code(2);
-    true
-}
-
-#[cfg(target_arch = "x86_64")]
-#[test]
-#[ignore = "cargo xtask test --full"]
-fn another_tools_unit_leaves_whichever_call_fails() {
-    runner_harness::try_each_call(async |fault, number| leave_with_fault(Layout::Kubespray, fault, number).await);
-}
-
-#[cfg(target_arch = "x86_64")]
-#[test]
-#[ignore = "cargo xtask test --full"]
-fn another_tools_pod_leaves_whichever_call_fails() {
-    runner_harness::try_each_call(async |fault, number| leave_with_fault(Layout::Kubeadm, fault, number).await);
 }
 
 /// kubespray can run a second cluster for Kubernetes' events on the same nodes.

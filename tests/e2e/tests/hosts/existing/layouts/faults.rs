@@ -1,0 +1,38 @@
+//! Fails and kills `leave` of another tool's member at each of its calls on the node.
+
+use runner_harness::{NodeFault, Scratch, running_on, strike, try_each_call};
+
+use super::{Layout, start_servers};
+
+async fn leave_with_fault(layout: Layout, fault: NodeFault, number: usize) -> bool {
+    let scratch = Scratch::new();
+    let [first, second] = start_servers(&scratch, layout, ["etcd1", "etcd2"]).await;
+    let struck = strike(second.make_command("leave --yes"), fault, number).await;
+    if struck.call.is_none() {
+        return false;
+    }
+    first.run("snapshot --require-quorum saved.db").await.expect_code(0);
+    if struck.code != Some(0) {
+        let again = second.run("leave --yes").await;
+        assert_eq!(again.code(), Some(0), "{struck:#?}\n{}", again.stderr);
+    }
+
+    assert!(!first.run("status").await.expect_code(0).stdout.contains("etcd2"), "{struck:#?}");
+    assert!(second.systemd.enabled().is_empty() && !second.kubelet.manifests.join("etcd.yaml").exists(), "{struck:#?}");
+    assert!(!second.node.data_dir.join("member").exists() && running_on(&second.node.data_dir).is_empty());
+    assert!(crate::installed::has_archive(&second.node.data_dir), "{struck:#?}");
+    second.run("start").await.expect_code(2);
+    true
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_unit_leaves_whichever_call_fails() {
+    try_each_call(async |fault, number| leave_with_fault(Layout::Kubespray, fault, number).await);
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_pod_leaves_whichever_call_fails() {
+    try_each_call(async |fault, number| leave_with_fault(Layout::Kubeadm, fault, number).await);
+}
