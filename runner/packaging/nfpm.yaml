@@ -4,7 +4,7 @@ name: runner
 version: ${VERSION}
 arch: ${ARCHITECTURE}
 section: admin
-maintainer: The runner project
+maintainer: The runner project <${MAINTAINER_ADDRESS}>
 license: Apache-2.0
 description: |-
   Changes the members of a Kubernetes control plane's etcd safely
@@ -19,7 +19,9 @@ contents:
   - {src: completion.zsh, dst: /usr/share/zsh/site-functions/_runner, file_info: *readable, packager: rpm}
   - {dst: /usr/share/doc/runner, type: dir}
   - {src: LICENSE, dst: /usr/share/doc/runner/copyright, file_info: *readable}
+  - {src: changelog.gz, dst: /usr/share/doc/runner/changelog.gz, file_info: *readable}
   - {src: NOTICES, dst: /usr/share/doc/runner/NOTICES, file_info: *readable}
 scripts:
   postinstall: after-install.sh
   preremove: before-removal.sh
+  postremove: after-removal.sh

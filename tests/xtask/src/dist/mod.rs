@@ -2,6 +2,7 @@
 
 mod image;
 mod inventory;
+mod notices;
 mod tools;
 
 use std::{
@@ -9,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 
 use self::tools::Tools;
 use crate::{context::Context, process, say, scratch::Scratch};
@@ -44,7 +45,7 @@ pub(crate) fn run(context: &Context) -> Result<()> {
         split_debug_information(&tools, &built_program(context, architecture), output.path(), &name)?;
         fs::copy(&program, contents.join("runner"))?;
         for format in ["deb", "rpm"] {
-            pack(&tools, contents, format, package_architecture, output.path())?;
+            pack(context, &tools, contents, format, package_architecture, output.path())?;
         }
         image::write(&tools, contents, package_architecture, &output.path().join(format!("{name}.oci.tar")))?;
     }
@@ -64,21 +65,41 @@ pub(crate) fn write_test_deb(context: &Context, program: &Path, package: &Path) 
     process::stream(tools.command("rust-objcopy", contents).arg("--strip-all").arg(program).arg("runner"))?;
     write_common_files(context, &tools, &contents.join("runner"), contents)?;
     fs::write(contents.join(inventory::NOTICES_FILE), "This package is for tests. Do not distribute it.\n")?;
-    pack(&tools, contents, "deb", "amd64", package)
+    pack(context, &tools, contents, "deb", "amd64", package)
 }
 
 /// Writes the files that are the same for every architecture.
 fn write_common_files(context: &Context, tools: &Tools<'_>, program: &Path, contents: &Path) -> Result<()> {
     process::stream(tools.command("cp", contents).arg("-R").arg(context.source("runner/packaging/.")).arg("."))?;
     fs::copy(context.source("LICENSE"), contents.join("LICENSE"))?;
+    fs::copy(context.source("runner/CHANGELOG.md"), contents.join("changelog"))?;
+    process::stream(tools.command("gzip", contents).args(["--best", "--no-name", "changelog"]))?;
     write_manuals(tools, program, contents)
 }
 
 /// Writes a package to `target`, which is its file or its folder.
-fn pack(tools: &Tools<'_>, contents: &Path, format: &str, architecture: &str, target: &Path) -> Result<()> {
+fn pack(
+    context: &Context,
+    tools: &Tools<'_>,
+    contents: &Path,
+    format: &str,
+    architecture: &str,
+    target: &Path,
+) -> Result<()> {
     let mut nfpm = tools.command("nfpm", contents);
-    nfpm.env("VERSION", VERSION).env("ARCHITECTURE", architecture);
+    nfpm.env("VERSION", VERSION)
+        .env("ARCHITECTURE", architecture)
+        .env("MAINTAINER_ADDRESS", find_maintainer_address(context)?);
     process::stream(nfpm.args(["package", "--packager", format, "--target"]).arg(target))
+}
+
+/// Debian's policy requires an address. `DEBEMAIL` is where Debian's own tools look for it.
+fn find_maintainer_address(context: &Context) -> Result<String> {
+    if let Some(address) = std::env::var("DEBEMAIL").ok().filter(|address| !address.is_empty()) {
+        return Ok(address);
+    }
+    let author = process::output(context.command("git").args(["log", "-1", "--format=%ae"]).current_dir(&context.root));
+    Ok(author.context("the packages need a maintainer's address; hint: set DEBEMAIL")?.trim().to_owned())
 }
 
 fn target_name(architecture: &str) -> String {
