@@ -21,6 +21,9 @@ const TOTAL_TIMEOUT_MS: u32 = 8_000;
 /// JSON takes about twenty times its size in memory, so a larger answer comes close to the default of `limits.memory`.
 const LARGE_ANSWER_BYTES: usize = 4 << 20;
 
+/// A longer answer is a page, and not a reason.
+const MAX_REASON_BYTES: usize = 300;
+
 /// A request, as the settings describe it.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -99,6 +102,9 @@ impl Request {
         if let Ok(json) = response.json() {
             fields["json"] = json;
         }
+        if response.status >= 400 {
+            scope.note_refusal(&self.name, describe_refusal(&fields));
+        }
         Ok(convert_json(fields))
     }
 
@@ -126,6 +132,15 @@ impl Request {
 
     fn count_headers(&self, name: &str) -> usize {
         self.headers.keys().chain(self.secret_headers.keys()).filter(|key| key.eq_ignore_ascii_case(name)).count()
+    }
+}
+
+/// Quotes the whole reason or none of it: a secret that was cut in two would escape the redaction.
+fn describe_refusal(response: &serde_json::Value) -> String {
+    let reasons = [&response["json"]["error"], &response["json"]["message"], &response["text"]];
+    match reasons.iter().find_map(|reason| reason.as_str()).map(str::trim) {
+        Some(reason) if (1..=MAX_REASON_BYTES).contains(&reason.len()) => format!("status {}: {reason}", response["status"]),
+        _ => format!("status {}", response["status"]),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Evaluates the expressions of one call. A variable, an object or a response is computed when an expression first comes
 //! to it, and kept for the rest of the call.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -24,6 +24,8 @@ pub(crate) struct Scope<'a> {
     maps: [LazyMap; 3],
     wanted: Wanted,
     has_fetched: Cell<bool>,
+    /// The name of each request that got an error status, and what the server said.
+    refusals: RefCell<Vec<(String, String)>>,
 }
 
 /// Why an expression has no value.
@@ -61,12 +63,23 @@ impl<'a> Scope<'a> {
             LazyMap { group, entries, wanted: wanted.clone() }
         });
         maps.iter().for_each(|map| context.add_variable_as_val(map.group.identifier(), Box::new(map.clone())));
-        Ok(Self { settings, context, maps, wanted, has_fetched: Cell::new(false) })
+        Ok(Self { settings, context, maps, wanted, has_fetched: Cell::new(false), refusals: RefCell::default() })
     }
 
     /// Whether an expression has come to a response or a Kubernetes object.
     pub(crate) fn has_fetched(&self) -> bool {
         self.has_fetched.get()
+    }
+
+    /// Keeps an error status for later. A rule may expect it, so it is only a cause if a field is missing.
+    pub(crate) fn note_refusal(&self, request: &str, text: String) {
+        self.refusals.borrow_mut().push((request.to_owned(), text));
+    }
+
+    fn find_refusal(&self, expression: &str) -> Option<String> {
+        let refusals = self.refusals.borrow();
+        let (name, text) = refusals.iter().find(|(name, _)| expression.contains(&format!("responses.{name}.json")))?;
+        Some(format!("the request `{name}` got {text}"))
     }
 
     /// Evaluates an expression. It has no value if a definition that it comes to has none, so neither `has()` nor `||`
@@ -77,7 +90,9 @@ impl<'a> Scope<'a> {
         loop {
             let result = self.context.resolve(&tree);
             let wanted = self.wanted.lock().unwrap_or_else(PoisonError::into_inner).take();
-            let Some(definition) = wanted else { return result.map_err(|error| explain(expression, &error)) };
+            let Some(definition) = wanted else {
+                return result.map_err(|error| explain(expression, &error, self.find_refusal(expression)));
+            };
             let (name, outcome) = &self.maps[definition.group as usize].entries[definition.index];
             if let Err(error) = outcome.get_or_init(|| self.compute(definition, name)) {
                 return Err(error.clone());
@@ -170,7 +185,7 @@ impl From<Unjudged> for Error {
     }
 }
 
-fn explain(expression: &str, error: &ExecutionError) -> Unjudged {
+fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) -> Unjudged {
     let key = match error {
         ExecutionError::NoSuchKey(key) => key.as_str(),
         ExecutionError::UndeclaredReference(name) if matches!(name.as_str(), "newcomer" | "change") => name.as_str(),
@@ -185,6 +200,8 @@ fn explain(expression: &str, error: &ExecutionError) -> Unjudged {
         format!("a member has no label `{key}`; label its Node")
     } else if is_key_of("objects") {
         format!("the object `{key}` does not exist; test for that with `has(objects.{key})`")
+    } else if let Some(refusal) = refusal.filter(|_| !is_key_of("change")) {
+        return Unjudged::Unknown(refusal);
     } else if key == "json" {
         "the response is not JSON; see its `status` and `text`".to_owned()
     } else if key == "newcomer" || (key == "joining" && is_key_of("change")) {

@@ -17,7 +17,7 @@ expect:
     - severity: error
       code: outside-window
       message: it is Mon 2026-11-23 21:59 (Europe/Berlin), outside the maintenance windows
-      remedy: join cp-4 from Mon 2026-11-23 22:00 (Europe/Berlin) on
+      remedy: try again from Mon 2026-11-23 22:00 (Europe/Berlin)
 ---
 name: the night in which New York's clocks go forward has its window an hour earlier in UTC
 now: 2026-03-08T13:00:00Z

@@ -45,7 +45,7 @@ impl Plugin for MaintenanceWindow {
 }
 
 impl HealthCheck for MaintenanceWindow {
-    fn check(&self, _: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
+    fn check(&self, _: &Cluster, _: &Newcomer) -> Result<Vec<Finding>> {
         let calendar = Calendar::new(self).map_err(|problems| Error::new(listed(&problems)))?;
         let now = Timestamp::from_millisecond(clock::now_ms().cast_signed())?;
         let Err(closed) = calendar.open_at(now) else { return Ok(Vec::new()) };
@@ -64,9 +64,8 @@ impl HealthCheck for MaintenanceWindow {
                 ("window-closing", text)
             }
         };
-        let name = newcomer.name();
         let remedy = match calendar.next_opening(now) {
-            Some(opening) => format!("join {name} from {} on", calendar.show(opening)),
+            Some(opening) => format!("try again from {}", calendar.show(opening)),
             None => "no opening is left in these windows and freezes: correct them".to_owned(),
         };
         Ok(vec![Finding::error(code, message).remedy(remedy)])

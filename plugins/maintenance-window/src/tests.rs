@@ -46,7 +46,7 @@ fn who_is_outside_is_told_when_it_opens() {
     let found = check(NIGHTS, "2026-11-24T12:30:00Z").remove(0);
     assert_eq!(found.severity, Severity::Error);
     assert_eq!(found.message, "it is Tue 2026-11-24 13:30 (Europe/Berlin), outside the maintenance windows");
-    assert_eq!(found.remedy.as_deref(), Some("join cp-4 from Thu 2026-11-26 22:00 (Europe/Berlin) on"));
+    assert_eq!(found.remedy.as_deref(), Some("try again from Thu 2026-11-26 22:00 (Europe/Berlin)"));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn the_night_in_which_the_clock_goes_forward() {
     // The clock skips the whole window, so it opens the week after.
     let skipped = zone(r#""from": "02:10", "to": "02:50""#);
     let found = check(&skipped, "2026-03-29T01:00:00Z").remove(0);
-    assert_eq!(found.remedy.as_deref(), Some("join cp-4 from Sun 2026-04-05 02:10 (Europe/Berlin) on"));
+    assert_eq!(found.remedy.as_deref(), Some("try again from Sun 2026-04-05 02:10 (Europe/Berlin)"));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_freeze_lasts_to_the_end_of_its_last_day_and_tells_why() {
     let text = "it is Sun 2026-12-20 00:00 (Europe/Berlin), in a change freeze (year-end freeze) until Thu 2027-01-07 00:00 \
                 (Europe/Berlin)";
     assert_eq!(found.message, text);
-    assert_eq!(found.remedy.as_deref(), Some("join cp-4 from Thu 2027-01-07 00:00 (Europe/Berlin) on"));
+    assert_eq!(found.remedy.as_deref(), Some("try again from Thu 2027-01-07 00:00 (Europe/Berlin)"));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn the_next_opening_is_one_outside_the_freezes() {
     let settings = r#"{"windows": [{"days": ["mon"], "from": "08:00", "to": "10:00"}],
         "freezes": [{"from": "2026-11-20T12:00", "to": "2026-11-30T09:00", "reason": "sale"}]}"#;
     let found = check(settings, "2026-11-17T00:00:00Z").remove(0);
-    assert_eq!(found.remedy.as_deref(), Some("join cp-4 from Mon 2026-11-30 09:00 (UTC) on"));
+    assert_eq!(found.remedy.as_deref(), Some("try again from Mon 2026-11-30 09:00 (UTC)"));
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn enough_time_must_be_left() {
     let found = check(settings, "2026-11-24T01:31:00Z").remove(0);
     assert_eq!(found.code, "window-closing");
     assert_eq!(found.message, "it is Tue 2026-11-24 01:31 (UTC): 29 of the required 30 minutes are left");
-    assert_eq!(found.remedy.as_deref(), Some("join cp-4 from Tue 2026-11-24 22:00 (UTC) on"));
+    assert_eq!(found.remedy.as_deref(), Some("try again from Tue 2026-11-24 22:00 (UTC)"));
     // The freeze begins before the window closes.
     assert_eq!(code(settings, "2026-11-24T23:45:00Z"), "window-closing");
 }

@@ -30,7 +30,7 @@ expect: { verdict: { wait: it did not answer the last request } }
 name: it gives up where it is told to
 settings: { rejectAfterMs: 1000 }
 samples: { lag: [50, 5000, 50, 5000, 50, 5000], every: 300ms }
-expect: { verdict: { reject: "not steady 1000 ms after it first was close: *" } }
+expect: { verdict: { reject: "gave up after 1000 ms: *" } }
 ---
 name: bad settings are refused by path
 settings: { samples: 0, forMs: 600001, rejectAfterMs: 600001 }

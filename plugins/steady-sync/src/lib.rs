@@ -51,7 +51,7 @@ impl Promotion for SteadySync {
         let Some(last) = window.last() else { return Ok(Verdict::wait("no sample yet")) };
         match (self.judge(window, last), self.reject_after_ms) {
             (Verdict::Wait { reason, .. }, Some(after)) if self.tried_ms(window, last) >= after => {
-                Ok(Verdict::reject(format!("not steady {after} ms after it first was close: {reason}")))
+                Ok(Verdict::reject(format!("gave up after {after} ms: {reason}")))
             }
             (verdict, _) => Ok(verdict),
         }
@@ -97,8 +97,8 @@ impl SteadySync {
                 self.not_yet(format!("leader changed {steady_ms} ms ago"), steady, to_go)
             }
             Some(Break::Term) => self.not_yet(format!("new election {steady_ms} ms ago"), steady, to_go),
-            Some(Break::Silent) => self.not_yet(format!("it answers since {steady_ms} ms"), steady, to_go),
-            Some(Break::Lag) | None => self.not_yet(format!("steady for {steady_ms} ms"), steady, to_go),
+            Some(Break::Silent | Break::Lag) | None if to_go == 0 => Verdict::wait(self.count_samples(steady)),
+            Some(Break::Silent | Break::Lag) | None => self.not_yet(format!("steady for {steady_ms} ms"), steady, to_go),
         }
     }
 
@@ -130,11 +130,15 @@ impl SteadySync {
         if counted == 1 { lag } else { format!("{lag} in {} of the last {counted} samples", behind.len()) }
     }
 
+    fn count_samples(&self, steady: u32) -> String {
+        format!("{steady} good samples, {} needed", self.samples)
+    }
+
     /// Returns a verdict to wait, for the time that is missing or for the next sample: the candidate is steady, but not
     /// for long enough.
     fn not_yet(&self, what: String, steady: u32, to_go: u64) -> Verdict {
         match to_go {
-            0 => Verdict::wait(format!("{what}: {steady} of {} samples", self.samples)),
+            0 => Verdict::wait(format!("{what}: {}", self.count_samples(steady))),
             _ => Verdict::wait_ms(format!("{what}: {to_go} ms to go"), to_go),
         }
     }
@@ -174,7 +178,7 @@ mod tests {
             Verdict::wait_ms("steady for 150 ms: 50 ms to go", 50)
         );
         let slow = fake::Samples::new().every_ms(500, [1, 1, 1]);
-        assert_eq!(verdict(SteadySync::default(), slow), Verdict::wait("steady for 1000 ms: 3 of 5 samples"));
+        assert_eq!(verdict(SteadySync::default(), slow), Verdict::wait("3 good samples, 5 needed"));
         let fast = fake::Samples::new().every_ms(1, vec![0; 100]);
         assert_eq!(verdict(SteadySync::default(), fast), Verdict::wait_ms("steady for 99 ms: 101 ms to go", 101));
     }
@@ -212,7 +216,7 @@ mod tests {
         let silent = window([0; 30]).change_last(|s| s.reachable = false);
         assert_eq!(verdict(SteadySync::default(), silent.clone()), Verdict::wait("it did not answer the last request"));
         let back = silent.every_ms(60, [0]).change_last(|s| s.reachable = true).every_ms(60, [0]);
-        assert_eq!(verdict(SteadySync::default(), back), Verdict::wait_ms("it answers since 60 ms: 140 ms to go", 140));
+        assert_eq!(verdict(SteadySync::default(), back), Verdict::wait_ms("steady for 60 ms: 140 ms to go", 140));
     }
 
     #[test]
@@ -221,7 +225,7 @@ mod tests {
         let restless = window([5000; 100]).every_ms(50, (0..61).map(|i| 5000 * (i % 2)));
         assert!(matches!(verdict(SteadySync::default(), restless.clone()), Verdict::Wait { .. }));
         let settings = |after| SteadySync { reject_after_ms: Some(after), ..SteadySync::default() };
-        let text = "not steady 3000 ms after it first was close: lag 5000 > 100 in 2 of the last 5 samples";
+        let text = "gave up after 3000 ms: lag 5000 > 100 in 2 of the last 5 samples";
         assert_eq!(verdict(settings(3000), restless.clone()), Verdict::reject(text));
         assert!(matches!(verdict(settings(3001), restless.clone()), Verdict::Wait { .. }));
         assert_eq!(verdict(settings(3000), restless.every_ms(50, [0; 5])), Verdict::Approve);

@@ -11,8 +11,8 @@ use tracing_subscriber::EnvFilter;
 
 use self::args::kubeadm_line;
 use self::commands::{
-    alerts, certs, check, demo, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile, promote, rbac,
-    recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
+    alerts, certs, check, demo, explain, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile, promote,
+    rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
 };
 use self::help::short_help;
 use self::invocation::context::{CommandResult, Context, Global};
@@ -32,11 +32,11 @@ mod wiring;
 /// The environment variable for `--profile`.
 const PROFILE_VARIABLE: &str = "RUNNER_PROFILE";
 
-/// Joins a node's etcd member to a cluster, the safe way.
+/// Changes the members of a Kubernetes control plane's etcd safely.
 ///
-/// Adds it as a learner, starts it, waits until it has caught up, promotes it and verifies it. If anything fails before
-/// the promotion, everything is undone. Plugins (WebAssembly components) decide whether the cluster is healthy enough
-/// and whether the learner has caught up enough, and send notifications.
+/// A new member starts as a learner without a vote, and is promoted once it has caught up. If anything fails before the
+/// promotion, the join is undone. runner also replaces and removes members, and recovers a lost quorum. Your own rules
+/// and plugins decide whether a change may begin, when a learner may vote, and who is told.
 #[derive(Debug, Parser)]
 #[command(name = "runner", version, after_long_help = EXIT_STATUS, mut_subcommands = telemetry::add_metrics_file)]
 pub struct Cli {
@@ -82,6 +82,8 @@ enum Command {
     /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]
     Status(status::Args),
+    /// Say what a finding's code or an exit status means, and what to do
+    Explain(explain::Args),
     /// Start this node's member from its existing data after a reboot or a power cut; needs no quorum
     Start(start::Args),
     /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is lost for good
@@ -137,7 +139,7 @@ Exit status:
   130  interrupted; undone or resumable, as the message says
 
 After 10 to 15 the members are as they were, unless the message says that a replaced member has left, or that a removal or a \
-promotion was requested and may still take effect.";
+promotion was requested and may still take effect. The command `explain` says what to do.";
 
 /// Parses the process's arguments, runs the command and returns its exit status.
 ///
@@ -243,6 +245,7 @@ impl Command {
             Self::Watch(args) => watch::run(*args, context).await,
             Self::Snapshot(args) => snapshot::run(args, context).await,
             Self::Status(args) => status::run(args, context).await,
+            Self::Explain(args) => explain::run(&args, context),
             Self::Start(args) => start::run(args, context).await,
             Self::Recover(args) => recover::run(*args, context).await,
             Self::Resume(args) => resume::resume(args, context).await,

@@ -39,15 +39,15 @@ mod shapes {
 }
 
 #[test]
-fn changelog_names_every_removed_path() {
+fn the_upgrade_steps_name_every_removed_path() {
     let read = |file: &str| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).unwrap();
-    let changelog = read("CHANGELOG.md");
+    let steps = read("../docs/reference/rust-upgrade.md");
     let list = read("../tests/released/580fe7d/removed-paths.txt");
     let removed: Vec<_> = list.lines().filter(|line| !line.starts_with('#')).collect();
     assert!(!removed.is_empty());
 
-    let unnamed: Vec<_> = removed.iter().filter(|path| !changelog.contains(&format!("`{path}`"))).collect();
-    assert!(unnamed.is_empty(), "the changelog has no upgrade step for {unnamed:?}");
+    let unnamed: Vec<_> = removed.iter().filter(|path| !steps.contains(&format!("`{path}`"))).collect();
+    assert!(unnamed.is_empty(), "the manual has no upgrade step for {unnamed:?}");
 }
 
 #[test]

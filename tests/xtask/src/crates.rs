@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{context::Context, process};
 
-const PAGE: &str = "docs/architecture.md";
+const PAGE: &str = "docs/dev/architecture.md";
 
 /// Compares the page with the manifests of the crates in `runner/crates/`. Dependencies that only tests need do not
 /// count.
@@ -36,7 +36,7 @@ fn rows(metadata: &Value) -> Vec<String> {
         below.sort_unstable();
         let below: String = below.join(", ");
         let space = if below.is_empty() { "" } else { " " };
-        (name != "features").then(|| format!("| [`{name}`](../runner/crates/{name}) |{space}{below} |"))
+        (name != "features").then(|| format!("| [`{name}`](../../runner/crates/{name}) |{space}{below} |"))
     };
     ours.filter_map(row).collect()
 }
@@ -59,7 +59,8 @@ mod tests {
         let package = |name: &str, below: &[Value]| json!({ "name": name, "manifest_path": format!("/x/runner/crates/{name}/Cargo.toml"), "dependencies": below });
         let other = json!({ "name": "runner", "manifest_path": "/x/runner/Cargo.toml", "dependencies": [] });
         let packages = [package("runner-etcd", &below), package("runner-core", &[on("runner-features", None)]), other];
-        let expected = ["| [`etcd`](../runner/crates/etcd) | `core`, `tls` |", "| [`core`](../runner/crates/core) | |"];
+        let expected =
+            ["| [`etcd`](../../runner/crates/etcd) | `core`, `tls` |", "| [`core`](../../runner/crates/core) | |"];
         assert_eq!(rows(&json!({ "packages": packages })), expected);
     }
 }

@@ -57,6 +57,16 @@ fn a_request_is_built_from_its_settings_and_labels_stay_text() {
 }
 
 #[test]
+fn an_error_status_is_named_as_the_cause_of_a_missing_field() {
+    set_ticket(Some("CHG1"));
+    for (body, reason) in [(r#"{"error": "parse error"}"#.to_owned(), ": parse error"), ("x".repeat(400), "")] {
+        fake::http::respond(TICKET, Ok(Response::new(400).body(body)));
+        let found = run_check(&with_ticket("checks", &json!([{ "expression": APPROVED }]))).unwrap();
+        assert!(found[0].message.ends_with(&format!("the request `ticket` got status 400{reason}")), "{found:?}");
+    }
+}
+
+#[test]
 fn a_missing_or_misleading_label_sends_nothing() {
     let settings = with_ticket("checks", &json!([{ "expression": APPROVED }]));
     for (ticket, expected) in [

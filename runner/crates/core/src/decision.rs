@@ -133,7 +133,9 @@ impl Ruling {
             Verdict::Approve => Effect::None,
             Verdict::Wait { retry_after, .. } => Effect::Wait(retry_after.unwrap_or_default()),
             Verdict::Reject { reason } => {
-                let hint = format!("join again when that has changed; the settings of {plugin} say what it requires");
+                let hint = format!(
+                    "fix that cause and run the command again; the settings of {plugin} say what the plugin requires"
+                );
                 Effect::Stop(Failure::new(Outcome::PluginRefused, format!("{plugin}: {reason}")).hint(hint))
             }
         };

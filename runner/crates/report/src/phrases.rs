@@ -138,10 +138,10 @@ pub(super) fn waiting(reason: &str, left: Option<Duration>, style: Style) -> Str
     }
 }
 
-/// The oracle's answer about a change: `promote m4: accepted: …; fault tolerance: 1 now, 1 afterwards, 0 if …`.
+/// The oracle's answer about a change: `promote m4: etcd would allow this: …; fault tolerance: 1 now, 1 afterwards, 0 if …`.
 pub(super) fn forecast(forecast: &Forecast, style: Style) -> String {
     let answer = match forecast.answer {
-        Answer::Accepted => "accepted".to_owned(),
+        Answer::Accepted => "etcd would allow this".to_owned(),
         Answer::Refused(_) => style.yellow("will be refused"),
         Answer::Unanswered(_) => style.yellow("cannot be done now"),
     };

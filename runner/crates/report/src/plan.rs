@@ -44,7 +44,7 @@ mod tests {
             forecast(Answer::Unanswered(Reason::NoLeader), None, stopped),
         ];
         insta::assert_snapshot!(text(&forecasts, PLAIN), @"
-        promote cp-4: accepted: 3 of 4 voters are connected; fault tolerance: 1 now, 1 afterwards, 0 if the new member fails
+        promote cp-4: etcd would allow this: 3 of 4 voters are connected; fault tolerance: 1 now, 1 afterwards, 0 if the new member fails
         promote cp-4: will be refused: 3 of 4 voters are connected; fault tolerance: 0 now, 0 afterwards, no quorum if the new member fails
           remedy: bring cp-2 back
         promote cp-4: cannot be done now: 3 of 4 voters are connected; fault tolerance: no quorum now, no quorum afterwards

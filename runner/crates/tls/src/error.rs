@@ -138,7 +138,7 @@ impl TlsError {
                 "give --cacert (or ETCDCTL_CACERT), or the pki folder; on a kubeadm node, the CA certificate is \
                  /etc/kubernetes/pki/etcd/ca.crt"
             }
-            Self::Missing { .. } => "check the path; kubeadm keeps etcd's files under /etc/kubernetes/pki/etcd",
+            Self::Missing { .. } => "check the path, or on a new node copy the CA's files from a member; kubeadm keeps etcd's files under /etc/kubernetes/pki/etcd",
             Self::Unreadable { .. } => "run as a user that may read it; keys belong to root",
             Self::NotPem { wanted: "certificate", .. } => {
                 "a certificate file starts with -----BEGIN CERTIFICATE-----; are --cert and --key swapped?"

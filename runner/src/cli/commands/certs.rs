@@ -131,7 +131,7 @@ fn print_entries(entries: &[Entry], ca_files: &BTreeSet<PathBuf>, is_changed: bo
         return;
     }
     let ca_rows = cas.iter().map(|(file, end)| [file.to_string(), end.to_string(), "CA, never renewed".to_owned()]);
-    print_table(["CERTIFICATE", "ENDS", "RESULT"], entries.iter().map(format_row).chain(ca_rows), context);
+    print_table(["CERTIFICATE", "EXPIRES", "RESULT"], entries.iter().map(format_row).chain(ca_rows), context);
 }
 
 fn format_row(entry: &Entry) -> [String; 3] {

@@ -71,6 +71,8 @@ struct CheckedPlugin {
     mandatory: Option<String>,
     digest: String,
     pinned: bool,
+    #[serde(skip)]
+    is_built_in: bool,
     waivers: usize,
     notes: Vec<String>,
 }
@@ -183,6 +185,7 @@ impl CheckedPlugin {
             mandatory: plugin.mandatory.clone(),
             digest,
             pinned,
+            is_built_in: runner_host::Builtin::is_source(&plugin.path),
             waivers,
             notes,
         }
@@ -208,7 +211,11 @@ impl Checked {
             lines.push(format!("  {} ({}){mode}{waivers}{mandatory}", plugin.name, plugin.roles.join(", ")));
             let operations: Vec<_> = plugin.operations.iter().map(ToString::to_string).collect();
             lines.push(format!("    operations: {}", operations.join(", ")));
-            let pinned = if plugin.pinned { "pinned" } else { "not pinned: any component at its source is accepted" };
+            let pinned = match (plugin.pinned, plugin.is_built_in) {
+                (true, _) => "pinned",
+                (false, true) => "built into runner",
+                (false, false) => "not pinned: any component at its source is accepted",
+            };
             lines.push(format!("    {}, {pinned}", plugin.digest));
             lines.extend(plugin.notes.iter().map(|note| format!("    note: {note}")));
         }

@@ -1,4 +1,4 @@
-//! `runner completion` and `runner man`: the command line as shells and `man` read it. `docs/cli.md` is its third form.
+//! `runner completion` and `runner man`: the command line as shells and `man` read it. `docs/reference/cli.md` is its third form.
 
 use std::fs;
 use std::path::PathBuf;
@@ -70,12 +70,12 @@ mod tests {
     #[test]
     fn the_committed_reference_is_current() {
         let text = page::render(&built_in());
-        let there = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/cli.md");
+        let there = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/cli.md");
         if std::env::var_os("RUNNER_BLESS").is_some() {
             fs::write(&there, &text).expect("the page can be written");
         }
         let committed = fs::read_to_string(&there).unwrap_or_default();
-        assert!(committed == text, "docs/cli.md is out of date: run this test with RUNNER_BLESS=1");
+        assert!(committed == text, "docs/reference/cli.md is out of date: run this test with RUNNER_BLESS=1");
     }
 
     #[test]

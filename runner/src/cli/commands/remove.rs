@@ -94,6 +94,9 @@ pub(crate) async fn remove_member(
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
+    if cluster.has_policy() {
+        printer.say("the policy has not been asked yet");
+    }
     if !yes && !cluster.is_dry_run {
         cluster.print_policy_notes(ChangeKind::Remove, context);
         let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };

@@ -40,6 +40,7 @@ impl Inquiry {
             Err(failure) => return Err(failure),
         };
 
+        let is_discovered = args.own.is_none() && !args.has_endpoints();
         let trust = args.trust.trust(defaults);
         let mut files = vec![(trust.ca.clone(), true), (trust.cert.clone(), false)];
         let (client, known) = match args.own {
@@ -65,7 +66,7 @@ impl Inquiry {
             let path = path?;
             Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: advise_renewal(&path), path, is_ca })
         });
-        let known = Known { endpoints, certificates: certificates.collect(), ..known };
+        let known = Known { endpoints, is_discovered, certificates: certificates.collect(), ..known };
         Ok(Self { client, trust, known, kubernetes, unreached })
     }
 }

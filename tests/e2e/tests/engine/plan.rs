@@ -25,7 +25,7 @@ async fn a_join_of_a_healthy_cluster_is_foretold_and_changes_nothing() {
     assert_eq!(said[0]["tolerance"], serde_json::json!({"now": 1, "after": 1, "newcomerDead": 0}));
     assert_eq!(stage.list().await, before);
     let text = plan(&stage, &[]).await.expect_code(0).stdout;
-    assert!(text.contains("promote the new member: accepted: "), "{text}");
+    assert!(text.contains("promote the new member: etcd would allow this: "), "{text}");
     assert!(text.contains("fault tolerance: 1 now, 1 afterwards, 0 if the new member fails"), "{text}");
     stage.assert_no_trace();
 }

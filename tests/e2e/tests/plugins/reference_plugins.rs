@@ -137,7 +137,7 @@ async fn joins_wait_for_the_end_of_a_freeze() {
     assert_eq!(past, Ok(Vec::new()));
     let now = check(freeze("2020-01-01", "9000-01-06"), &nothing(), &view(), &newcomer()).await.unwrap();
     assert_eq!(codes(&now), [(Severity::Error, "change-freeze")]);
-    assert_eq!(now[0].remedy.as_deref(), Some("join node-3 from Tue 9000-01-07 00:00 (Asia/Tokyo) on"));
+    assert_eq!(now[0].remedy.as_deref(), Some("try again from Tue 9000-01-07 00:00 (Asia/Tokyo)"));
 }
 
 #[tokio::test]

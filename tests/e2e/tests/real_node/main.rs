@@ -14,6 +14,7 @@ mod members;
 mod orders;
 mod printed_line;
 mod recovery;
+mod rolling;
 mod standins;
 
 use runner_harness::{ControlPlane, Parts};

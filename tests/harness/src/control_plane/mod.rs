@@ -59,7 +59,7 @@ impl ControlPlane {
 
     /// Switches a node on, in the state in which it was switched off.
     pub fn switch_on(&mut self, number: usize) {
-        let hosts = self.hosts();
+        let hosts = self.hosts(0);
         let cgroup = self.control_group(number);
         self.scratch.ends_with_control_group(&cgroup);
         self.nodes[number].switch_on(&hosts, &cgroup);
@@ -143,6 +143,11 @@ impl ControlPlane {
         self.nodes[number].run("ip", &["route", "add", "default", "via", &gateway]).await.expect_code(0);
     }
 
+    /// Leads the cluster's endpoint to this node, as a load balancer would. All nodes must be on.
+    pub fn route_endpoint(&self, number: usize) {
+        self.nodes.iter().for_each(|node| node.write("/etc/hosts", &self.hosts(number)));
+    }
+
     /// The flag that `kubeadm join` needs on these nodes if it has no configuration file.
     pub fn preflight_flag() -> String {
         format!("--ignore-preflight-errors={IGNORED}")
@@ -187,9 +192,9 @@ impl ControlPlane {
         result
     }
 
-    fn hosts(&self) -> String {
+    fn hosts(&self, endpoint: usize) -> String {
         let own = self.nodes.iter().map(|node| format!("{} {}\n", node.address(), node.name));
-        format!("127.0.0.1 localhost\n{} {ENDPOINT}\n{}", self.nodes[0].address(), own.collect::<String>())
+        format!("127.0.0.1 localhost\n{} {ENDPOINT}\n{}", self.nodes[endpoint].address(), own.collect::<String>())
     }
 
     /// The name is unique on this machine: it is made of the scratch's name, which no other test has, and the node's.

@@ -96,7 +96,7 @@ impl Holdings {
         let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
 
         let describe = |revision: Option<u64>, keys: Option<u64>| {
-            let keys = keys.map(|keys| format!(" with {keys} keys")).unwrap_or_default();
+            let keys = keys.map(|keys| format!(" with {keys} key{}", if keys == 1 { "" } else { "s" })).unwrap_or_default();
             format!("{}{keys}", Position { index: None, revision })
         };
         let found = own.find_origin(&origins);

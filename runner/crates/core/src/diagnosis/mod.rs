@@ -40,6 +40,8 @@ mod urls;
 pub struct Known {
     /// The endpoints that say which cluster is meant.
     pub endpoints: Vec<String>,
+    /// Whether the endpoints are those of etcd's pods in Kubernetes. A pod outlives its member.
+    pub is_discovered: bool,
     /// The members as they were last seen, or as the database of this node's member has them.
     pub list: Option<MemberList>,
     /// This node's member.

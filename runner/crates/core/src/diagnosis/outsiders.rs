@@ -64,7 +64,8 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
 
     let is_advertised = |url: &String| view.members.iter().any(|seen| seen.member.client_urls.contains(url));
     for url in known.endpoints.iter().filter(|url| !is_advertised(url)) {
-        found.causes.extend(survey.errors.get(url).map(|error| explain_endpoint(url, &error.message)));
+        let Some(error) = survey.errors.get(url) else { continue };
+        found.causes.push(if known.is_discovered { explain_old_pod(url) } else { explain_endpoint(url, &error.message) });
     }
     found
 }
@@ -249,4 +250,13 @@ fn describe_leave(url: &str) -> String {
 fn explain_endpoint(url: &str, fault: &str) -> Cause {
     Cause::new(Severity::Warning, "endpoint-not-member", format!("the endpoint {url} leads to no member: {fault}"))
         .then("correct it or take it out of --endpoints, and out of the API servers' --etcd-servers")
+}
+
+fn explain_old_pod(url: &str) -> Cause {
+    Cause::new(
+        Severity::Info,
+        "endpoint-not-member",
+        format!("Kubernetes still has an etcd pod at {url}, which is no member"),
+    )
+    .then("if that node has left for good, delete its Node; Kubernetes then deletes the pod within about a minute")
 }

@@ -146,9 +146,10 @@ fn explain_lost_quorum(
         members.iter().filter(|(_, presence)| *presence != Presence::Silent).map(|(seen, _)| &seen.member).collect();
     let names = list_names(missing.iter().copied());
 
-    let mut message = format!("the quorum is lost: it takes {} voters, and nothing answers for {names}", view.quorum());
+    let mut message =
+        format!("the quorum is lost: {} voters are needed, and there is no answer from {names}", view.quorum());
     if missing.len() >= view.quorum() {
-        message.push_str("; a network fault looks the same from here, so see on their machines whether they run");
+        message.push_str("; check whether those nodes run, because a network fault looks the same");
     }
     if let Some(holdings) = &known.holdings {
         message.push_str(&format!("; this node has data up to {}", holdings.position));

@@ -96,7 +96,7 @@ fn a_voter_that_does_not_answer_is_not_counted_among_those_that_agree() {
         EventKind::StepFinished { step: Step::Verify, summary, .. } => Some(summary.as_str()),
         _ => None,
     });
-    assert_eq!(verified, Some("5 of 6 voters agree, and it serves reads"), "{events:?}");
+    assert!(verified.is_some_and(|text| text.ends_with(" serves reads, and 5 of 6 voters confirm its vote")), "{events:?}");
 }
 
 #[test]

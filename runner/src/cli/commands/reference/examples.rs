@@ -14,7 +14,7 @@ use crate::config::policy::PolicyFile;
 use crate::config::profile::ProfileFile;
 
 /// The folders with pages for users, and how deep below each they lie.
-const PAGE_FOLDERS: [(&str, usize); 4] = [(".", 0), (".github", 0), ("docs", 1), ("plugins", 2)];
+const PAGE_FOLDERS: [(&str, usize); 4] = [(".", 0), (".github", 0), ("docs", 2), ("plugins", 2)];
 
 /// What may stand before a command: a shell's prompt, or a task of Ansible's.
 const COMMAND_PREFIXES: [&str; 2] = ["$ ", "- command: "];

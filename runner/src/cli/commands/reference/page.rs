@@ -1,4 +1,4 @@
-//! Writes `docs/cli.md`: the help of every command, with the flags that commands share printed once.
+//! Writes `docs/reference/cli.md`: the help of every command, with the flags that commands share printed once.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

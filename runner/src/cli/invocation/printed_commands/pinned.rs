@@ -9,8 +9,9 @@ use super::*;
 const TEST_PATHS: [&str; 5] = ["tests", "simulat", "fixture.rs", "printed_command", "reference"];
 
 /// The files with texts that are no messages: a command's help, a comment in a generated file, or a pattern.
-const OTHER_TEXTS: [&str; 12] = [
+const OTHER_TEXTS: [&str; 13] = [
     "commands/alerts.rs",
+    "commands/explain/catalogue.rs",
     "commands/kubeadm.rs",
     "commands/leave.rs",
     "commands/remove.rs",

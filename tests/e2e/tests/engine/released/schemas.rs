@@ -149,7 +149,7 @@ fn every_kind() -> Vec<EventKind> {
     ]
 }
 
-/// A new kind stops the compiler here: add it to [`every_kind`], the schema and `docs/output.md`.
+/// A new kind stops the compiler here: add it to [`every_kind`], the schema and `docs/reference/output.md`.
 fn position(kind: &EventKind) -> usize {
     match kind {
         EventKind::RunStarted { .. } => 0,
@@ -191,12 +191,12 @@ fn the_schema_and_the_page_describe_every_kind_and_field() {
     let kinds: Vec<&str> = events.iter().map(|event| event["kind"].as_str().unwrap()).collect();
     assert_eq!(list_kinds(&read_schema("event")), kinds);
 
-    let page = read(&docs().join("output.md"));
+    let page = read(&docs().join("reference/output.md"));
     for (event, kind) in events.iter().zip(kinds) {
         EVENT.assert_accepts(event);
         let row = page.lines().find(|line| line.starts_with(&format!("| `{kind}` |"))).expect(kind);
         for field in event.as_object().unwrap().keys().filter(|field| !["at", "kind", "cluster"].contains(&field.as_str())) {
-            assert!(row.contains(&format!("`{field}`")), "docs/output.md lacks {field} of {kind}");
+            assert!(row.contains(&format!("`{field}`")), "docs/reference/output.md lacks {field} of {kind}");
         }
     }
     let example = page.split("```").find_map(|block| block.strip_prefix("json\n")).expect("an example");

@@ -25,13 +25,32 @@ fn check_policy(place: &Place, policy: &str) -> String {
 
 #[test]
 fn the_cel_rules_are_accepted_by_their_plugin() {
-    let policy = read_blocks("policy.md", "Write a CEL rule", "yaml").remove(0);
+    let policy = read_blocks("guides/write-rule.md", "Write the rule", "yaml").remove(0);
     assert!(check_policy(&Place::new(), &policy).contains("cel-rules"));
 }
 
 #[test]
+fn the_first_rule_and_the_freeze_pass_their_scenarios() {
+    for (page, heading, folder) in [
+        ("getting-started/first-steps.md", "Write a rule", "first"),
+        ("guides/freeze.md", "Write and test the freeze", "freeze"),
+    ] {
+        let [policy, scenarios] = read_blocks(page, heading, "yaml").try_into().expect("a policy and its scenarios");
+        let place = Place::new();
+        fs::create_dir(place.path(folder)).unwrap();
+        let files = [("policy.yaml", policy), ("scenarios.yaml", scenarios)].map(|(name, text)| {
+            fs::write(place.path(folder).join(name), text).unwrap();
+            place.path(folder).join(name)
+        });
+        let mut command = Command::new(runner_bin());
+        command.args(["policy", "test"]).args(files).env("RUNNER_CACHE_DIR", compiled_cache());
+        assert!(done(&command.output().unwrap()).contains(" passed, 0 failed"), "{page}");
+    }
+}
+
+#[test]
 fn the_check_in_javascript_passes_its_scenarios() {
-    let read = |language| read_blocks("plugins/writing.md", "Add a check", language).remove(0);
+    let read = |language| read_blocks("guides/write-plugin.md", "Add a check", language).remove(0);
     let place = Place::new();
     place.new_project("size", "js", &["health-check"]);
     fs::write(place.path("size/src/health-check.js"), read("js")).unwrap();
@@ -43,7 +62,7 @@ fn the_check_in_javascript_passes_its_scenarios() {
 #[test]
 #[ignore = "cargo xtask test --full"]
 fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
-    let read = |language| read_blocks("plugins/capabilities.md", "Call HTTP from TypeScript", language);
+    let read = |language| read_blocks("guides/call-http.md", "Call HTTP from TypeScript", language);
     let [scenario, policy] = read("yaml").try_into().expect("a scenario and a policy");
     let place = Place::new();
     let creation = read("sh").remove(0);
@@ -60,9 +79,9 @@ fn the_unit_test_in_typescript_passes_and_finds_a_mistake() {
     let place = Place::new();
     place.new_project("calendar", "ts", &["health-check"]);
     let source = place.path("calendar/src/health-check.ts");
-    fs::write(&source, read_blocks("plugins/capabilities.md", "Call HTTP from TypeScript", "ts").remove(0)).unwrap();
+    fs::write(&source, read_blocks("guides/call-http.md", "Call HTTP from TypeScript", "ts").remove(0)).unwrap();
     fs::create_dir(place.path("calendar/test")).unwrap();
-    let test = read_blocks("plugins/testing.md", "Unit tests in JavaScript", "ts").remove(0);
+    let test = read_blocks("reference/plugins/testing.md", "Unit tests in JavaScript", "ts").remove(0);
     fs::write(place.path("calendar/test/health-check.test.ts"), test).unwrap();
     assert!(done(&place.npm_test("calendar")).contains("# pass 2"));
 
@@ -74,7 +93,7 @@ fn the_unit_test_in_typescript_passes_and_finds_a_mistake() {
 #[test]
 #[ignore = "cargo xtask test --full"]
 fn the_http_call_in_python_passes_its_scenarios() {
-    let read = |language| read_blocks("plugins/capabilities.md", "Call HTTP from Python", language).remove(0);
+    let read = |language| read_blocks("guides/call-http.md", "Call HTTP from Python", language).remove(0);
     let place = Place::new();
     done(&place.runner(&read("sh").split_whitespace().skip(2).collect::<Vec<_>>()));
     fs::write(place.path("calendar/src/health_check.py"), read("python")).unwrap();

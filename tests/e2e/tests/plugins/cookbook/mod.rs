@@ -1,4 +1,4 @@
-//! Tests that run the policies of `docs/cookbook.md`, as they are printed, against real etcd.
+//! Tests that run the policies of `docs/guides/cookbook.md`, as they are printed, against real etcd.
 
 mod alert;
 mod commands;

@@ -14,7 +14,7 @@ pub(super) const NETWORK: (&str, &str) = ("10.20.0.0/16", "127.0.0.1/32");
 
 /// Returns the policy below this heading. Panics unless it is short, and has built-in plugins only.
 fn read_policy(heading: &str) -> String {
-    let page = fs::read_to_string(repository().join("docs/cookbook.md")).unwrap();
+    let page = fs::read_to_string(repository().join("docs/guides/cookbook.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.lines().next() == Some(heading)).expect("the section");
     let policy = section.split("```").find_map(|block| block.strip_prefix("yaml\n")).expect("a policy");
 

@@ -30,7 +30,7 @@ impl Action for Lock {
         if waited || run.member_list().await.ok() != run.checks.members {
             check::again(run).await?;
         }
-        Ok(if waited { "free after a wait" } else { "free" }.to_owned())
+        Ok(if waited { "taken after a wait" } else { "taken" }.to_owned())
     }
 }
 

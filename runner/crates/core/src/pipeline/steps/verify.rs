@@ -53,7 +53,7 @@ async fn verify(run: &mut Run) -> Result<String, Failure> {
 fn agreement(run: &Run, view: &View) -> String {
     let (all, asked) = (view.voters().count(), view.voters().filter(|m| is_asked(run, m)).count());
     let of = if asked == all { String::new() } else { format!(" of {all}") };
-    format!("{asked}{of} voters agree, and it serves reads")
+    format!("{} serves reads, and {asked}{of} voters confirm its vote", run.plan.name)
 }
 
 /// Whether this voter must see the new one. The run must not depend on a voter that is unwell, or on

@@ -82,9 +82,5 @@ fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
         Some(_) if old.name == run.plan.name => format!("the old node, {}, not on this one", old.peer_urls.join(" ")),
         _ => format!("the node of {}", old.label()),
     };
-    Some(format!(
-        "run {} on {node}, also if it comes back later; if runner did not set it up, first take away \
-         what starts its etcd (kubeadm's manifest, a unit), and only then its data",
-        runner!("leave").elsewhere()
-    ))
+    Some(format!("next, run {} on {node}, as soon as that node is up", runner!("leave").elsewhere()))
 }

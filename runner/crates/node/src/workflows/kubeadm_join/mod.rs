@@ -119,15 +119,15 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
 impl NodeJoin<'_> {
     /// Prints kubeadm's version, and which of its parts are left out because they are done.
     fn tell(&self, done: &Done) {
-        self.host.say(&format!("{} is kubeadm {}", self.program.path.display(), self.program.version));
+        self.host.say(&format!("using kubeadm {} at {}", self.program.version, self.program.path.display()));
         let cluster = self.documents.cluster.as_ref();
         if let Some(notice) = cluster.and_then(|c| c.learner_gate_notice(&self.documents.path, self.program.version.minor)) {
             self.host.warn(&notice.to_string());
         }
         let local = self.program.known.local_mode(cluster.and_then(|c| c.kubelet_local_mode));
         self.host.say(match local {
-            true => "its kubelet registers the node through this node's own API server, after etcd has joined",
-            false => "its kubelet registers the node before etcd joins",
+            true => "the kubelet will register the node through this node's own API server, after etcd has joined",
+            false => "the kubelet will register the node before etcd joins",
         });
         if done.begun {
             let seen = done.seen.join(", ");
