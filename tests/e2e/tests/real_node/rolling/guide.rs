@@ -43,6 +43,7 @@ pub(super) fn paste_join_arguments(commands: &str, arguments: &str) -> String {
 }
 
 /// Runs the commands on a terminal, answers a question with yes, and returns the output. Each command must succeed.
+#[expect(clippy::print_stdout, reason = "the guide shows this output")]
 pub(super) async fn type_commands(node: &RealNode, commands: &str) -> String {
     let (programs, cache) = (runner_bin().parent().unwrap().to_owned(), compiled_cache());
     let settings = format!("export PATH='{}':$PATH RUNNER_CACHE_DIR='{}' NO_COLOR=1", programs.display(), cache.display());

@@ -108,7 +108,6 @@ async fn replace_all(tool: Tool) -> usize {
 
     assert_eq!(plane.nodes[3].kubectl(&["get", "nodes", "-o", "name"]).await, "node/n4\nnode/n5\nnode/n6\n");
     let report = client.finish().await;
-    println!("{report:?}");
     note(&format!(
         "all nodes replaced by {tool:?}: {} of {} requests failed, longest pause {:.2} s, {timeouts} election timeouts",
         report.failures.len(),
