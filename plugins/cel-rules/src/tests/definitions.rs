@@ -61,8 +61,8 @@ fn an_error_status_is_named_as_the_cause_of_a_missing_field() {
     set_ticket(Some("CHG1"));
     for (body, reason) in [(r#"{"error": "parse error"}"#.to_owned(), ": parse error"), ("x".repeat(400), "")] {
         fake::http::respond(TICKET, Ok(Response::new(400).body(body)));
-        let found = run_check(&with_ticket("checks", &json!([{ "expression": APPROVED }]))).unwrap();
-        assert!(found[0].message.ends_with(&format!("the request `ticket` got status 400{reason}")), "{found:?}");
+        let error = run_check(&with_ticket("checks", &json!([{ "expression": APPROVED }]))).unwrap_err();
+        assert_eq!(error, format!("the request `ticket` got status 400{reason}"));
     }
 }
 

@@ -278,7 +278,7 @@ async fn a_plugin_that_refuses() {
     let plugin = guest("steady-sync").display().to_string();
     let settings = r#"steady-sync={"samples":600,"forMs":100,"rejectAfterMs":200}"#;
     let refusal = refused(&stage, &["--plugins", &plugin, "--plugin-settings", settings], 11, "plugin-refused").await;
-    refusal.expect("steady-sync: gave up after 200 ms", "the settings of steady-sync say what it requires");
+    refusal.expect("steady-sync: gave up after 200 ms", "the settings of steady-sync say what the plugin requires");
     assert!(refusal.reason.ends_with("; undone: the cluster is as it was"), "{refusal:#?}");
     stage.assert_baseline().await;
 }

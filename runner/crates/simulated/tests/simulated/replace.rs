@@ -222,6 +222,6 @@ fn advice_to_leave_tells_the_old_node_from_a_successor_of_the_same_name() {
     let conclusion = virtually(world.run(Operation::Join));
 
     assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}");
-    let advice = "run `runner leave` on the old node, https://node-3:2380, not on this one";
+    let advice = "next, run `runner leave` on the old node, https://node-3:2380, not on this one";
     assert!(conclusion.hints[0].starts_with(advice), "{conclusion:?}");
 }
