@@ -59,6 +59,8 @@ check_files() {
     man_page=/usr/share/man/man1/runner-join.1.gz
     gzip --test "$man_page"
     bash -n /usr/share/bash-completion/completions/runner
+    gzip --test /usr/share/doc/runner/changelog.gz
+    grep -q '^== musl' /usr/share/doc/runner/NOTICES
     test -f /usr/lib/systemd/system/runner-watch.service
     test -z "$(find /etc -name runner-watch.service)"
 }
