@@ -220,8 +220,8 @@ impl<'a> Case<'a> {
         // etcd would remove the last voter, and stop.
         if own.member.learner {
             return Err(refuse(format!("{} is a learner, which etcd cannot force into a cluster", own.label()))
-                .hint(&self.survey.own_database_hint)
-                .hint("or recover on a voter's node, if one is left that has the same data"));
+                .hint("recover on a voter's node, if one is left that has the same data")
+                .hint(&self.survey.own_database_hint));
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ pub use local::{LocalMember, read_holdings};
 pub use members::Clues;
 pub use node::GivenPrograms;
 pub use proposal::Proposal;
-pub use restored::{FormerMember, adopt_restored, check_not_dropped, check_superseded};
+pub use restored::{FormerMember, adopt_restored, check_not_dropped, check_superseded, refuse_start_beside_successor};
 pub use settling::settle;
 pub use snapshot::Snapshot;
 pub use workflow::{Host, abandon, roll_back, run};

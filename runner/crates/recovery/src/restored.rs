@@ -1,10 +1,12 @@
 //! The two sides of a recovery that another command meets: data that was restored by hand, and an
 //! old member whose cluster was recovered on another node.
 
-use runner_core::cluster::{Member, MemberList};
+use futures::future::join_all;
+use runner_core::cluster::{Member, MemberId, MemberList};
 use runner_core::diagnosis::{Comparison, Fact, Holdings, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
+use runner_core::text::quote_for_shell;
 use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
@@ -46,6 +48,36 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     }
     assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     Ok((identity, list))
+}
+
+/// Refuses to start the member `own` if another of the `members` in its database serves a cluster that was recovered
+/// without it. A majority of the old members would be a second cluster.
+///
+/// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
+pub async fn refuse_start_beside_successor(
+    cluster: &dyn RecoveryClient,
+    own: &Member,
+    members: &[Member],
+) -> Result<(), Failure> {
+    let urls = members.iter().filter(|other| other.id != own.id).flat_map(|other| &other.client_urls);
+    let answers = join_all(urls.map(async |url| is_recovered_without(cluster, url, own.id).await.then_some(url))).await;
+    let Some(url) = answers.into_iter().flatten().next() else { return Ok(()) };
+
+    let text = format!("{} was not started: the cluster at {url} was recovered without this member", own.label());
+    Err(Failure::new(Outcome::CheckRefused, text)
+        .hint(format!(
+            "to clean this node for a new join, run {}",
+            runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
+        ))
+        .hint("only if the old data counts more than all in that cluster: first stop etcd on that cluster's nodes for good"))
+}
+
+async fn is_recovered_without(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
+    cluster.member_list(url).await.is_ok_and(|list| list.get(id).is_none()) && has_origin_with(cluster, url, id).await
+}
+
+async fn has_origin_with(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
+    cluster.read_origins(url).await.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&id)))
 }
 
 /// Checks that the cluster at `endpoints` has taken the place of this member's: it has a quorum, it does not list the
@@ -104,7 +136,7 @@ fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool)
         .hint("if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted")
         .hint(
             format!("only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes and never start it \
-             again; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status")),
+             again; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status").elsewhere()),
         ))
 }
 
@@ -115,16 +147,18 @@ async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member
     let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
     if list.get(id).is_some() {
         return Err(refuse(format!("{endpoint} still lists this node's member ({id})"))
-            .hint(format!("give only the --endpoints that {} has printed", runner!("recover")))
-            .hint("to take the member out of that cluster, run the same command without --after-recovery"));
+            .hint(format!(
+                "if that is the recovered cluster, this node belongs to it and needs nothing; otherwise give only the \
+                 --endpoints that {} has printed",
+                runner!("recover")
+            ))
+            .hint("only to take the member out of that cluster, run the same command without --after-recovery"));
     }
 
     let mut others = member.members.iter().filter(|other| other.id != id);
     let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
         || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
-    if has_common_node
-        || cluster.read_origins(endpoint).await.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&id)))
-    {
+    if has_common_node || has_origin_with(cluster, endpoint, id).await {
         return Ok(());
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))

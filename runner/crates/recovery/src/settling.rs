@@ -29,12 +29,18 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
     }
 
-    if let Ok(Some(requirement)) = cluster.read_requirement(endpoint).await {
-        host.warn(&format!(
+    match cluster.read_requirement(endpoint).await {
+        Ok(Some(requirement)) => host.warn(&format!(
             "the restored data requires {requirement} of every change, so the nodes that join need it; {} \
              shows, changes or lifts that",
             runner!("policy require")
-        ));
+        )),
+        // The requirement is a key, so an older snapshot takes it away.
+        Ok(None) if recovery.request.snapshot.is_some() => host.warn(&format!(
+            "the restored data requires no policy; if the cluster has required one since this snapshot, repeat {}",
+            runner!("policy require FILE")
+        )),
+        _ => {}
     }
 
     // This write also raises NOSPACE again if the database is still above the quota.

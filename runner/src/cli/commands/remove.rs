@@ -94,7 +94,7 @@ pub(crate) async fn remove_member(
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
-    if cluster.has_policy() {
+    if cluster.has_policy() && !cluster.is_dry_run {
         printer.say("the policy has not been asked yet");
     }
     if !yes && !cluster.is_dry_run {

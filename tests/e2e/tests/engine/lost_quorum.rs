@@ -137,9 +137,7 @@ async fn two_of_three_are_destroyed_under_writes_and_the_printed_steps_bring_bac
     assert_eq!([&runs[1]["operation"], &runs[1]["outcome"]], ["recover", "recovered"], "{runs}");
     let page = run(survivor.command("report"), &["--to=-"]).await.expect_code(0).stdout;
     assert!(page.contains("from its own data") && page.contains(&a.peer_url()), "{page}");
-    // Its etcd learns of its removal, and stops; on a busy machine only after the command has ended.
-    let started = run(b.command("start"), &[]).await;
-    assert!(started.status.success() || started.stderr.contains("was removed from the cluster"), "{}", started.stderr);
+    assert_refused(run(b.command("start"), &[]).await, 10, "was recovered without this member");
     // A second recovery on an old node would be a second cluster.
     assert_refused(recover(&b, &["--yes"]).await, 10, "runner leave --after-recovery");
     // It may have heard of a commit that the survivor has not.

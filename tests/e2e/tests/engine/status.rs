@@ -156,13 +156,16 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     run_on(&c, "snapshot", &[&snapshot]).await.expect_code(0);
     // After a recovery from the member's own data, etcd itself ends the old members that reach it.
     let etcdutl = find_etcdutl().display().to_string();
-    run_on(&c, "recover", &["--yes", "--ignore-newer", "--etcdutl", &etcdutl, "--snapshot", &snapshot]).await.expect_code(0);
+    let recovered =
+        run_on(&c, "recover", &["--yes", "--ignore-newer", "--etcdutl", &etcdutl, "--snapshot", &snapshot]).await;
+    assert!(recovered.expect_code(0).stderr.contains("the restored data requires no policy"));
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
 
     // Started without a quorum, etcd answers only at its peer port.
     start(&a).await;
     let shown = expect_problems(|| a.command("status"), &["quorum-lost"], 5).await;
     assert!(get_step(&shown, 1).contains("the node of a, the only voter that runs"), "{shown:#}");
+    assert!(run(a.command("status"), &[]).await.stdout.contains("[quorum-lost]"));
 
     start(&c).await;
     let leave = format!("`runner leave --after-recovery --endpoints={}` on", c.client_url());
@@ -172,9 +175,16 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
         assert!(get_step(&shown, 0).contains(&leave), "{shown:#}");
     }
 
-    start(&b).await;
+    let refused = start(&b).await.expect_code(10);
+    assert!(refused.stderr.contains("was recovered without this member"), "{refused:?}");
+    assert!(refused.stderr.contains(leave.trim_end_matches(" on")), "{refused:?}");
+    end(&c.data_dir, Signal::TERM).await.expect("it runs");
+    for node in [&b, &c] {
+        start(node).await.expect_code(0);
+    }
     for node in [&c, &a] {
         let shown = expect_problems(|| node.command("status"), &["second-cluster"], 5).await;
+        assert!(shown["problems"][0]["message"].as_str().unwrap().contains("that of c (keys: "), "{shown:#}");
         let expected = format!("if that of c counts, run {leave} each node of a, b;");
         assert!(get_step(&shown, 1).starts_with(&expected), "{shown:#}");
     }

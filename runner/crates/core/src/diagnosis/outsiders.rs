@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use futures::future::join;
+use futures::future::{OptionFuture, join};
 
 use super::survey::{Survey, Witness};
 use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
@@ -32,7 +32,7 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
     for other in &others {
         let departed = view.members.iter().filter(|seen| !seen.healthy() && has_node_of(other, &seen.member));
         found.departed.extend(departed.map(|seen| seen.member.id));
-        found.causes.push(explain_second_cluster(view, other));
+        found.causes.push(explain_second_cluster(cluster, view, other).await);
     }
 
     let is_unlisted = |list: &MemberList, witness: &Witness| {
@@ -83,7 +83,15 @@ async fn find_writes_left_behind(
     let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint).await;
     let names = list_names(&reference.list.members);
     let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
-    let cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own).then(format!(
+    let mut cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own);
+    if comparison.is_successor {
+        let url = quote_for_shell(&reference.endpoint);
+        cause = cause.then(format!(
+            "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
+            runner!("leave --after-recovery --ignore-newer --endpoints={url}").elsewhere()
+        ));
+    }
+    let cause = cause.then(format!(
         "to keep them, stop etcd on the node of {names} and never start it again, which gives up its own writes; then run \
          {} on each old node, and {} here",
         runner!("start").elsewhere(),
@@ -193,6 +201,15 @@ impl Side<'_> {
         list_names(self.members.iter().copied())
     }
 
+    /// Names the members with the number of their keys, which tells a cluster that was founded by mistake.
+    async fn describe(&self, cluster: &dyn RecoveryClient) -> String {
+        let url = self.members.iter().find_map(|member| member.client_urls.first());
+        match OptionFuture::from(url.map(|url| cluster.count_keys(url))).await.flatten() {
+            Some(keys) => format!("{} (keys: {keys})", self.list_names()),
+            None => self.list_names(),
+        }
+    }
+
     /// Says how to end the other cluster.
     fn describe_choice(&self, other: &Self) -> String {
         let action = match self.members.iter().find_map(|member| member.client_urls.first()) {
@@ -204,7 +221,7 @@ impl Side<'_> {
     }
 }
 
-fn explain_second_cluster(view: &View, other: &MemberList) -> Cause {
+async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other: &MemberList) -> Cause {
     let is_ours = |seen: &&MemberView| seen.healthy() || !has_node_of(other, &seen.member);
     let ours: Vec<_> = view.members.iter().filter(is_ours).map(|seen| &seen.member).collect();
     let is_theirs = |member: &&Member| ours.iter().all(|our| !our.has_peer_urls(&member.peer_urls));
@@ -217,11 +234,8 @@ fn explain_second_cluster(view: &View, other: &MemberList) -> Cause {
     sides.sort_by_key(|side| side.lists_other);
     let [first, second] = sides;
 
-    let mut message = format!(
-        "there are two clusters with different data: that of {}, and that of {}",
-        first.list_names(),
-        second.list_names()
-    );
+    let (first_text, second_text) = join(first.describe(cluster), second.describe(cluster)).await;
+    let mut message = format!("there are two clusters with different data: that of {first_text}, and that of {second_text}");
     if first.lists_other != second.lists_other {
         message.push_str("; the first was recovered or founded again, and the second is what remains of the old one");
     }

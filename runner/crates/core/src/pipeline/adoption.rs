@@ -237,11 +237,13 @@ fn other_data(list: &MemberList, peer_urls: &[String], path: &str, dir: Option<&
         Some(DataDir::Foreign { what }) => what.clone(),
         _ => "something else".to_owned(),
     };
-    Blocker {
-        code: "data-dir-not-ours",
-        message: format!("{path} holds {what}, not this member's data"),
-        remedy: format!("give another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse)),
+    let mut remedy = format!("give another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse));
+    // After a recovery, an old member may have writes that the cluster lacks.
+    if matches!(dir, Some(DataDir::Member { .. })) {
+        let status = runner!("status").elsewhere();
+        remedy = format!("if that was this node's member, run {status} here and follow its steps; otherwise {remedy}");
     }
+    Blocker { code: "data-dir-not-ours", message: format!("{path} holds {what}, not this member's data"), remedy }
 }
 
 #[cfg(test)]

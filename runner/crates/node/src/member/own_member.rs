@@ -1,6 +1,7 @@
 //! The connection of this node's member, for commands that are given none: from the state folder, or from the files that start it.
 
 use std::fs::File;
+use std::path::Path;
 
 use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberList};
@@ -177,6 +178,11 @@ fn guess_client_url(peer_url: &str, own_url: &str) -> Option<String> {
 
 /// Returns the members in the database of this node's member, or none if it cannot be read.
 pub(crate) fn read_stored_members(installation: &Installation) -> Vec<Member> {
-    let database = File::open(installation.launcher().data_dir_path().join("member/snap/db"));
+    read_members_in(&installation.launcher().data_dir_path())
+}
+
+/// Does the same for a data directory.
+pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
+    let database = File::open(data_dir.join("member/snap/db"));
     database.ok().and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
 }

@@ -2,19 +2,21 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::Cluster;
+use runner_core::diagnosis::RecoveryClient;
 use runner_core::pipeline::{
     DataDir, Failure, FromData, JoinPlan, Journal, JournalState, Launcher, Outcome, Running, start_from_data,
 };
 use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
+use runner_recovery::refuse_start_beside_successor;
 
 use crate::host::Host;
 use crate::member::choice::{Source, choose_source};
 use crate::member::found::{Action, FoundMember};
 use crate::member::installed::forbid_bootstraps;
 use crate::member::known::{KnownMember, adopt_restored};
+use crate::member::own_member::read_members_in;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::StateDir;
@@ -105,8 +107,10 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
         }
         Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
         Err(failure) => {
-            return Err(failure
-                .hint(format!("if it was removed, or its cluster was recovered without it, run {}", runner!("leave"))));
+            return Err(failure.hint(format!(
+                "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
+                runner!("leave")
+            )));
         }
     }
     Ok(is_started)
@@ -115,11 +119,18 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
 pub(crate) async fn from_data(
     launcher: &dyn Launcher,
-    cluster: &dyn Cluster,
+    cluster: &dyn RecoveryClient,
     plan: &JoinPlan,
     state: &JournalState,
 ) -> Result<bool, Failure> {
     let (path, name) = (launcher.data_dir_name(), &plan.name);
+    let members = read_members_in(&launcher.data_dir_path());
+    if let Some(own) = members.iter().find(|member| Some(member.id) == state.member())
+        && launcher.running().await != Running::Yes
+    {
+        refuse_start_beside_successor(cluster, own, &members).await?;
+    }
+
     let refused = |message: String, hint: &str| Err(Failure::new(Outcome::CheckRefused, message).hint(hint));
     match start_from_data(launcher, cluster, plan, state).await? {
         FromData::Started => Ok(true),

@@ -40,7 +40,7 @@ fn render_cause(cause: &Cause, style: Style, width: usize) -> Vec<String> {
         Severity::Warning => ("warning", Style::yellow),
         Severity::Error => ("error", Style::red),
     };
-    let message = style.clean(&format!("{label}: {}", cause.message));
+    let message = style.clean(&format!("{label}: {} [{}]", cause.message, cause.code));
     let mut lines: Vec<_> = wrap(&message, width).iter().map(|line| dress(style, line)).collect();
     for step in &cause.next_steps {
         for (number, line) in wrap(&style.clean(step), width.saturating_sub(4)).iter().enumerate() {

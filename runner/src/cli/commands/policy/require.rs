@@ -63,7 +63,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     } else if policies.is_empty() {
         (read(client, endpoint).await?.map(|(requirement, _)| requirement), false)
     } else {
-        store(client, endpoint, policies, args.add).await?
+        store(client, endpoint, policies, args.add, context).await?
     };
 
     let status = requirement.map(|requirement| RequirementStatus::judge(requirement, &args.store, defaults));
@@ -85,6 +85,7 @@ async fn store(
     endpoint: &str,
     policies: Vec<PolicyId>,
     adds: bool,
+    context: &Context,
 ) -> Result<(Option<Requirement>, bool), Failure> {
     let before = match read(client, endpoint).await {
         Err(_) if !adds => None,
@@ -93,13 +94,22 @@ async fn store(
     let kept = before.iter().filter(|_| adds).flat_map(|(requirement, _)| requirement.policies.clone());
     let after = Requirement::new(kept.chain(policies));
     let revision = adds.then(|| before.as_ref().map_or(0, |(_, revision)| *revision));
+    let accepted = before.iter().flat_map(|(requirement, _)| &requirement.policies);
+    let dropped: Vec<_> = accepted.filter(|policy| !after.policies.contains(policy)).map(ToString::to_string).collect();
     if let Some((unchanged, _)) = before.filter(|(before, _)| before.policies == after.policies) {
         return Ok((Some(unchanged), false));
     }
 
     let written = client.write_requirement(endpoint, &after, revision).await;
     match written.map_err(|error| Failure::cluster("cannot store the requirement", &error))? {
-        true => Ok((Some(after), true)),
+        true => {
+            for policy in dropped {
+                context.printer.print_warning(&format!(
+                    "the cluster no longer accepts the policy {policy}; if that was not meant, require it again on a node that has it"
+                ));
+            }
+            Ok((Some(after), true))
+        }
         false => {
             Err(Failure::new(Outcome::Overtaken, "somebody else has just changed the requirement")
                 .hint("run the command again"))

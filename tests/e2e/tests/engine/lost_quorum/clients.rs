@@ -69,10 +69,17 @@ async fn revisions_do_not_go_back_and_the_writes_that_were_left_behind_are_not_e
     let leave = ["--after-recovery", "--endpoints", &a.client_url()];
     assert_refused(run(b.command("leave"), &leave).await, 10, "writes that the other cluster lacks");
     assert!(b.data_dir.join("member").exists());
+    // The database has the last writes only once etcd has replayed its log.
+    end(&a.data_dir, Signal::TERM).await.unwrap();
     run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_code(0);
     eventually("the comparison", SOON, async || {
         let shown = run(b.command("status"), &["--output=json"]).await.stdout;
-        if shown.contains("writes-left-behind") { Ok(()) } else { Err(shown) }
+        if shown.contains("writes-left-behind") && shown.contains("--after-recovery --ignore-newer") {
+            Ok(())
+        } else {
+            Err(shown)
+        }
     })
     .await;
     run(b.command("leave"), &[&leave[..], &["--ignore-newer"]].concat()).await.expect_code(0);

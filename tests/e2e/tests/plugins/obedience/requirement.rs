@@ -35,7 +35,8 @@ async fn only_a_node_with_an_accepted_policy_changes_the_members() {
     run(&stage, None, &["check", "--policy", show(&old), "--policy", show(&freeze)]).await.expect_code(11);
     run(&stage, None, &["policy", "require", "--add", show(&new)]).await.expect_code(0);
     run(&stage, Some(&old), &["check"]).await.expect_code(0);
-    run(&stage, None, &["policy", "require", show(&new)]).await.expect_code(0);
+    let replaced = run(&stage, None, &["policy", "require", show(&new)]).await.expect_code(0);
+    assert_says(&replaced, "no longer accepts the policy old (sha256:");
     run(&stage, Some(&old), &["check"]).await.expect_code(10);
 
     run(&stage, None, &["join", "--policy", show(&new), "--policy", show(&old)]).await.expect_code(0);
