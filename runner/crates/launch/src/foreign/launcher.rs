@@ -2,7 +2,7 @@
 
 use std::fs::{File, TryLockError};
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use runner_core::Problem;
@@ -17,6 +17,8 @@ use crate::systemd::systemctl;
 use crate::{MemberConfig, data_dir, log};
 
 const REPORTED_LOG_LINES: usize = 20;
+const UNIT_LOOKS: usize = 5;
+const UNIT_LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Another tool's unit, as a journal keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,11 +74,22 @@ impl ForeignUnit {
             return Err(Problem::new(format!("{unit} no longer starts etcd from {data}"))
                 .hint(format!("see `systemctl cat {unit}`")));
         };
-        if systemctl::show(unit).await?.active == "active" && !self.is_data_in_use().await {
+        if self.runs_from_other_data().await? {
             let text = format!("{unit} runs, but not from {data}, which its files name");
             return Err(Problem::new(text).hint("if they were edited since its start, undo that; do not restart the unit, which might found an empty cluster there"));
         }
         Ok(described)
+    }
+
+    /// Looks several times: a removed member's etcd ends by itself, and lets go of its data before systemd knows.
+    async fn runs_from_other_data(&self) -> Result<bool, Problem> {
+        for _ in 0..UNIT_LOOKS {
+            if systemctl::show(&self.config.unit).await?.active != "active" || self.is_data_in_use().await {
+                return Ok(false);
+            }
+            tokio::time::sleep(UNIT_LOOK_INTERVAL).await;
+        }
+        Ok(true)
     }
 
     pub(crate) fn list_initial_members(&self) -> Vec<(String, String)> {
