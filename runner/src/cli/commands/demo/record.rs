@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use runner_core::terms::Word;
 use serde::Deserialize;
 
 use crate::pipeline::{Failure, Outcome};
@@ -15,6 +16,7 @@ const MAX_RECORD_SIZE: u64 = 64 << 20;
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Record {
+    outcome: String,
     duration_ms: u64,
     pub(super) steps: Vec<Step>,
     undo: Vec<Step>,
@@ -53,6 +55,11 @@ impl Record {
         let file = names.next().ok_or_else(|| bad("there is no file run-*.json".to_owned()))?;
         let text = runner_core::user_file::read_text(&file, MAX_RECORD_SIZE).map_err(|e| bad(e.to_string()))?;
         serde_json::from_str(&text).map_err(|e| bad(e.to_string()))
+    }
+
+    /// Whether the member became a voter.
+    pub(super) fn has_joined(&self) -> bool {
+        Outcome::from_name(&self.outcome) == Some(Outcome::Joined)
     }
 
     /// Returns how long the run took in total.

@@ -76,6 +76,7 @@ impl Summary {
         for join in &self.joins {
             let (took, refused) = (human::duration(join.record.duration()), join.record.refused_by());
             lines.push(match refused {
+                None if !join.record.has_joined() => format!("{}: did not join", join.name),
                 None => format!("{}: joined in {took}, with {} MB of data", join.name, self.megabytes),
                 Some(plugin) => {
                     let undo = human::duration(join.record.undo());
@@ -161,7 +162,7 @@ mod tests {
             |acknowledged, failed, longest_pause| Tally { acknowledged, failed, longest_pause, first_failure: None };
         let record = |json: &str| serde_json::from_str::<Record>(json).unwrap();
         let joined = record(
-            r#"{"recordVersion": 1, "durationMs": 1830, "steps": [{"name": "discover", "durationMs": 4}, {"name": "sync", "durationMs": 1500},
+            r#"{"recordVersion": 1, "outcome": "joined", "durationMs": 1830, "steps": [{"name": "discover", "durationMs": 4}, {"name": "sync", "durationMs": 1500},
                 {"name": "promote", "durationMs": 12}], "undo": [], "plugins": {"steady-sync": {"verdicts": [{"verdict": "approve"}]}}}"#,
         );
         let refused = record(
@@ -205,6 +206,13 @@ mod tests {
         client: 12,345 writes, 0 failed, longest pause 31 ms
         ");
         assert_eq!(summary(0).problems(), [""; 0]);
+    }
+
+    #[test]
+    fn a_join_that_a_check_has_refused_is_not_called_joined() {
+        let mut refused = summary(0);
+        refused.joins[1].record = serde_json::from_str(r#"{"outcome": "check-refused", "durationMs": 249}"#).unwrap();
+        assert!(refused.text(Style::PLAIN).contains("cp-3: did not join"));
     }
 
     #[test]
