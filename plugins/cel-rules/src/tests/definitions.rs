@@ -59,8 +59,10 @@ fn a_request_is_built_from_its_settings_and_labels_stay_text() {
 #[test]
 fn an_error_status_is_named_as_the_cause_of_a_missing_field() {
     set_ticket(Some("CHG1"));
-    for (body, reason) in [(r#"{"error": "parse error"}"#.to_owned(), ": parse error"), ("x".repeat(400), "")] {
+    for body in [r#"{"error": "parse error"}"#.to_owned(), "x".repeat(400)] {
         fake::http::respond(TICKET, Ok(Response::new(400).body(body)));
+    }
+    for reason in [": parse error", ""] {
         let error = run_check(&with_ticket("checks", &json!([{ "expression": APPROVED }]))).unwrap_err();
         assert_eq!(error, format!("the request `ticket` got status 400{reason}"));
     }
