@@ -19,9 +19,6 @@ const TESTS_PER_CORE: usize = 3;
 /// The time after which a test counts as hung, and is killed.
 const TEST_TIMEOUT: Duration = Duration::from_mins(30);
 
-/// The same in the full tier, where the simulator's tests get little time until most others have ended.
-const FULL_TEST_TIMEOUT: Duration = Duration::from_mins(60);
-
 /// The packages whose tests only compute, in virtual time. They use the time that the others leave.
 const SIMULATED_PACKAGES: [&str; 1] = ["runner-simulated"];
 
@@ -106,8 +103,7 @@ fn run_one(
     let log = logs.join(format!("{}.log", words.join("-").trim_start_matches("p-")));
 
     let start = Instant::now();
-    let timeout = if arguments.full { FULL_TEST_TIMEOUT } else { TEST_TIMEOUT };
-    let status = process::quiet(&mut command, Stdio::null(), &log, timeout);
+    let status = process::quiet(&mut command, Stdio::null(), &log, TEST_TIMEOUT);
     let output = String::from_utf8_lossy(&fs::read(&log).unwrap_or_default()).into_owned();
     Ended { outcome: judge(&test, status, &output, !arguments.filters.is_empty()), took: start.elapsed(), test, log }
 }

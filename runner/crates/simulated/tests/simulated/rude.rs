@@ -1,5 +1,6 @@
 //! Every actor interferes at every call, while the runner is alive, dies and is resumed, or dies and is rolled back.
 
+use std::ops::Range;
 use std::sync::Mutex;
 use std::time::Instant;
 
@@ -34,10 +35,31 @@ const CLUSTERS: [(&str, usize, usize, bool, Option<Replaces>); 20] = [
 ];
 
 #[test]
+fn nobody_is_harmed_whoever_meddles_at_any_call() {
+    meddle_with(0..2);
+}
+
+#[test]
+fn nobody_is_harmed_whoever_meddles_under_older_rules() {
+    meddle_with(2..7);
+}
+
+#[test]
+fn nobody_is_harmed_whoever_meddles_under_newer_rules() {
+    meddle_with(7..12);
+}
+
+#[test]
+fn nobody_is_harmed_whoever_meddles_with_a_copy_or_a_replacement() {
+    meddle_with(12..CLUSTERS.len());
+}
+
+/// Checks that every run in these `CLUSTERS` comes to its end, and harms nobody.
 #[allow(clippy::print_stdout, reason = "the figure is shown with --nocapture")]
-fn nobody_is_harmed_whoever_meddles_and_every_run_comes_to_its_end() {
+fn meddle_with(clusters: Range<usize>) {
     let mut schedules = Vec::new();
-    for (at, (version, voters, down, seeded, replaces)) in CLUSTERS.into_iter().enumerate() {
+    for at in clusters {
+        let (version, voters, down, seeded, replaces) = CLUSTERS[at];
         for busy in [true, false] {
             let of = |actor, call, dies| Rude { version, voters, down, busy, seeded, replaces, actor, call, dies };
             let calls = of(Actor::AddsALearner, u64::MAX, None).calls().expect("it joins where nobody meddles");
