@@ -53,15 +53,30 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
 /// Refuses to start the member `own` if another of the `members` in its database serves a cluster that was recovered
 /// without it. A majority of the old members would be a second cluster.
 ///
+/// Returns a warning if a cluster does not list the member, and cannot be shown to come from a recovery.
+///
 /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
 pub async fn refuse_start_beside_successor(
     cluster: &dyn RecoveryClient,
     own: &Member,
     members: &[Member],
-) -> Result<(), Failure> {
+) -> Result<Option<String>, Failure> {
     let urls = members.iter().filter(|other| other.id != own.id).flat_map(|other| &other.client_urls);
-    let answers = join_all(urls.map(async |url| is_recovered_without(cluster, url, own.id).await.then_some(url))).await;
-    let Some(url) = answers.into_iter().flatten().next() else { return Ok(()) };
+    let answers = join_all(urls.map(async |url| {
+        let is_unlisted = cluster.member_list(url).await.is_ok_and(|list| list.get(own.id).is_none());
+        if is_unlisted { Some((has_origin_with(cluster, url, own.id).await, url)) } else { None }
+    }));
+    let Some((is_recovered, url)) = answers.await.into_iter().flatten().max_by_key(|(is_recovered, _)| *is_recovered) else {
+        return Ok(None);
+    };
+    if !is_recovered {
+        return Ok(Some(format!(
+            "the cluster at {url} does not list {}. If that cluster was recovered, the old members can form a second \
+             one: start no more of them, and run {}",
+            own.label(),
+            runner!("status")
+        )));
+    }
 
     let text = format!("{} was not started: the cluster at {url} was recovered without this member", own.label());
     Err(Failure::new(Outcome::CheckRefused, text)
@@ -70,10 +85,6 @@ pub async fn refuse_start_beside_successor(
             runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
         ))
         .hint("only if the old data counts more than all in that cluster: first stop etcd on that cluster's nodes for good"))
-}
-
-async fn is_recovered_without(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
-    cluster.member_list(url).await.is_ok_and(|list| list.get(id).is_none()) && has_origin_with(cluster, url, id).await
 }
 
 async fn has_origin_with(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {

@@ -40,7 +40,11 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
             "the restored data requires no policy; if the cluster has required one since this snapshot, repeat {}",
             runner!("policy require FILE")
         )),
-        _ => {}
+        Ok(None) => {}
+        Err(error) => host.warn(&format!(
+            "cannot read whether the restored data requires a policy: {error}; {} shows that",
+            runner!("policy require")
+        )),
     }
 
     // This write also raises NOSPACE again if the database is still above the quota.

@@ -149,7 +149,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             // one.
             true => {
                 let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-                match start::from_data(launcher, &*cluster, &plan, &known).await? {
+                match start::from_data(launcher, &*cluster, &plan, &known, host).await? {
                     true => Started::Now,
                     false => Started::Already,
                 }

@@ -88,7 +88,7 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
         .await
         .is_ok_and(|data| matches!(data, DataDir::Member { member_id, .. } if Some(member_id) == journal.state().member()));
     let is_waiting = is_kubelets && has_data && launcher.running().await != Running::Yes;
-    let is_started = !is_waiting && from_data(&*launcher, &*cluster, &plan, journal.state()).await?;
+    let is_started = !is_waiting && from_data(&*launcher, &*cluster, &plan, journal.state(), host).await?;
     match is_started {
         false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
@@ -122,18 +122,26 @@ pub(crate) async fn from_data(
     cluster: &dyn RecoveryClient,
     plan: &JoinPlan,
     state: &JournalState,
+    host: &dyn Host,
 ) -> Result<bool, Failure> {
     let (path, name) = (launcher.data_dir_name(), &plan.name);
     let members = read_members_in(&launcher.data_dir_path());
-    if let Some(own) = members.iter().find(|member| Some(member.id) == state.member())
-        && launcher.running().await != Running::Yes
-    {
-        refuse_start_beside_successor(cluster, own, &members).await?;
-    }
+    let warning = match members.iter().find(|member| Some(member.id) == state.member()) {
+        _ if launcher.running().await == Running::Yes => None,
+        Some(own) => refuse_start_beside_successor(cluster, own, &members).await?,
+        None => Some(format!(
+            "not checked whether the cluster was recovered without {name}: cannot read its members from {path}"
+        )),
+    };
 
     let refused = |message: String, hint: &str| Err(Failure::new(Outcome::CheckRefused, message).hint(hint));
     match start_from_data(launcher, cluster, plan, state).await? {
-        FromData::Started => Ok(true),
+        FromData::Started => {
+            if let Some(warning) = warning {
+                host.warn(&warning);
+            }
+            Ok(true)
+        }
         FromData::Runs => Ok(false),
         FromData::NoData(DataDir::Unknown) => {
             Err(Failure::bad_input("runner does not start this member: its launcher is external")

@@ -1,5 +1,8 @@
 //! Two nodes have gone on from the same data, and neither history is dropped without a word.
 
+use std::fs;
+use std::process::Command;
+
 use runner_harness::running::end;
 use runner_harness::{Node, SOON, Scratch, eventually, find_etcdutl};
 use rustix::process::Signal;
@@ -16,6 +19,32 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
     kill(&c).await;
     recover(&a, &["--yes", flag]).await.expect_code(0);
     [a, b]
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    for node in [&b, &a] {
+        end(&node.data_dir, Signal::TERM).await.unwrap();
+    }
+    // etcdutl alone leaves no record of the recovery in the cluster.
+    fs::remove_dir_all(&a.data_dir).unwrap();
+    let mut by_hand = Command::new(find_etcdutl());
+    by_hand.args(["snapshot", "restore", &snapshot, "--name=a", "--data-dir"]).arg(&a.data_dir);
+    let cluster = format!("--initial-cluster=a={}", a.peer_url());
+    run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &a.peer_url()]).await.expect_code(0);
+    run(a.command("start"), &["--restored"]).await.expect_code(0);
+
+    let started = run(b.command("start"), &["--start-timeout=1s"]).await;
+    assert!(started.stderr.contains(&format!("the cluster at {} does not list b", a.client_url())), "{}", started.stderr);
+
+    end(&b.data_dir, Signal::TERM).await.unwrap();
+    fs::write(b.data_dir.join("member/snap/db"), vec![1; 65_536]).unwrap();
+    let started = run(b.command("start"), &["--start-timeout=1s"]).await;
+    assert!(started.stderr.contains("not checked whether the cluster was recovered without b"), "{}", started.stderr);
 }
 
 #[tokio::test]
