@@ -65,13 +65,16 @@ fn refused_run_has_not_started() {
 
 #[test]
 fn slow_receiver_does_not_delay_the_promotion() {
+    // A world that is made outside virtual time counts the real time until its run begins.
     let promoted_at = |delivery_time| {
-        let world = make_world(&[Occasion::Start, Occasion::Waiting]);
-        *world.verdicts().delivery_time.lock().unwrap() = delivery_time;
-        assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
-        world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Promoted).unwrap().at
+        virtually(async {
+            let world = make_world(&[Occasion::Start, Occasion::Waiting]);
+            *world.verdicts().delivery_time.lock().unwrap() = delivery_time;
+            assert_eq!(world.run(Operation::Join).await.outcome, Outcome::Joined);
+            world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Promoted).unwrap().at
+        })
     };
-    assert!(promoted_at(Duration::from_secs(3600)).abs_diff(promoted_at(Duration::ZERO)) < Duration::from_millis(1));
+    assert_eq!(promoted_at(Duration::from_secs(3600)), promoted_at(Duration::ZERO));
 }
 
 #[test]
