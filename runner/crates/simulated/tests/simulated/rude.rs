@@ -46,7 +46,12 @@ fn nobody_is_harmed_whoever_meddles_under_older_rules() {
 
 #[test]
 fn nobody_is_harmed_whoever_meddles_under_newer_rules() {
-    meddle_with(7..12);
+    meddle_with(7..9);
+}
+
+#[test]
+fn nobody_is_harmed_whoever_meddles_under_the_newest_rules() {
+    meddle_with(9..12);
 }
 
 #[test]
