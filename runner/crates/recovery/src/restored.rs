@@ -1,12 +1,10 @@
 //! The two sides of a recovery that another command meets: data that was restored by hand, and an
 //! old member whose cluster was recovered on another node.
 
-use futures::future::join_all;
 use runner_core::cluster::{Member, MemberId, MemberList};
 use runner_core::diagnosis::{Comparison, Fact, Holdings, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
-use runner_core::text::quote_for_shell;
 use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
@@ -50,44 +48,7 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     Ok((identity, list))
 }
 
-/// Refuses to start the member `own` if another of the `members` in its database serves a cluster that was recovered
-/// without it. A majority of the old members would be a second cluster.
-///
-/// Returns a warning if a cluster does not list the member, and cannot be shown to come from a recovery.
-///
-/// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
-pub async fn refuse_start_beside_successor(
-    cluster: &dyn RecoveryClient,
-    own: &Member,
-    members: &[Member],
-) -> Result<Option<String>, Failure> {
-    let urls = members.iter().filter(|other| other.id != own.id).flat_map(|other| &other.client_urls);
-    let answers = join_all(urls.map(async |url| {
-        let is_unlisted = cluster.member_list(url).await.is_ok_and(|list| list.get(own.id).is_none());
-        if is_unlisted { Some((has_origin_with(cluster, url, own.id).await, url)) } else { None }
-    }));
-    let Some((is_recovered, url)) = answers.await.into_iter().flatten().max_by_key(|(is_recovered, _)| *is_recovered) else {
-        return Ok(None);
-    };
-    if !is_recovered {
-        return Ok(Some(format!(
-            "the cluster at {url} does not list {}. If that cluster was recovered, the old members can form a second \
-             one: start no more of them, and run {}",
-            own.label(),
-            runner!("status")
-        )));
-    }
-
-    let text = format!("{} was not started: the cluster at {url} was recovered without this member", own.label());
-    Err(Failure::new(Outcome::CheckRefused, text)
-        .hint(format!(
-            "to clean this node for a new join, run {}",
-            runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
-        ))
-        .hint("only if the old data counts more than all in that cluster: first stop etcd on that cluster's nodes for good"))
-}
-
-async fn has_origin_with(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
+pub(crate) async fn has_origin_with(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
     cluster.read_origins(url).await.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&id)))
 }
 
@@ -106,11 +67,24 @@ pub async fn check_superseded(
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
             .hint(format!("give the --endpoints that {} has printed", runner!("recover"))));
     };
+    let mut is_removed = true;
     for endpoint in endpoints {
-        check_is_successor(cluster, endpoint, member).await?;
+        is_removed &= is_unrecovered(&check_is_successor(cluster, endpoint, member).await?, member);
     }
 
-    compare(cluster, first, member).await.map(|comparison| judge(member, comparison, ignores_newer)).transpose()
+    // A cluster keeps every acknowledged write of a member that it removes.
+    let counts = |comparison: &Comparison| !is_removed || comparison.is_successor || comparison.has_more == Fact::Yes;
+    compare(cluster, first, member)
+        .await
+        .filter(counts)
+        .map(|comparison| judge(member, comparison, ignores_newer))
+        .transpose()
+}
+
+/// Whether this is still the member's own cluster. A recovery changes the cluster's id, or keeps only one of its voters.
+fn is_unrecovered(list: &MemberList, member: &FormerMember<'_>) -> bool {
+    let kept = list.voters().filter(|voter| member.members.iter().any(|known| known.id == voter.id && known.voter()));
+    list.cluster_id == member.identity.cluster_id && kept.count() > 1
 }
 
 /// Checks a cluster that no longer lists the member, and has the same id. A recovery without a bump keeps that id, and drops
@@ -146,12 +120,16 @@ fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool)
     Err(Failure::new(Outcome::CheckRefused, text)
         .hint("if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted")
         .hint(
-            format!("only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes and never start it \
-             again; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status").elsewhere()),
+            format!("only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
+             move their data aside; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status").elsewhere()),
         ))
 }
 
-async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Result<(), Failure> {
+async fn check_is_successor(
+    cluster: &dyn RecoveryClient,
+    endpoint: &str,
+    member: &FormerMember<'_>,
+) -> Result<MemberList, Failure> {
     let id = member.identity.member_id;
     let refuse = |text: String| Failure::new(Outcome::CheckRefused, text);
     let list = cluster.member_list(endpoint).await;
@@ -170,7 +148,7 @@ async fn check_is_successor(cluster: &dyn RecoveryClient, endpoint: &str, member
     let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
         || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
     if has_common_node || has_origin_with(cluster, endpoint, id).await {
-        return Ok(());
+        return Ok(list);
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
         .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))))

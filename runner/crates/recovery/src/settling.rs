@@ -30,6 +30,11 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
     }
 
     match cluster.read_requirement(endpoint).await {
+        Ok(Some(requirement)) if recovery.request.snapshot.is_some() => host.warn(&format!(
+            "the restored data requires {requirement}; if the cluster has required another version since this snapshot, \
+             repeat {} before a node joins",
+            runner!("policy require FILE")
+        )),
         Ok(Some(requirement)) => host.warn(&format!(
             "the restored data requires {requirement} of every change, so the nodes that join need it; {} \
              shows, changes or lifts that",

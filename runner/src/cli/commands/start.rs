@@ -21,6 +21,9 @@ pub(crate) struct Args {
     /// The data directory holds a snapshot that was restored by hand: take it as this node's member
     #[arg(long)]
     restored: bool,
+    /// A member, by name or id, whose address now belongs to an unrelated cluster; may be repeated
+    #[arg(long, value_name = "NAME")]
+    ignore_member: Vec<String>,
     /// Time for the member to serve a read; after it, the member keeps running and waits for the other members
     #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration, default_value = "10s", help_heading = "Limits")]
     start_timeout: Duration,
@@ -30,16 +33,21 @@ const EXAMPLES: &str = "\
 After a power cut of all nodes, run this on each of them:
   runner start
 
-It needs no quorum: it starts the member from this node's data, unless another member that it can \
-reach says that the member was replaced, and changes nothing in the cluster.
+It needs no quorum, and changes nothing in the cluster. It refuses if the member was replaced, or if \
+another member's node runs a different cluster.
 
 If a majority of the voters has lost its data for good, see `runner recover`.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
-    let order =
-        StartOrder { name: args.name, is_restored: args.restored, timeout: args.start_timeout, connection: &connection };
+    let order = StartOrder {
+        name: args.name,
+        is_restored: args.restored,
+        ignored_members: args.ignore_member,
+        timeout: args.start_timeout,
+        connection: &connection,
+    };
     let (name, is_started) = start::run(&folder, order, context).await?;
     if context.global.output == Output::Json {
         let _ = context.printer.data(&serde_json::json!({ "name": name, "changed": is_started }).to_string());

@@ -1,7 +1,9 @@
 //! `runner recover` after a majority of the voters is lost, with members that run as processes.
 
 mod clients;
+mod required_policy;
 mod rival_histories;
+mod second_cluster;
 mod survivors;
 
 use std::collections::BTreeMap;

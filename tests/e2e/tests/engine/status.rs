@@ -179,9 +179,8 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     assert!(refused.stderr.contains("was recovered without this member"), "{refused:?}");
     assert!(refused.stderr.contains(leave.trim_end_matches(" on")), "{refused:?}");
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
-    for node in [&b, &c] {
-        start(node).await.expect_code(0);
-    }
+    start(&b).await.expect_code(0);
+    run_on(&c, "start", &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0);
     for node in [&c, &a] {
         let shown = expect_problems(|| node.command("status"), &["second-cluster"], 5).await;
         assert!(shown["problems"][0]["message"].as_str().unwrap().contains("that of c (keys: "), "{shown:#}");

@@ -163,7 +163,11 @@ fn explain_lost_quorum(
             )
         }
         (None, [only]) if only.voter() => {
-            format!("{} on the node of {}, the only voter that runs", runner!("recover").elsewhere(), only.label())
+            format!(
+                "{} on the node of {}, the only voter that runs, unless others have joined while it was down",
+                runner!("recover").elsewhere(),
+                only.label()
+            )
         }
         (None, _) => format!(
             "{} on one node only. The data of {} cannot be compared from here: run {} \

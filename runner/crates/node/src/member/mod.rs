@@ -4,6 +4,7 @@ pub(crate) mod choice;
 pub mod found;
 pub mod installed;
 pub mod known;
+pub(crate) mod neighbours;
 pub mod own_member;
 pub mod process;
 pub mod supervisor;

@@ -24,6 +24,7 @@ use super::start;
 use crate::host::Host;
 use crate::member::found::FoundMember;
 use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
+use crate::member::neighbours::Restart;
 use crate::paths::absolute;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::planned::{self, Planned, RunLimits};
@@ -149,7 +150,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             // one.
             true => {
                 let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-                match start::from_data(launcher, &*cluster, &plan, &known, host).await? {
+                let restart = Restart { launcher, cluster: &*cluster, plan: &plan, state: &known, folder: &state };
+                match start::from_data(&restart, &[], host).await? {
                     true => Started::Now,
                     false => Started::Already,
                 }

@@ -5,6 +5,7 @@ use runner_launch::PodRestart;
 
 use crate::host::{Host, OpenRun};
 use crate::member::installed::forbid_bootstraps;
+use crate::member::neighbours::Restart;
 use crate::setup::run_config::RunConfig;
 use crate::state::MemberState;
 
@@ -32,6 +33,16 @@ pub(crate) async fn execute_run(
     state: &MemberState,
     host: &dyn Host,
 ) -> Result<Outcome, Failure> {
+    // A resumed join begins by starting its member.
+    if operation == Operation::Resume && journal.state().start_intended && !journal.state().undo_intended {
+        let (launcher, cluster) = (run_config.launcher.build(None, host.announcer()), run_config.cluster_without_quorum()?);
+        let restart =
+            Restart { launcher: &*launcher, cluster: &*cluster, plan: &plan, state: journal.state(), folder: state };
+        let checked = restart.check_neighbours(&[]).await;
+        for warning in checked.map_err(|refusal| Failure { outcome: Outcome::Stuck, ..refusal })? {
+            host.warn(&warning);
+        }
+    }
     forbid_bootstraps(state, (&plan, run_config), PodRestart::IfSafe, host).await;
     host.execute(OpenRun { operation, plan, run_config, journal, state }).await
 }

@@ -2,21 +2,17 @@
 
 use std::time::Duration;
 
-use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::{
-    DataDir, Failure, FromData, JoinPlan, Journal, JournalState, Launcher, Outcome, Running, start_from_data,
-};
+use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
 use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
-use runner_recovery::refuse_start_beside_successor;
 
 use crate::host::Host;
 use crate::member::choice::{Source, choose_source};
 use crate::member::found::{Action, FoundMember};
 use crate::member::installed::forbid_bootstraps;
 use crate::member::known::{KnownMember, adopt_restored};
-use crate::member::own_member::read_members_in;
+use crate::member::neighbours::Restart;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::StateDir;
@@ -30,6 +26,8 @@ pub struct StartOrder<'a> {
     pub name: Option<String>,
     /// Whether the data is first taken as the member's.
     pub is_restored: bool,
+    /// The names or ids of members whose addresses belong to an unrelated cluster now.
+    pub ignored_members: Vec<String>,
     pub timeout: Duration,
     pub connection: Connection<'a>,
 }
@@ -47,7 +45,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
     let held = state.member_journal()?;
     let (plan, run_config) = RunConfig::of_journal(&held.journal)?;
     forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
-    Ok((name, start(&held.journal, order.timeout, host).await?))
+    Ok((name, start(&held.journal, folder, &order, host).await?))
 }
 
 /// Starts a member that another tool has set up, from whatever data it has.
@@ -73,10 +71,10 @@ async fn start_found(
             ))
             .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
     };
-    start(&known.sketch_journal(identity)?, order.timeout, host).await
+    start(&known.sketch_journal(identity)?, folder, order, host).await
 }
 
-async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> Result<bool, Failure> {
+async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let (plan, run_config) = RunConfig::of_journal(journal)?;
     let name = &plan.name;
     let cluster = run_config.cluster_without_quorum()?;
@@ -88,7 +86,9 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
         .await
         .is_ok_and(|data| matches!(data, DataDir::Member { member_id, .. } if Some(member_id) == journal.state().member()));
     let is_waiting = is_kubelets && has_data && launcher.running().await != Running::Yes;
-    let is_started = !is_waiting && from_data(&*launcher, &*cluster, &plan, journal.state(), host).await?;
+    let folder = &folder.member(name);
+    let restart = Restart { launcher: &*launcher, cluster: &*cluster, plan: &plan, state: journal.state(), folder };
+    let is_started = !is_waiting && from_data(&restart, &order.ignored_members, host).await?;
     match is_started {
         false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
@@ -96,7 +96,7 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
     }
     let interrupt = host.listen();
     let client = plan.client_urls.first().cloned().unwrap_or_default();
-    match wait_until_serving(&*launcher, &*cluster, &client, start_timeout, &interrupt).await {
+    match wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt).await {
         Ok(()) => host.say(&format!("{name} serves at {client}")),
         Err(mut failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
             failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
@@ -117,27 +117,15 @@ async fn start(journal: &Journal, start_timeout: Duration, host: &dyn Host) -> R
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
-pub(crate) async fn from_data(
-    launcher: &dyn Launcher,
-    cluster: &dyn RecoveryClient,
-    plan: &JoinPlan,
-    state: &JournalState,
-    host: &dyn Host,
-) -> Result<bool, Failure> {
+pub(crate) async fn from_data(restart: &Restart<'_>, ignored_members: &[String], host: &dyn Host) -> Result<bool, Failure> {
+    let Restart { launcher, cluster, plan, state, .. } = *restart;
     let (path, name) = (launcher.data_dir_name(), &plan.name);
-    let members = read_members_in(&launcher.data_dir_path());
-    let warning = match members.iter().find(|member| Some(member.id) == state.member()) {
-        _ if launcher.running().await == Running::Yes => None,
-        Some(own) => refuse_start_beside_successor(cluster, own, &members).await?,
-        None => Some(format!(
-            "not checked whether the cluster was recovered without {name}: cannot read its members from {path}"
-        )),
-    };
+    let warnings = restart.check_neighbours(ignored_members).await?;
 
     let refused = |message: String, hint: &str| Err(Failure::new(Outcome::CheckRefused, message).hint(hint));
     match start_from_data(launcher, cluster, plan, state).await? {
         FromData::Started => {
-            if let Some(warning) = warning {
+            for warning in warnings {
                 host.warn(&warning);
             }
             Ok(true)

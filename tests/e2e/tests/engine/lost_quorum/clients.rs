@@ -202,4 +202,5 @@ async fn a_recovery_needs_no_policy_and_names_the_one_that_it_has_restored() {
     let recovered = restore(&node, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 
     assert!(recovered.stderr.contains("the restored data requires the policy prod"), "{}", recovered.stderr);
+    assert!(recovered.stderr.contains("required another version since this snapshot"), "{}", recovered.stderr);
 }

@@ -3,9 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use runner_harness::running::end;
+use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, eventually, find_etcdutl};
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
 use super::{assert_refused, recover, run};
@@ -25,12 +25,12 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
 #[ignore = "cargo xtask test --full"]
 async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     let scratch = Scratch::new();
-    let [a, b] = found(&scratch, ["a", "b"]).await;
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
-    for node in [&b, &a] {
+    for node in [&c, &b, &a] {
         end(&node.data_dir, Signal::TERM).await.unwrap();
     }
-    // etcdutl alone leaves no record of the recovery in the cluster.
+    // etcdutl alone leaves no record of the recovery in the cluster, and gives the founder's ids again.
     fs::remove_dir_all(&a.data_dir).unwrap();
     let mut by_hand = Command::new(find_etcdutl());
     by_hand.args(["snapshot", "restore", &snapshot, "--name=a", "--data-dir"]).arg(&a.data_dir);
@@ -38,9 +38,14 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &a.peer_url()]).await.expect_code(0);
     run(a.command("start"), &["--restored"]).await.expect_code(0);
 
-    let started = run(b.command("start"), &["--start-timeout=1s"]).await;
-    assert!(started.stderr.contains(&format!("the cluster at {} does not list b", a.client_url())), "{}", started.stderr);
+    assert_refused(run(b.command("start"), &[]).await, 10, "the node of a runs another cluster");
 
+    let etcd = Pid::from_raw(running_on(&a.data_dir)[0].0.try_into().unwrap()).unwrap();
+    kill_process(etcd, Signal::STOP).unwrap();
+    let started = run(b.command("start"), &["--start-timeout=1s"]).await;
+    assert!(started.stderr.contains("not checked whether the node of a runs another cluster"), "{}", started.stderr);
+
+    kill(&a).await;
     end(&b.data_dir, Signal::TERM).await.unwrap();
     fs::write(b.data_dir.join("member/snap/db"), vec![1; 65_536]).unwrap();
     let started = run(b.command("start"), &["--start-timeout=1s"]).await;
@@ -66,7 +71,8 @@ async fn a_bumped_snapshot_hides_no_write_and_two_recovered_clusters_are_seen() 
 
     assert_refused(restore(&b, &snapshot, &[]).await, 10, "b has writes that the snapshot lacks");
     restore(&b, &snapshot, &["--ignore-newer"]).await.expect_code(0);
-    run(a.command("start"), &[]).await.expect_code(0);
+    assert_refused(run(a.command("start"), &[]).await, 10, "was recovered without this member");
+    run(a.command("start"), &["--ignore-member=b"]).await.expect_code(0);
     for node in [&a, &b] {
         eventually("the second cluster", SOON, async || {
             let shown = run(node.command("status"), &["--output=json"]).await.stdout;

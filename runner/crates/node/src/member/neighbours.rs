@@ -1,0 +1,58 @@
+//! Checks, with what this node's files say, that the start of its member makes no second cluster.
+
+use runner_core::diagnosis::RecoveryClient;
+use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, Running};
+use runner_core::runner;
+use runner_recovery::{Neighbourhood, Recovery};
+
+use super::own_member::read_members_in;
+use crate::state::MemberState;
+
+/// This node's member, which a command is about to start from its data.
+pub(crate) struct Restart<'a> {
+    pub(crate) launcher: &'a dyn Launcher,
+    pub(crate) cluster: &'a dyn RecoveryClient,
+    pub(crate) plan: &'a JoinPlan,
+    pub(crate) state: &'a JournalState,
+    pub(crate) folder: &'a MemberState,
+}
+
+impl Restart<'_> {
+    /// Refuses a start beside another cluster, or returns warnings. The members in `ignored` are not asked.
+    pub(crate) async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
+        let Self { launcher, cluster, plan, state, folder } = *self;
+        // The start itself refuses data that is unreadable, missing or another member's.
+        let Ok(DataDir::Member { cluster_id, member_id }) = launcher.data_dir().await else { return Ok(Vec::new()) };
+        let identity = Identity { cluster_id, member_id };
+        if state.identity().map_or(state.unfinished(), |own| own != identity) || launcher.running().await == Running::Yes {
+            return Ok(Vec::new());
+        }
+
+        let mut warnings = Vec::new();
+        let mut members = read_members_in(&launcher.data_dir_path());
+        if members.iter().all(|member| member.id != member_id) {
+            members = state.members.clone().unwrap_or_default().members;
+            // The database of a joining member does not list it until it has caught up.
+            if !state.unfinished() {
+                warnings.push(format!(
+                    "not checked whether the cluster was recovered without {}: cannot read its members from {}",
+                    plan.name,
+                    launcher.data_dir_name()
+                ));
+            }
+        }
+        let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
+        let own = recoveries.filter(|recovery| recovery.new_identity == Some(identity));
+        let former_members = own.flat_map(|recovery| recovery.former_members).collect();
+
+        let checked = Neighbourhood { identity, plan, members, former_members }.check(cluster, ignored).await;
+        warnings.extend(checked.map_err(|refusal| match state.unfinished() {
+            true => refusal.hint(format!(
+                "before you clean this node, close its unfinished join with {}",
+                runner!("rollback --abandon")
+            )),
+            false => refusal,
+        })?);
+        Ok(warnings)
+    }
+}

@@ -1,0 +1,137 @@
+//! Looks for another cluster on the nodes that a member knows, before that member starts from its data.
+//!
+//! It asks the peer ports. They need neither a quorum nor a login, and every database has their URLs.
+
+use futures::future::{join, join_all};
+use runner_core::cluster::{Member, MemberList, quorum};
+use runner_core::diagnosis::RecoveryClient;
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_core::runner;
+use runner_core::text::quote_for_shell;
+
+use crate::restored::has_origin_with;
+
+/// A member that is about to start, and the nodes that it knows.
+pub struct Neighbourhood<'a> {
+    /// The ids in its data.
+    pub identity: Identity,
+    /// Its name and URLs.
+    pub plan: &'a JoinPlan,
+    /// The members of its cluster.
+    pub members: Vec<Member>,
+    /// The members that were left behind when its data was recovered.
+    pub former_members: Vec<Member>,
+}
+
+impl Neighbourhood<'_> {
+    /// Refuses the start if it may lead to two clusters. Returns a warning for each answer that leaves this open.
+    /// The members whose names or ids are `ignored` are not asked.
+    ///
+    /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
+    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
+        let former = self.former_members.iter().filter(|former| !self.has_node_of(former));
+        let others = self.members.iter().chain(former).filter(|other| {
+            other.id != self.identity.member_id
+                && !ignored.contains(&other.label())
+                && !ignored.contains(&other.id.to_string())
+        });
+        let asked = others.flat_map(|other| other.peer_urls.iter().map(move |url| self.ask(cluster, other, url)));
+        join_all(asked).await.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    async fn ask(&self, cluster: &dyn RecoveryClient, other: &Member, url: &str) -> Result<Option<String>, Failure> {
+        let (name, own_id) = (&self.plan.name, self.identity.member_id);
+        let list = match join(cluster.peer_members(url), cluster.listens(url)).await {
+            (Ok(list), _) => list,
+            (Err(error), true) => {
+                return Ok(Some(format!("not checked whether the node of {} runs another cluster: {error}", other.label())));
+            }
+            (Err(_), false) => return Ok(None),
+        };
+        let mut is_foreign = self.is_foreign(&list);
+        if !is_foreign && list.get(own_id).is_some() {
+            return Ok(None);
+        }
+
+        // A learner serves no reads.
+        let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
+        let endpoint =
+            answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).map(String::as_str);
+        let mut is_recovered = false;
+        if let Some(endpoint) = endpoint.filter(|_| list.get(own_id).is_none()) {
+            is_recovered = has_origin_with(cluster, endpoint, own_id).await;
+            // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
+            is_foreign = is_foreign
+                || (self.lacks_own_majority(&list)
+                    && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list)));
+        }
+        let place = endpoint.unwrap_or(url);
+        let reason = if is_recovered {
+            format!("the cluster at {place} was recovered without this member")
+        } else if !is_foreign {
+            let text = format!(
+                "{} does not list {name}: either its list is outdated, or {name} is no member any more",
+                other.label()
+            );
+            return Ok(Some(format!("{text}; run {} before you start another member", runner!("status"))));
+        } else if self.has_node_of(other) || self.has_majority(cluster, &list).await {
+            format!(
+                "the node of {} runs another cluster at {place}, so there could be two with different data",
+                other.label()
+            )
+        } else {
+            // One old member that came back must not keep the recovered cluster down.
+            let text = format!("the node of {} runs a member of another cluster, which has no majority", other.label());
+            return Ok(Some(format!("{text}; start no more of that cluster's members, and run {}", runner!("status"))));
+        };
+
+        let refusal = Failure::new(Outcome::CheckRefused, format!("{name} was not started: {reason}"))
+            .hint(format!("if that cluster's data counts, {}", self.describe_cleaning(&list, endpoint)))
+            .hint(
+                "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
+                 for good, and move their data aside",
+            );
+        Err(match is_recovered || list.using_peer_url(&self.plan.peer_urls).is_some() {
+            true => refusal,
+            false => refusal.hint(format!(
+                "only if that address now belongs to an unrelated cluster with other clients, run {}",
+                runner!("start --ignore-member NAME")
+            )),
+        })
+    }
+
+    fn describe_cleaning(&self, list: &MemberList, endpoint: Option<&str>) -> String {
+        match (list.using_peer_url(&self.plan.peer_urls), endpoint) {
+            (None, Some(url)) => format!(
+                "clean this node for a new join with {}",
+                runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
+            ),
+            _ => "move this node's data aside, remove this node's member from that cluster, and join again".to_owned(),
+        }
+    }
+
+    fn has_node_of(&self, other: &Member) -> bool {
+        self.members.iter().any(|member| member.has_peer_urls(&other.peer_urls))
+    }
+
+    /// Whether this is another cluster's list. A recovery without a bump keeps the cluster's id, but none of the other voters.
+    fn is_foreign(&self, list: &MemberList) -> bool {
+        let is_former = |voter: &Member| self.former_members.iter().any(|former| former.id == voter.id);
+        list.cluster_id != self.identity.cluster_id
+            || list.voters().any(|voter| voter.id != self.identity.member_id && is_former(voter))
+    }
+
+    /// Whether the voters that this list lacks could form a cluster of their own.
+    fn lacks_own_majority(&self, list: &MemberList) -> bool {
+        let voters = || self.members.iter().filter(|member| member.voter());
+        voters().filter(|voter| list.get(voter.id).is_none()).count() >= quorum(voters().count())
+    }
+
+    /// Whether a majority of another cluster's voters runs.
+    async fn has_majority(&self, cluster: &dyn RecoveryClient, list: &MemberList) -> bool {
+        let asked = list.voters().filter_map(|voter| voter.peer_urls.first()).map(|url| cluster.peer_members(url));
+        let answers = join_all(asked).await.into_iter().flatten();
+        let running = answers.filter(|its| its.cluster_id == list.cluster_id && self.is_foreign(its));
+        running.count() >= quorum(list.voters().count())
+    }
+}

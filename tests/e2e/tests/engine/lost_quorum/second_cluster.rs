@@ -1,0 +1,133 @@
+//! No command starts a member beside another cluster that has gone on from the same nodes.
+
+use std::fs;
+
+use runner_harness::running::{end, running_on};
+use runner_harness::{Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
+use rustix::process::Signal;
+
+use super::survivors::{found, kill, restore, save_snapshot, write_keys};
+use super::{assert_refused, find_printed, recover, run};
+
+async fn stop(node: &Node) {
+    end(&node.data_dir, Signal::TERM).await.unwrap();
+}
+
+async fn recover_with_new_ids(node: &Node) {
+    recover(node, &["--yes", &format!("--etcdutl={}", find_etcdutl().display())]).await.expect_code(0);
+}
+
+async fn assert_not_started(node: &Node) {
+    assert_refused(run(node.command("start"), &["--start-timeout=1s"]).await, 10, "was not started");
+    assert_eq!(running_on(&node.data_dir), []);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_database_without_client_urls_hides_no_recovery() {
+    let scratch = Scratch::new();
+    let etcd = etcd_versions().into_iter().find(|etcd| etcd.version.starts_with("3.5")).unwrap();
+    let a = Node::plan(&scratch, "a", &etcd, Tls::On);
+    run(a.init(), &[]).await.expect_code(0);
+    let b = Node::plan(&scratch, "b", &etcd, Tls::On).with_ca_of(&a.pki_dir);
+    run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
+    stop(&a).await;
+    recover(&b, &["--yes"]).await.expect_code(0);
+
+    assert_not_started(&a).await;
+}
+
+#[tokio::test]
+async fn a_recovered_cluster_is_seen_without_its_quorum_and_without_a_journal() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    stop(&a).await;
+    recover_with_new_ids(&b).await;
+    let c = Node::plan(&scratch, "c", &newest(), Tls::Off);
+    run(c.join(&[b.client_url()]), &["--seed=never"]).await.expect_code(0);
+    kill(&c).await;
+
+    assert_not_started(&a).await;
+    fs::remove_dir_all(&a.state_dir).unwrap();
+    assert_refused(run(a.init(), &[]).await, 10, "was not started");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_recovered_cluster_is_seen_without_a_login() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    stop(&b).await;
+    recover_with_new_ids(&a).await;
+    let mut auth = a.client().await.auth_client();
+    auth.user_add("root", "secret", None).await.unwrap();
+    auth.user_grant_role("root", "root").await.unwrap();
+    auth.auth_enable().await.unwrap();
+
+    assert_not_started(&b).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
+    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    stop(&b).await;
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    assert_not_started(&b).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_majority() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    stop(&b).await;
+    stop(&c).await;
+    recover_with_new_ids(&a).await;
+    stop(&a).await;
+    run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_code(0);
+    stop(&a).await;
+    run(c.command("start"), &[]).await.expect_code(0);
+
+    assert_not_started(&a).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn an_unfinished_join_is_not_resumed_and_its_hints_clean_the_node() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    // Without its last line, the journal is that of a run which was killed after the promotion.
+    let path = b.state_dir.join("b/journal");
+    let journal = fs::read_to_string(&path).unwrap();
+    fs::write(&path, format!("{}\n", journal.trim_end().rsplit_once('\n').unwrap().0)).unwrap();
+    stop(&b).await;
+    recover_with_new_ids(&a).await;
+
+    let refused = run(b.command("resume"), &[]).await.expect_code(16);
+    assert_eq!(running_on(&b.data_dir), []);
+    run(b.stateless("rollback"), &find_printed(&refused, "runner rollback ")).await.expect_code(0);
+    run(b.command("leave"), &find_printed(&refused, "runner leave ")).await.expect_code(0);
+    assert!(!b.data_dir.join("member").exists());
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_removed_member_is_not_said_to_have_writes_of_its_own() {
+    let scratch = Scratch::new();
+    let [a, _b, c] = found(&scratch, ["a", "b", "c"]).await;
+    write_keys(&c, "before", 1).await;
+    stop(&c).await;
+    let list = eventually("the list", SOON, async || a.client().await.member_list().await).await;
+    let id = list.members().iter().find(|member| member.name() == "c").unwrap().id();
+    eventually("the removal", SOON, async || a.client().await.member_remove(id).await).await;
+
+    run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(0);
+    assert!(!c.data_dir.join("member").exists());
+}
