@@ -48,7 +48,7 @@ impl Neighbourhood<'_> {
             }
             (Err(_), false) => return Ok(None),
         };
-        let mut is_foreign = self.is_foreign(&list);
+        let is_foreign = self.is_foreign(&list);
         if !is_foreign && list.get(own_id).is_some() {
             return Ok(None);
         }
@@ -57,56 +57,66 @@ impl Neighbourhood<'_> {
         let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
         let endpoint =
             answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).map(String::as_str);
-        let mut is_recovered = false;
+        let (mut is_recovered, mut has_gone_on) = (false, false);
         if let Some(endpoint) = endpoint.filter(|_| list.get(own_id).is_none()) {
             is_recovered = has_origin_with(cluster, endpoint, own_id).await;
             // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
-            is_foreign = is_foreign
-                || (self.lacks_own_majority(&list)
-                    && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list)));
+            has_gone_on = !is_foreign
+                && self.lacks_own_majority(&list)
+                && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list));
         }
-        let place = endpoint.unwrap_or(url);
+
+        let (place, label) = (endpoint.unwrap_or(url), other.label());
         let reason = if is_recovered {
             format!("the cluster at {place} was recovered without this member")
+        } else if has_gone_on {
+            return Err(self
+                .refuse(&format!("the cluster at {place} works without this member"))
+                .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
+                .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(&list, endpoint))));
         } else if !is_foreign {
-            let text = format!(
-                "{} does not list {name}: either its list is outdated, or {name} is no member any more",
-                other.label()
-            );
+            let text = format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
             return Ok(Some(format!("{text}; run {} before you start another member", runner!("status"))));
-        } else if self.has_node_of(other) || self.has_majority(cluster, &list).await {
-            format!(
-                "the node of {} runs another cluster at {place}, so there could be two with different data",
-                other.label()
-            )
-        } else {
+        } else if !self.has_node_of(other) && !self.has_majority(cluster, &list).await {
             // One old member that came back must not keep the recovered cluster down.
-            let text = format!("the node of {} runs a member of another cluster, which has no majority", other.label());
+            let text = format!("the node of {label} runs a member of another cluster, which has no majority");
             return Ok(Some(format!("{text}; start no more of that cluster's members, and run {}", runner!("status"))));
+        } else if self.has_former_voter(&list) {
+            format!("this node was recovered, but the old cluster runs again at {place}")
+        } else {
+            format!("the node of {label} runs another cluster at {place}, so there could be two with different data")
         };
 
-        let refusal = Failure::new(Outcome::CheckRefused, format!("{name} was not started: {reason}"))
-            .hint(format!("if that cluster's data counts, {}", self.describe_cleaning(&list, endpoint)))
+        let refusal = self
+            .refuse(&reason)
+            .hint(format!("if that cluster's data counts, {}", self.describe_next_step(&list, endpoint)))
             .hint(
                 "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
                  for good, and move their data aside",
             );
-        Err(match is_recovered || list.using_peer_url(&self.plan.peer_urls).is_some() {
-            true => refusal,
-            false => refusal.hint(format!(
+        // A recovery keeps the member's name.
+        let may_be_unrelated = !is_recovered && other.started() && answering.is_some_and(|its| its.name != other.name);
+        Err(match may_be_unrelated {
+            true => refusal.hint(format!(
                 "only if that address now belongs to an unrelated cluster with other clients, run {}",
                 runner!("start --ignore-member NAME")
             )),
+            false => refusal,
         })
     }
 
-    fn describe_cleaning(&self, list: &MemberList, endpoint: Option<&str>) -> String {
+    fn refuse(&self, reason: &str) -> Failure {
+        Failure::new(Outcome::CheckRefused, format!("{} was not started: {reason}", self.plan.name))
+    }
+
+    /// Names a command that compares the two clusters before this node's data is given up.
+    fn describe_next_step(&self, list: &MemberList, endpoint: Option<&str>) -> String {
         match (list.using_peer_url(&self.plan.peer_urls), endpoint) {
             (None, Some(url)) => format!(
                 "clean this node for a new join with {}",
                 runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
             ),
-            _ => "move this node's data aside, remove this node's member from that cluster, and join again".to_owned(),
+            _ => format!("run {} to compare the two before you clean this node", runner!("status")),
         }
     }
 
@@ -116,9 +126,12 @@ impl Neighbourhood<'_> {
 
     /// Whether this is another cluster's list. A recovery without a bump keeps the cluster's id, but none of the other voters.
     fn is_foreign(&self, list: &MemberList) -> bool {
+        list.cluster_id != self.identity.cluster_id || self.has_former_voter(list)
+    }
+
+    fn has_former_voter(&self, list: &MemberList) -> bool {
         let is_former = |voter: &Member| self.former_members.iter().any(|former| former.id == voter.id);
-        list.cluster_id != self.identity.cluster_id
-            || list.voters().any(|voter| voter.id != self.identity.member_id && is_former(voter))
+        list.voters().any(|voter| voter.id != self.identity.member_id && is_former(voter))
     }
 
     /// Whether the voters that this list lacks could form a cluster of their own.

@@ -117,12 +117,19 @@ fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool)
         _ => return Ok(comparison.description),
     };
     let text = format!("{} {verb} writes that the other cluster lacks: {}", member.plan.name, comparison.description);
-    Err(Failure::new(Outcome::CheckRefused, text)
-        .hint("if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted")
-        .hint(
-            format!("only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
-             move their data aside; then run {} on each old node, and {} here", runner!("start").elsewhere(), runner!("status").elsewhere()),
-        ))
+    let refusal = Failure::new(Outcome::CheckRefused, text).hint(
+        "if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted",
+    );
+    // Nothing shows a recovery or a lost write, so the other cluster may be the only one that there is.
+    if comparison.has_more == Fact::Unknown && !comparison.is_successor {
+        return Err(refusal.hint("a member that was only removed or replaced has no such writes"));
+    }
+    Err(refusal.hint(format!(
+        "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
+         move their data aside; then run {} on each node of this member's cluster, and {} here",
+        runner!("start").elsewhere(),
+        runner!("status").elsewhere()
+    )))
 }
 
 async fn check_is_successor(

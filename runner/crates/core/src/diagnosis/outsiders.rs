@@ -93,7 +93,7 @@ async fn find_writes_left_behind(
     }
     let cause = cause.then(format!(
         "to keep them, stop that cluster's etcd for good and move its data aside, which gives up its own writes; then run \
-         {} on each old node, and {} here",
+         {} on each node of this member's cluster, and {} here",
         runner!("start").elsewhere(),
         runner!("status")
     ));

@@ -20,11 +20,30 @@ pub(crate) struct Restart<'a> {
 impl Restart<'_> {
     /// Refuses a start beside another cluster, or returns warnings. The members in `ignored` are not asked.
     pub(crate) async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
+        if self.launcher.running().await == Running::Yes {
+            return Ok(Vec::new());
+        }
+        self.ask_neighbours(ignored).await.map_err(|mut refusal| {
+            if self.state.unfinished() {
+                let hint =
+                    format!("before you clean this node, close its unfinished join with {}", runner!("rollback --abandon"));
+                refusal.hints.insert(0, hint);
+            }
+            refusal
+        })
+    }
+
+    /// Whether the member, which runs, would be refused now. Members that start together do not see each other before.
+    pub(crate) async fn has_rival(&self, ignored: &[String]) -> bool {
+        self.ask_neighbours(ignored).await.is_err()
+    }
+
+    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
         let Self { launcher, cluster, plan, state, folder } = *self;
         // The start itself refuses data that is unreadable, missing or another member's.
         let Ok(DataDir::Member { cluster_id, member_id }) = launcher.data_dir().await else { return Ok(Vec::new()) };
         let identity = Identity { cluster_id, member_id };
-        if state.identity().map_or(state.unfinished(), |own| own != identity) || launcher.running().await == Running::Yes {
+        if state.identity().map_or(state.unfinished(), |own| own != identity) {
             return Ok(Vec::new());
         }
 
@@ -45,14 +64,7 @@ impl Restart<'_> {
         let own = recoveries.filter(|recovery| recovery.new_identity == Some(identity));
         let former_members = own.flat_map(|recovery| recovery.former_members).collect();
 
-        let checked = Neighbourhood { identity, plan, members, former_members }.check(cluster, ignored).await;
-        warnings.extend(checked.map_err(|refusal| match state.unfinished() {
-            true => refusal.hint(format!(
-                "before you clean this node, close its unfinished join with {}",
-                runner!("rollback --abandon")
-            )),
-            false => refusal,
-        })?);
+        warnings.extend(Neighbourhood { identity, plan, members, former_members }.check(cluster, ignored).await?);
         Ok(warnings)
     }
 }

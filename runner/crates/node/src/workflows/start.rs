@@ -113,6 +113,12 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
             )));
         }
     }
+    if restart.has_rival(&order.ignored_members).await {
+        host.warn(&format!(
+            "another cluster runs on the nodes that {name} knows, so clients may see different data; run {} now",
+            runner!("status")
+        ));
+    }
     Ok(is_started)
 }
 

@@ -38,7 +38,7 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &a.peer_url()]).await.expect_code(0);
     run(a.command("start"), &["--restored"]).await.expect_code(0);
 
-    assert_refused(run(b.command("start"), &[]).await, 10, "the node of a runs another cluster");
+    assert_refused(run(b.command("start"), &[]).await, 10, "works without this member");
 
     let etcd = Pid::from_raw(running_on(&a.data_dir)[0].0.try_into().unwrap()).unwrap();
     kill_process(etcd, Signal::STOP).unwrap();

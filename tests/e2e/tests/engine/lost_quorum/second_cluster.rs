@@ -18,7 +18,8 @@ async fn recover_with_new_ids(node: &Node) {
 }
 
 async fn assert_not_started(node: &Node) {
-    assert_refused(run(node.command("start"), &["--start-timeout=1s"]).await, 10, "was not started");
+    let refused = run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(10).stderr;
+    assert!(refused.contains("was not started") && !refused.contains("--ignore-member"), "{refused}");
     assert_eq!(running_on(&node.data_dir), []);
 }
 
@@ -96,6 +97,13 @@ async fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_major
     run(c.command("start"), &[]).await.expect_code(0);
 
     assert_not_started(&a).await;
+
+    // Members that start at the same moment pass the first check, too.
+    run(a.command("start"), &["--ignore-member=b", "--ignore-member=c"]).await.expect_code(0);
+    for node in [&a, &b] {
+        let warned = run(node.command("start"), &[]).await.expect_code(0).stderr;
+        assert!(warned.contains("another cluster runs on the nodes"), "{warned}");
+    }
 }
 
 #[tokio::test]
@@ -130,4 +138,22 @@ async fn a_removed_member_is_not_said_to_have_writes_of_its_own() {
 
     run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(0);
     assert!(!c.data_dir.join("member").exists());
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn no_hint_stops_a_cluster_that_has_only_removed_most_of_its_old_voters() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    write_keys(&c, "before", 1).await;
+    stop(&c).await;
+    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
+    run(b.command("leave"), &["--yes"]).await.expect_code(0);
+
+    let started = run(c.command("start"), &[]).await.expect_code(10);
+    let left = run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(10);
+    for text in [&started.stderr, &left.stderr] {
+        assert!(text.contains("removed or replaced") && !text.contains("stop etcd"), "{text}");
+    }
+    run(c.stateless("leave"), &find_printed(&started, "runner leave ")).await.expect_code(0);
 }
