@@ -23,6 +23,19 @@ pub struct Neighbourhood<'a> {
     pub former_members: Vec<Member>,
 }
 
+/// An etcd at a known address that belongs to another cluster, or does not list this member.
+struct Sighting {
+    list: MemberList,
+    /// A client URL of one of its cluster's voters.
+    endpoint: Option<String>,
+    /// Whether its cluster has the record of a recovery that left this member behind.
+    is_recovered: bool,
+    /// Whether its cluster has the same id, and works without a majority of the voters that this member knows.
+    has_gone_on: bool,
+    /// Whether this node's recovery left it behind, and too few of its cluster's voters run for a quorum.
+    is_old_minority: bool,
+}
+
 impl Neighbourhood<'_> {
     /// Refuses the start if it may lead to two clusters. Returns a warning for each answer that leaves this open.
     /// The members whose names or ids are `ignored` are not asked.
@@ -35,53 +48,64 @@ impl Neighbourhood<'_> {
                 && !ignored.contains(&other.label())
                 && !ignored.contains(&other.id.to_string())
         });
-        let asked = others.flat_map(|other| other.peer_urls.iter().map(move |url| self.ask(cluster, other, url)));
+        let asked = others.flat_map(|other| other.peer_urls.iter().map(move |url| self.check_address(cluster, other, url)));
         join_all(asked).await.into_iter().filter_map(Result::transpose).collect()
     }
 
-    async fn ask(&self, cluster: &dyn RecoveryClient, other: &Member, url: &str) -> Result<Option<String>, Failure> {
-        let (name, own_id) = (&self.plan.name, self.identity.member_id);
-        let list = match join(cluster.peer_members(url), cluster.listens(url)).await {
-            (Ok(list), _) => list,
+    async fn check_address(
+        &self,
+        cluster: &dyn RecoveryClient,
+        other: &Member,
+        url: &str,
+    ) -> Result<Option<String>, Failure> {
+        match join(cluster.peer_members(url), cluster.listens(url)).await {
+            (Ok(list), _) if !self.is_foreign(&list) && list.get(self.identity.member_id).is_some() => Ok(None),
+            (Ok(list), _) => self.judge(other, url, &self.observe(cluster, other, list).await).map(Some),
             (Err(error), true) => {
-                return Ok(Some(format!("not checked whether the node of {} runs another cluster: {error}", other.label())));
+                Ok(Some(format!("not checked whether the node of {} runs another cluster: {error}", other.label())))
             }
-            (Err(_), false) => return Ok(None),
-        };
-        let is_foreign = self.is_foreign(&list);
-        if !is_foreign && list.get(own_id).is_some() {
-            return Ok(None);
+            (Err(_), false) => Ok(None),
         }
+    }
 
+    /// Asks what the list alone does not tell.
+    async fn observe(&self, cluster: &dyn RecoveryClient, other: &Member, list: MemberList) -> Sighting {
+        let (own_id, is_foreign) = (self.identity.member_id, self.is_foreign(&list));
         // A learner serves no reads.
         let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
-        let endpoint =
-            answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).map(String::as_str);
+        let endpoint = answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).cloned();
+
         let (mut is_recovered, mut has_gone_on) = (false, false);
-        if let Some(endpoint) = endpoint.filter(|_| list.get(own_id).is_none()) {
+        if let Some(endpoint) = endpoint.as_ref().filter(|_| list.get(own_id).is_none()) {
             is_recovered = has_origin_with(cluster, endpoint, own_id).await;
             // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
             has_gone_on = !is_foreign
                 && self.lacks_own_majority(&list)
                 && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list));
         }
+        let is_old_minority = is_foreign && !self.has_node_of(other) && !self.has_majority(cluster, &list).await;
+        Sighting { list, endpoint, is_recovered, has_gone_on, is_old_minority }
+    }
 
+    /// Refuses the start, or returns a warning.
+    fn judge(&self, other: &Member, url: &str, sighting: &Sighting) -> Result<String, Failure> {
+        let (name, list, endpoint) = (&self.plan.name, &sighting.list, sighting.endpoint.as_deref());
         let (place, label) = (endpoint.unwrap_or(url), other.label());
-        let reason = if is_recovered {
+        let reason = if sighting.is_recovered {
             format!("the cluster at {place} was recovered without this member")
-        } else if has_gone_on {
+        } else if sighting.has_gone_on {
             return Err(self
                 .refuse(&format!("the cluster at {place} works without this member"))
                 .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
-                .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(&list, endpoint))));
-        } else if !is_foreign {
+                .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(list, endpoint))));
+        } else if !self.is_foreign(list) {
             let text = format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
-            return Ok(Some(format!("{text}; run {} before you start another member", runner!("status"))));
-        } else if !self.has_node_of(other) && !self.has_majority(cluster, &list).await {
+            return Ok(format!("{text}; run {} before you start another member", runner!("status")));
+        } else if sighting.is_old_minority {
             // One old member that came back must not keep the recovered cluster down.
             let text = format!("the node of {label} runs a member of another cluster, which has no majority");
-            return Ok(Some(format!("{text}; start no more of that cluster's members, and run {}", runner!("status"))));
-        } else if self.has_former_voter(&list) {
+            return Ok(format!("{text}; start no more of that cluster's members, and run {}", runner!("status")));
+        } else if self.has_former_voter(list) {
             format!("this node was recovered, but the old cluster runs again at {place}")
         } else {
             format!("the node of {label} runs another cluster at {place}, so there could be two with different data")
@@ -89,13 +113,15 @@ impl Neighbourhood<'_> {
 
         let refusal = self
             .refuse(&reason)
-            .hint(format!("if that cluster's data counts, {}", self.describe_next_step(&list, endpoint)))
+            .hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint)))
             .hint(
                 "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
                  for good, and move their data aside",
             );
         // A recovery keeps the member's name.
-        let may_be_unrelated = !is_recovered && other.started() && answering.is_some_and(|its| its.name != other.name);
+        let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
+        let may_be_unrelated =
+            !sighting.is_recovered && other.started() && answering.is_some_and(|its| its.name != other.name);
         Err(match may_be_unrelated {
             true => refusal.hint(format!(
                 "only if that address now belongs to an unrelated cluster with other clients, run {}",
