@@ -151,7 +151,8 @@ impl PrintedCommands {
 
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
     pub(crate) fn for_run(&self, endpoints: &[String], trust: &Trust) -> Self {
-        let mut etcdctl_flags = vec![flag("endpoints", &endpoints.join(","))];
+        let endpoints = if endpoints.is_empty() { "CLIENT_URL".to_owned() } else { endpoints.join(",") };
+        let mut etcdctl_flags = vec![flag("endpoints", &endpoints)];
         etcdctl_flags.extend(path_flags([("cacert", &trust.ca)]));
         // The certificates of a check are gone when it ends.
         match trust.cert.as_ref().is_some_and(|cert| cert.to_string_lossy().contains(TEMPORARY_FOLDER_PREFIX)) {

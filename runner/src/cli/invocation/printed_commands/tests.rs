@@ -53,4 +53,6 @@ fn changes_by_etcdctl_get_the_connection() {
     let removal = etcdctl!("member remove 1f").bare();
     assert_eq!(commands.spell(&removal), "etcdctl member remove 1f --endpoints=a --cacert='/a b'");
     assert_eq!(commands.spell(&etcdctl!("alarm disarm")), "`etcdctl alarm disarm --endpoints=a --cacert='/a b'`");
+    let unreached = commands.for_run(&[], &trust);
+    assert_eq!(unreached.spell(&removal), "etcdctl member remove 1f --endpoints=CLIENT_URL --cacert='/a b'");
 }
