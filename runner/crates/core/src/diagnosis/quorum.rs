@@ -2,10 +2,12 @@
 //!
 //! A recovery is offered only on the word of a member that runs: silence alone may be this machine's fault.
 
+use std::cmp::Reverse;
+
 use futures::future::join_all;
 
 use super::certificates::advise_renewal_on;
-use super::survey::{Survey, rank_data};
+use super::survey::{Survey, Witness, rank_data};
 use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
 use crate::clock;
 use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View, advice};
@@ -36,11 +38,12 @@ pub(super) async fn diagnose_stopped(
     let has_only_learners = running.is_empty() && members.iter().any(|(_, presence)| presence.status().is_some());
     let is_stopped = survey.find_working(known).is_none()
         && (has_only_learners || members.iter().any(|(_, presence)| is_leaderless(presence)));
-    let newest = find_newest(&members);
+    let unlisted = find_unlisted(known, survey, list);
+    let newest = find_newest(&members).filter(|_| unlisted.is_empty());
     let recovering: Vec<_> = members.iter().filter(|(_, presence)| *presence == Presence::Recovering).collect();
     let cause = match (is_stopped, running.len() >= view.quorum()) {
         _ if !recovering.is_empty() => explain_recovery(recovering.iter().map(|(seen, _)| &seen.member)),
-        (true, false) => explain_lost_quorum(known, &view, &members, newest),
+        (true, false) => explain_lost_quorum(known, &view, &members, &unlisted, newest),
         (true, true) => add_own_position(explain_missing_leader(&members), known),
         (false, _) => add_own_position(explain_unknown_quorum(&view), known),
     };
@@ -75,7 +78,28 @@ fn find_newest_list<'a>(known: &'a Known, survey: &'a Survey) -> Option<&'a Memb
         let is_current = stored.is_none_or(|list| witness.id.is_some_and(|id| list.get(id).is_some()));
         is_current && witness.list.cluster_id == id && !witness.list.members.is_empty()
     });
-    witnesses.max_by_key(|witness| witness.status.as_ref().map(|status| status.raft_index)).map(|witness| &witness.list)
+    // A peer port does not tell how new its list is, but a list that lacks a survivor has probably missed a join.
+    let rank = |witness: &&Witness| {
+        (witness.status.as_ref().map(|status| status.raft_index), Reverse(find_unlisted(known, survey, &witness.list).len()))
+    };
+    witnesses.max_by_key(rank).map(|witness| &witness.list)
+}
+
+/// Returns the survivors that this list lacks. They may have joined later, and then have newer data than its members.
+///
+/// A survivor runs, or has its data on this node.
+fn find_unlisted<'a>(known: &'a Known, survey: &'a Survey, list: &MemberList) -> Vec<&'a Member> {
+    let running = survey.witnesses.iter().filter_map(|witness| Some((witness.id?, &witness.list)));
+    let own = known.own.zip(known.list.as_ref());
+    let origins = known.holdings.iter().flat_map(|holdings| &holdings.origins);
+    let is_left_behind = |id| Some(id) != known.own && origins.clone().any(|origin| origin.members.contains(&id));
+
+    let survivors = running.chain(own).filter(|(id, its)| its.cluster_id == list.cluster_id && !is_left_behind(*id));
+    let mut unlisted: Vec<_> =
+        survivors.filter(|(id, _)| list.get(*id).is_none()).filter_map(|(id, its)| its.get(id)).collect();
+    unlisted.sort_by_key(|member| member.id);
+    unlisted.dedup_by_key(|member| member.id);
+    unlisted
 }
 
 fn build_view(list: &MemberList, survey: &Survey) -> View {
@@ -139,11 +163,12 @@ fn explain_lost_quorum(
     known: &Known,
     view: &View,
     members: &[(&MemberView, Presence)],
+    unlisted: &[&Member],
     newest: Option<&MemberView>,
 ) -> Cause {
     let missing = select_voters(members, |presence| *presence == Presence::Silent);
-    let running: Vec<_> =
-        members.iter().filter(|(_, presence)| *presence != Presence::Silent).map(|(seen, _)| &seen.member).collect();
+    let running = members.iter().filter(|(_, presence)| *presence != Presence::Silent).map(|(seen, _)| &seen.member);
+    let survivors: Vec<_> = running.chain(unlisted.iter().copied()).collect();
     let names = list_names(missing.iter().copied());
 
     let mut message =
@@ -155,7 +180,7 @@ fn explain_lost_quorum(
         message.push_str(&format!("; this node has data up to {}", holdings.position));
     }
     let newest = newest.and_then(|seen| Some((seen.member.label(), seen.status.as_ref().ok()?.raft_index)));
-    let step = match (newest, running.as_slice()) {
+    let step = match (newest, survivors.as_slice()) {
         (Some((name, index)), _) => {
             format!(
                 "{} on the node of {name}, which has the newest data (raft index {index})",
@@ -173,7 +198,7 @@ fn explain_lost_quorum(
             "{} on one node only. The data of {} cannot be compared from here: run {} \
              on each of their nodes, and choose the member with the highest revision",
             runner!("recover --survivor NAME").elsewhere(),
-            list_names(running),
+            list_names(survivors),
             runner!("status").elsewhere()
         ),
     };

@@ -61,11 +61,11 @@ pub(super) fn patched(spec: &MemberSpec, config: &StaticPodConfig, version: &Etc
 }
 
 /// Whether two manifests are the same for a member that has its write-ahead log. Such a member does not read the member
-/// list and the cluster's state from its flags, and its ids are in its log too, so these lines are ignored.
+/// list, the cluster's state or its token from its flags, and its ids are in its log too, so these lines are ignored.
 pub(super) fn same_but_for_others(a: &str, b: &str) -> bool {
     let matters = |line: &&str| {
         let flag = line.trim_start().trim_start_matches("- ");
-        !["--initial-cluster=", "--initial-cluster-state=", MEMBER, mark::MARK].iter().any(|start| flag.starts_with(start))
+        !["--initial-cluster", MEMBER, mark::MARK].iter().any(|start| flag.starts_with(start))
     };
     a.lines().filter(matters).eq(b.lines().filter(matters))
 }

@@ -81,15 +81,27 @@ impl ChosenLauncher {
         }
     }
 
+    /// Returns the member's configuration if runner writes the member's flags from it.
+    fn own_member_mut(&mut self) -> Option<&mut MemberConfig> {
+        match self {
+            Self::Process(config) => Some(&mut config.member),
+            Self::StaticPod(config) => Some(&mut config.member),
+            Self::Systemd(config) => Some(&mut config.member),
+            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => None,
+        }
+    }
+
+    /// Gives a new cluster this token, unless the operator has chosen one.
+    pub(crate) fn with_default_cluster_token(mut self, token: &str) -> Self {
+        if let Some(member) = self.own_member_mut() {
+            member.cluster_token.get_or_insert_with(|| token.to_owned());
+        }
+        self
+    }
+
     /// Lets the launcher's checks pass over certificates that are created before the member starts.
     pub(crate) fn expect_certificates(mut self) -> Self {
-        let member = match &mut self {
-            Self::Process(config) => &mut config.member,
-            Self::StaticPod(config) => &mut config.member,
-            Self::Systemd(config) => &mut config.member,
-            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => return self,
-        };
-        if let Some(tls) = &mut member.tls {
+        if let Some(tls) = self.own_member_mut().and_then(|member| member.tls.as_mut()) {
             tls.made_later = true;
         }
         self

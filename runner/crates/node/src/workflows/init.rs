@@ -65,7 +65,10 @@ pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), F
 /// Founds the cluster, or starts its member again. Returns whether the member was started.
 pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout } = founding;
-    let launcher = chosen.clone().expect_certificates().build(None, |_| {});
+    let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
+    // etcd derives the ids from the token and the peer URLs. With the ids of an earlier cluster on this node, that
+    // cluster's members would mix their log with the new one.
+    let launcher = chosen.clone().with_default_cluster_token(&plan.run).expect_certificates().build(None, |_| {});
     let launcher = launcher.as_ref();
     let before = read_settled_data(launcher, start_timeout).await?;
     let has_data = matches!(before, DataDir::Member { .. });
@@ -124,7 +127,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             host.say(&format!("made {}", made.display()));
         }
     }
-    let cluster = trust().cluster()?;
+    let cluster = trust().client()?.with_peer_tls(chosen.as_peer());
     if let Some(warning) = launcher.version().and_then(|text| Version::parse(&text)?.warn_if_untested()) {
         host.warn(&warning);
     }
@@ -138,7 +141,6 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         initial_cluster: planned.peer_urls.iter().map(|url| (planned.name.clone(), url.clone())).collect(),
         existing: false,
     };
-    let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
     let mut record = PlainRecord::begin(plan.run.clone(), "init", planned.name.clone());
     let found = async {
         let interrupt = host.listen();
@@ -150,7 +152,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             // one.
             true => {
                 let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-                let restart = Restart { launcher, cluster: &*cluster, plan: &plan, state: &known, folder: &state };
+                let restart = Restart { launcher, cluster: &cluster, plan: &plan, state: &known, folder: &state };
                 match start::from_data(&restart, &[], host).await? {
                     true => Started::Now,
                     false => Started::Already,
@@ -159,7 +161,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         };
         let client = planned.client_urls.first().cloned().unwrap_or_default();
         let run_config = RunConfig::of(trust(), chosen.clone());
-        if let Err(failure) = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await {
+        if let Err(failure) = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt).await {
             return Err(if has_data || started == Started::Already {
                 if has_data {
                     forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
@@ -187,7 +189,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
             record.begin_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
-            let forbidden = installation.forbid_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
+            let forbidden = installation.forbid_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
                 None => return Err(unfinished(Failure::interrupted())),
@@ -197,7 +199,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 Some(Err(problem)) => warn_uncorrected(installation, problem, host),
                 Some(Ok(_)) => {}
             }
-            let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt).await;
+            let serves = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt).await;
             serves.map_err(|failure| runs_on(&planned.name, failure))?;
         }
         host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
@@ -232,7 +234,7 @@ async fn read_settled_data(launcher: &dyn Launcher, timeout: Duration) -> Result
     }
 }
 
-/// Fails if another tool's member has this data directory or this address. A new cluster there could have the old one's id.
+/// Fails if another tool's member has this data directory or this address.
 async fn refuse_other_tools_member(planned: &Planned, launcher: &dyn Launcher, host: &dyn Host) -> Result<(), Failure> {
     let mut found = FoundMember::find_all(host.defaults()).await.unwrap_or_else(|failure| {
         host.warn(&format!("not checked whether another tool has a member on this node: {}", failure.message));
@@ -254,7 +256,7 @@ async fn refuse_other_tools_member(planned: &Planned, launcher: &dyn Launcher, h
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
-/// new one would have the same address and even the same id.
+/// new one would have the same address.
 fn refuse_second_founding(
     installation: &Installation,
     known: Option<&JournalState>,

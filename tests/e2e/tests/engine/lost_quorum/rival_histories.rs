@@ -4,10 +4,10 @@ use std::fs;
 use std::process::Command;
 
 use runner_harness::running::{end, running_on};
-use runner_harness::{Node, SOON, Scratch, eventually, find_etcdutl};
+use runner_harness::{Node, SOON, Scratch, Tls, eventually, find_etcdutl, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::survivors::{found, kill, restore, save_snapshot, write_keys};
+use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{assert_refused, recover, run};
 
 /// Returns a recovered node, and an old one that has acknowledged a write which the first lacks.
@@ -25,7 +25,12 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
 #[ignore = "cargo xtask test --full"]
 async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     let scratch = Scratch::new();
-    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let [a, b, c] = ["a", "b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+    // This is etcd's default token, which kubeadm's clusters have.
+    run(a.init(), &["--etcd-arg=--initial-cluster-token=etcd-cluster"]).await.expect_code(0);
+    for node in [&b, &c] {
+        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     for node in [&c, &b, &a] {
         end(&node.data_dir, Signal::TERM).await.unwrap();
@@ -92,4 +97,25 @@ async fn another_clusters_snapshot_with_a_higher_revision_needs_a_flag() {
     let snapshot = save_snapshot(&scratch, &other, "snapshot.db").await;
     kill(&other).await;
     assert_refused(restore(&own, &snapshot, &[]).await, 10, "which may be another cluster's");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn status_does_not_choose_a_survivor_that_has_missed_this_members_join() {
+    let scratch = Scratch::new();
+    let [a, b, c, stale] = found(&scratch, ["a", "b", "c", "stale"]).await;
+    write_keys(&stale, "before", 1).await;
+    end(&stale.data_dir, Signal::TERM).await.unwrap();
+    let late = Node::plan(&scratch, "late", &newest(), Tls::Off);
+    run(late.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    write_keys(&late, "after", 1).await;
+    for node in [&late, &a, &b, &c] {
+        end(&node.data_dir, Signal::TERM).await.unwrap();
+    }
+
+    for node in [&stale, &late] {
+        run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+        let advice = wait_for_advice(&late, "only if they are gone for good").await;
+        assert!(advice.contains("The data of late, stale cannot be compared"), "{advice}");
+    }
 }

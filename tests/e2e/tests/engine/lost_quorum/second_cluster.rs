@@ -157,3 +157,38 @@ async fn no_hint_stops_a_cluster_that_has_only_removed_most_of_its_old_voters() 
     }
     run(c.stateless("leave"), &find_printed(&started, "runner leave ")).await.expect_code(0);
 }
+
+#[tokio::test]
+async fn a_cluster_that_is_founded_on_the_wiped_first_node_is_not_taken_for_the_old_one() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    stop(&b).await;
+    kill(&a).await;
+    fs::remove_dir_all(&a.data_dir).unwrap();
+    fs::remove_dir_all(&a.state_dir).unwrap();
+    run(a.init(), &[]).await.expect_code(0);
+
+    assert_refused(run(b.command("start"), &["--start-timeout=1s"]).await, 10, "the node of a runs another cluster");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_repeated_init_sees_a_recovered_cluster_whose_peers_have_their_own_ca() {
+    let scratch = Scratch::new();
+    let [peers, clients, mut a, mut b] =
+        ["peers", "clients", "a", "b"].map(|name| Node::plan(&scratch, name, &newest(), Tls::On));
+    // These two clusters only supply the certificates.
+    for issuer in [&peers, &clients] {
+        run(issuer.init(), &[]).await.expect_code(0);
+    }
+    (a.pki_dir, b.pki_dir) = (clients.pki_dir.clone(), clients.pki_dir.clone());
+    let flags = [("trusted-ca", "ca.crt"), ("cert", "peer.crt"), ("key", "peer.key")]
+        .map(|(flag, file)| format!("--peer-{flag}-file={}", peers.pki_dir.join("etcd").join(file).display()));
+    let flags = flags.each_ref().map(String::as_str);
+    run(a.init(), &flags).await.expect_code(0);
+    run(b.join(&[a.client_url()]), &flags).await.expect_code(0);
+    stop(&a).await;
+    recover_with_new_ids(&b).await;
+
+    assert_refused(run(a.init(), &[&flags[..], &["--start-timeout=1s"]].concat()).await, 10, "was not started");
+}
