@@ -2,7 +2,7 @@
 //! old member whose cluster was recovered on another node.
 
 use runner_core::cluster::{Member, MemberId, MemberList};
-use runner_core::diagnosis::{Comparison, Fact, Holdings, RecoveryClient};
+use runner_core::diagnosis::{Comparison, Fact, Holdings, Origin, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
 use runner_launch::Installation;
@@ -67,18 +67,38 @@ pub async fn check_superseded(
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
             .hint(format!("give the --endpoints that {} has printed", runner!("recover"))));
     };
-    let mut is_removed = true;
+    let (mut is_removed, mut has_other_id) = (true, false);
     for endpoint in endpoints {
-        is_removed &= is_unrecovered(&check_is_successor(cluster, endpoint, member).await?, member);
+        let list = check_is_successor(cluster, endpoint, member).await?;
+        is_removed &= is_unrecovered(&list, member);
+        has_other_id |= list.cluster_id != member.identity.cluster_id;
     }
 
+    let Some(comparison) = compare(cluster, first, member).await else { return Ok(None) };
+    let has_parted = has_other_id || has_parted(cluster, first, member, &comparison).await;
     // A cluster keeps every acknowledged write of a member that it removes.
-    let counts = |comparison: &Comparison| !is_removed || comparison.is_successor || comparison.has_more == Fact::Yes;
-    compare(cluster, first, member)
-        .await
-        .filter(counts)
-        .map(|comparison| judge(member, comparison, ignores_newer))
-        .transpose()
+    if is_removed && !has_parted {
+        return Ok(None);
+    }
+    judge(member, comparison, has_parted, ignores_newer).map(Some)
+}
+
+/// Whether anything shows that the cluster's history has parted from the member's, which a removal alone never causes.
+async fn has_parted(
+    cluster: &dyn RecoveryClient,
+    endpoint: &str,
+    member: &FormerMember<'_>,
+    comparison: &Comparison,
+) -> bool {
+    // A survivor that has missed the member's join records only the other members. A member that joined after the
+    // recovery knows at most one of those, the survivor.
+    let is_missed = |origin: &Origin| {
+        let is_own = member.holdings.as_ref().is_some_and(|holdings| holdings.origins.contains(origin));
+        !is_own && origin.members.iter().filter(|id| member.members.iter().any(|known| known.id == **id)).count() > 1
+    };
+    comparison.is_successor
+        || comparison.has_more == Fact::Yes
+        || cluster.read_origins(endpoint).await.is_ok_and(|origins| origins.iter().any(is_missed))
 }
 
 /// Whether this is still the member's own cluster. A recovery changes the cluster's id, or keeps only one of its voters.
@@ -95,8 +115,12 @@ pub async fn check_not_dropped(
     member: &FormerMember<'_>,
     ignores_newer: bool,
 ) -> Result<(), Failure> {
-    let comparison = compare(cluster, endpoint, member).await.filter(|comparison| comparison.is_successor);
-    comparison.map_or(Ok(()), |comparison| judge(member, comparison, ignores_newer).map(drop))
+    if let Some(comparison) = compare(cluster, endpoint, member).await
+        && has_parted(cluster, endpoint, member, &comparison).await
+    {
+        judge(member, comparison, true, ignores_newer)?;
+    }
+    Ok(())
 }
 
 async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Option<Comparison> {
@@ -110,7 +134,12 @@ async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMe
     Some(holdings.compare(cluster, own_url, endpoint).await)
 }
 
-fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool) -> Result<String, Failure> {
+fn judge(
+    member: &FormerMember<'_>,
+    comparison: Comparison,
+    has_parted: bool,
+    ignores_newer: bool,
+) -> Result<String, Failure> {
     let verb = match comparison.has_more {
         Fact::Yes if !ignores_newer => "has",
         Fact::Unknown if !ignores_newer => "may have",
@@ -121,7 +150,7 @@ fn judge(member: &FormerMember<'_>, comparison: Comparison, ignores_newer: bool)
         "if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted",
     );
     // Nothing shows a recovery or a lost write, so the other cluster may be the only one that there is.
-    if comparison.has_more == Fact::Unknown && !comparison.is_successor {
+    if !has_parted {
         return Err(refusal.hint("a member that was only removed or replaced has no such writes"));
     }
     Err(refusal.hint(format!(

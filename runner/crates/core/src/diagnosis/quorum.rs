@@ -38,12 +38,14 @@ pub(super) async fn diagnose_stopped(
     let has_only_learners = running.is_empty() && members.iter().any(|(_, presence)| presence.status().is_some());
     let is_stopped = survey.find_working(known).is_none()
         && (has_only_learners || members.iter().any(|(_, presence)| is_leaderless(presence)));
-    let unlisted = find_unlisted(known, survey, list);
-    let newest = find_newest(&members).filter(|_| unlisted.is_empty());
+    let newest = find_newest(&members);
+    let mut uncompared = find_unlisted(known, survey, list);
+    uncompared.extend(find_stopped_own(known, survey, &view, newest));
+    let newest = newest.filter(|_| uncompared.is_empty());
     let recovering: Vec<_> = members.iter().filter(|(_, presence)| *presence == Presence::Recovering).collect();
     let cause = match (is_stopped, running.len() >= view.quorum()) {
         _ if !recovering.is_empty() => explain_recovery(recovering.iter().map(|(seen, _)| &seen.member)),
-        (true, false) => explain_lost_quorum(known, &view, &members, &unlisted, newest),
+        (true, false) => explain_lost_quorum(known, &view, &members, &uncompared, newest),
         (true, true) => add_own_position(explain_missing_leader(&members), known),
         (false, _) => add_own_position(explain_unknown_quorum(&view), known),
     };
@@ -85,21 +87,26 @@ fn find_newest_list<'a>(known: &'a Known, survey: &'a Survey) -> Option<&'a Memb
     witnesses.max_by_key(rank).map(|witness| &witness.list)
 }
 
-/// Returns the survivors that this list lacks. They may have joined later, and then have newer data than its members.
-///
-/// A survivor runs, or has its data on this node.
-fn find_unlisted<'a>(known: &'a Known, survey: &'a Survey, list: &MemberList) -> Vec<&'a Member> {
+/// Returns the running members that this list lacks. They may have joined later, and then have newer data than its members.
+fn find_unlisted<'a>(known: &Known, survey: &'a Survey, list: &MemberList) -> Vec<&'a Member> {
     let running = survey.witnesses.iter().filter_map(|witness| Some((witness.id?, &witness.list)));
-    let own = known.own.zip(known.list.as_ref());
     let origins = known.holdings.iter().flat_map(|holdings| &holdings.origins);
     let is_left_behind = |id| Some(id) != known.own && origins.clone().any(|origin| origin.members.contains(&id));
 
-    let survivors = running.chain(own).filter(|(id, its)| its.cluster_id == list.cluster_id && !is_left_behind(*id));
+    let survivors = running.filter(|(id, its)| its.cluster_id == list.cluster_id && !is_left_behind(*id));
     let mut unlisted: Vec<_> =
         survivors.filter(|(id, _)| list.get(*id).is_none()).filter_map(|(id, its)| its.get(id)).collect();
     unlisted.sort_by_key(|member| member.id);
     unlisted.dedup_by_key(|member| member.id);
     unlisted
+}
+
+/// Returns this node's member if it does not answer, unless its data is known to be no newer than that of `newest`.
+fn find_stopped_own<'a>(known: &'a Known, survey: &Survey, view: &View, newest: Option<&MemberView>) -> Option<&'a Member> {
+    let own = known.list.as_ref().filter(|list| list.cluster_id == view.cluster_id)?.get(known.own?)?;
+    let own_index = known.holdings.as_ref()?.position.index?;
+    let is_behind = newest.is_some_and(|seen| seen.status.as_ref().is_ok_and(|status| status.raft_index >= own_index));
+    (!is_behind && survey.find_answers(view.cluster_id, own.id).next().is_none()).then_some(own)
 }
 
 fn build_view(list: &MemberList, survey: &Survey) -> View {
@@ -163,12 +170,13 @@ fn explain_lost_quorum(
     known: &Known,
     view: &View,
     members: &[(&MemberView, Presence)],
-    unlisted: &[&Member],
+    uncompared: &[&Member],
     newest: Option<&MemberView>,
 ) -> Cause {
     let missing = select_voters(members, |presence| *presence == Presence::Silent);
     let running = members.iter().filter(|(_, presence)| *presence != Presence::Silent).map(|(seen, _)| &seen.member);
-    let survivors: Vec<_> = running.chain(unlisted.iter().copied()).collect();
+    let running = running.filter(|member| uncompared.iter().all(|other| other.id != member.id));
+    let survivors: Vec<_> = running.chain(uncompared.iter().copied()).collect();
     let names = list_names(missing.iter().copied());
 
     let mut message =
@@ -196,7 +204,7 @@ fn explain_lost_quorum(
         }
         (None, _) => format!(
             "{} on one node only. The data of {} cannot be compared from here: run {} \
-             on each of their nodes, and choose the member with the highest revision",
+             on each of their nodes, and choose the member with the highest revision, even if a node that sees fewer survivors names itself",
             runner!("recover --survivor NAME").elsewhere(),
             list_names(survivors),
             runner!("status").elsewhere()

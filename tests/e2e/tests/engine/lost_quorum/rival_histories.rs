@@ -101,7 +101,7 @@ async fn another_clusters_snapshot_with_a_higher_revision_needs_a_flag() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn status_does_not_choose_a_survivor_that_has_missed_this_members_join() {
+async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
     let scratch = Scratch::new();
     let [a, b, c, stale] = found(&scratch, ["a", "b", "c", "stale"]).await;
     write_keys(&stale, "before", 1).await;
@@ -118,4 +118,25 @@ async fn status_does_not_choose_a_survivor_that_has_missed_this_members_join() {
         let advice = wait_for_advice(&late, "only if they are gone for good").await;
         assert!(advice.contains("The data of late, stale cannot be compared"), "{advice}");
     }
+
+    // The recovery's record does not name the late member, and the new revision overtakes that member's.
+    kill(&late).await;
+    recover(&stale, &["--yes", "--bump-revision=0"]).await.expect_code(0);
+    write_keys(&stale, "recovered", 20).await;
+    assert_refused(run(late.command("leave"), &[]).await, 10, "only if these writes count more");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn status_counts_the_data_of_this_nodes_stopped_member() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    end(&c.data_dir, Signal::TERM).await.unwrap();
+    write_keys(&b, "acknowledged", 1).await;
+    kill(&a).await;
+    kill(&b).await;
+    run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+
+    let advice = wait_for_advice(&b, "only if they are gone for good").await;
+    assert!(advice.contains("The data of b, c cannot be compared"), "{advice}");
 }

@@ -169,6 +169,9 @@ async fn a_cluster_that_is_founded_on_the_wiped_first_node_is_not_taken_for_the_
     run(a.init(), &[]).await.expect_code(0);
 
     assert_refused(run(b.command("start"), &["--start-timeout=1s"]).await, 10, "the node of a runs another cluster");
+    write_keys(&a, "new", 20).await;
+    let left = run(b.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await;
+    assert_refused(left, 10, "only if these writes count more");
 }
 
 #[tokio::test]
