@@ -67,8 +67,11 @@ async fn restore_suspended(site: &Site, recorded: &Path) -> PathBuf {
         write_private(&work_folder.join("etcd.yaml"), relocate(&kept_manifest, &values));
         symlink(site.path("etcd"), work_folder.join("etcd")).unwrap();
         fs::remove_file(&site.launcher_files()[0]).unwrap();
+        // The kubelet ends a pod whose manifest is gone.
+        running::ended(&site.stage.node.data_dir).await;
+    } else {
+        running::end(&site.stage.node.data_dir, Signal::TERM).await.unwrap();
     }
-    running::end(&site.stage.node.data_dir, Signal::TERM).await.unwrap();
     restore_journal(site, recorded, &values)
 }
 
