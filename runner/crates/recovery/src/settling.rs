@@ -29,23 +29,18 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
     }
 
+    // The requirement is a key, so a snapshot or a survivor that was behind brings back an earlier one.
+    let since = if recovery.request.snapshot.is_some() { "since this snapshot" } else { "while this member was behind" };
     match cluster.read_requirement(endpoint).await {
-        Ok(Some(requirement)) if recovery.request.snapshot.is_some() => host.warn(&format!(
-            "the restored data requires {requirement}; if the cluster has required another version since this snapshot, \
-             repeat {} before a node joins",
-            runner!("policy require FILE")
-        )),
         Ok(Some(requirement)) => host.warn(&format!(
-            "the restored data requires {requirement} of every change, so the nodes that join need it; {} \
-             shows, changes or lifts that",
-            runner!("policy require")
-        )),
-        // The requirement is a key, so an older snapshot takes it away.
-        Ok(None) if recovery.request.snapshot.is_some() => host.warn(&format!(
-            "the restored data requires no policy; if the cluster has required one since this snapshot, repeat {}",
+            "the restored data requires {requirement}, so the nodes that join need that policy; if the cluster has \
+             required another version {since}, repeat {} before a node joins",
             runner!("policy require FILE")
         )),
-        Ok(None) => {}
+        Ok(None) => host.warn(&format!(
+            "the restored data requires no policy; if the cluster has required one {since}, repeat {}",
+            runner!("policy require FILE")
+        )),
         Err(error) => host.warn(&format!(
             "cannot read whether the restored data requires a policy: {error}; {} shows that",
             runner!("policy require")
