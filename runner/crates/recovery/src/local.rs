@@ -1,13 +1,15 @@
 //! This node's member, and what its files say while no etcd answers.
 
+use std::fs::File;
 use std::sync::Arc;
 
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Holdings, RecoveryClient};
-use runner_core::pipeline::{Identity, JoinPlan, MemberSpec};
+use runner_core::pipeline::{DataDir, Identity, JoinPlan, MemberSpec};
 use runner_etcd::EtcdCluster;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
+use runner_seed::stored;
 
 use crate::Recovery;
 use crate::installed::{InstalledNode, identify, read_database};
@@ -46,16 +48,19 @@ impl LocalMember {
     }
 }
 
-/// Reads what the member has, or returns `None` if it has no database at all. `recoveries` are this node's, the oldest first.
-/// The log is read only with `reads_log`, as that may take a second.
-pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads_log: bool) -> Option<Holdings> {
+/// Reads what the member has, or returns `None` if it has no data at all. `recoveries` are this node's, the oldest first.
+/// The log and the whole database are read only with `reads_all`, as that may take seconds.
+pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads_all: bool) -> Option<Holdings> {
     let staging = Staging::of(installation);
     let path = staging.live_database();
-    if matches!(path.try_exists(), Ok(false)) {
+    let data_dir = staging.inspect_live();
+    // A log may have writes although its database is gone.
+    let may_have_log = reads_all && matches!(data_dir, Ok(DataDir::Member { .. } | DataDir::Incomplete { .. }) | Err(_));
+    if matches!(path.try_exists(), Ok(false)) && !may_have_log {
         return None;
     }
     let position = read_database(&path).map(|data| data.position).unwrap_or_default();
-    let identity = staging.inspect_live().ok().as_ref().and_then(identify);
+    let identity = data_dir.as_ref().ok().and_then(identify);
     let mut holdings = Holdings { ids: Vec::from_iter(identity.map(|own| own.member_id)), position, ..Holdings::default() };
     for recovery in recoveries.iter().rev() {
         if recovery.new_identity.is_none_or(|made| Some(&made.member_id) != holdings.ids.last()) {
@@ -67,8 +72,10 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
             break;
         }
     }
-    if reads_log {
+    if reads_all {
         holdings.last_write = staging.find_last_write();
+        let file = path.is_file().then(|| File::open(&path).ok()).flatten();
+        holdings.ancestry = file.and_then(|file| stored::read_ancestry(&file).ok());
     }
     Some(holdings)
 }

@@ -9,8 +9,6 @@ use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
-use crate::restored::has_origin_with;
-
 /// A member that is about to start, and the nodes that it knows.
 pub struct Neighbourhood<'a> {
     /// The ids in its data.
@@ -77,7 +75,8 @@ impl Neighbourhood<'_> {
 
         let (mut is_recovered, mut has_gone_on) = (false, false);
         if let Some(endpoint) = endpoint.as_ref().filter(|_| list.get(own_id).is_none()) {
-            is_recovered = has_origin_with(cluster, endpoint, own_id).await;
+            let origins = cluster.read_origins(endpoint).await;
+            is_recovered = origins.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&own_id)));
             // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
             has_gone_on = !is_foreign
                 && self.lacks_own_majority(&list)

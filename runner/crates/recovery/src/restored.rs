@@ -1,7 +1,7 @@
 //! The two sides of a recovery that another command meets: data that was restored by hand, and an
 //! old member whose cluster was recovered on another node.
 
-use runner_core::cluster::{Member, MemberId, MemberList};
+use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Comparison, Fact, Holdings, Origin, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
@@ -48,10 +48,6 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     Ok((identity, list))
 }
 
-pub(crate) async fn has_origin_with(cluster: &dyn RecoveryClient, url: &str, id: MemberId) -> bool {
-    cluster.read_origins(url).await.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&id)))
-}
-
 /// Checks that the cluster at `endpoints` has taken the place of this member's: it has a quorum, it does not list the
 /// member, and it was recovered from the member's cluster or has a node in common with it. Unless `ignores_newer`, it must
 /// also have all of the member's writes. Returns both sides in words.
@@ -75,7 +71,7 @@ pub async fn check_superseded(
     }
 
     let Some(comparison) = compare(cluster, first, member).await else { return Ok(None) };
-    let has_parted = has_other_id || has_parted(cluster, first, member, &comparison).await;
+    let has_parted = has_other_id || has_parted(&comparison, is_removed) == Fact::Yes;
     // A cluster keeps every acknowledged write of a member that it removes.
     if is_removed && !has_parted {
         return Ok(None);
@@ -84,21 +80,12 @@ pub async fn check_superseded(
 }
 
 /// Whether anything shows that the cluster's history has parted from the member's, which a removal alone never causes.
-async fn has_parted(
-    cluster: &dyn RecoveryClient,
-    endpoint: &str,
-    member: &FormerMember<'_>,
-    comparison: &Comparison,
-) -> bool {
-    // A survivor that has missed the member's join records only the other members. A member that joined after the
-    // recovery knows at most one of those, the survivor.
-    let is_missed = |origin: &Origin| {
-        let is_own = member.holdings.as_ref().is_some_and(|holdings| holdings.origins.contains(origin));
-        !is_own && origin.members.iter().filter(|id| member.members.iter().any(|known| known.id == **id)).count() > 1
-    };
-    comparison.is_successor
-        || comparison.has_more == Fact::Yes
-        || cluster.read_origins(endpoint).await.is_ok_and(|origins| origins.iter().any(is_missed))
+fn has_parted(comparison: &Comparison, is_unrecovered: bool) -> Fact {
+    match (comparison.is_successor || comparison.has_more == Fact::Yes, is_unrecovered) {
+        (true, _) => Fact::Yes,
+        (false, true) => Fact::No,
+        (false, false) => comparison.has_other_origin,
+    }
 }
 
 /// Whether this is still the member's own cluster. A recovery changes the cluster's id, or keeps only one of its voters.
@@ -112,15 +99,15 @@ fn is_unrecovered(list: &MemberList, member: &FormerMember<'_>) -> bool {
 pub async fn check_not_dropped(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
+    list: &MemberList,
     member: &FormerMember<'_>,
     ignores_newer: bool,
 ) -> Result<(), Failure> {
-    if let Some(comparison) = compare(cluster, endpoint, member).await
-        && has_parted(cluster, endpoint, member, &comparison).await
-    {
-        judge(member, comparison, true, ignores_newer)?;
+    let Some(comparison) = compare(cluster, endpoint, member).await else { return Ok(()) };
+    match has_parted(&comparison, is_unrecovered(list, member)) {
+        Fact::No => Ok(()),
+        has_parted => judge(member, comparison, has_parted == Fact::Yes, ignores_newer).map(drop),
     }
-    Ok(())
 }
 
 async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Option<Comparison> {
@@ -183,7 +170,12 @@ async fn check_is_successor(
     let mut others = member.members.iter().filter(|other| other.id != id);
     let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
         || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
-    if has_common_node || has_origin_with(cluster, endpoint, id).await {
+    // The survivor may have missed this member's join, and then has recorded only members that came before.
+    let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
+    let is_related = |origin: &Origin| {
+        origin.members.contains(&id) || ancestry.is_some_and(|ancestry| ancestry.count_common_members(origin) > 0)
+    };
+    if has_common_node || cluster.read_origins(endpoint).await.is_ok_and(|origins| origins.iter().any(is_related)) {
         return Ok(list);
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))

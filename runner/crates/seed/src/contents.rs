@@ -183,7 +183,7 @@ fn members<F: ReadAt + ?Sized>(database: &Database<'_, F>) -> Result<Vec<Member>
     entries(database, b"members")?.into_iter().map(read).collect()
 }
 
-fn removed<F: ReadAt + ?Sized>(database: &Database<'_, F>) -> Result<BTreeSet<MemberId>, ContentsError> {
+pub(super) fn removed<F: ReadAt + ?Sized>(database: &Database<'_, F>) -> Result<BTreeSet<MemberId>, ContentsError> {
     let keys = entries(database, b"members_removed")?.into_iter().map(|(key, _)| key);
     keys.map(|key| id(&key).ok_or(ContentsError::Malformed("list of removed members"))).collect()
 }

@@ -4,10 +4,10 @@
 
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
-use runner_core::diagnosis::Origin;
+use runner_core::diagnosis::{Ancestry, Origin};
 
 use super::bolt::{Database, ReadAt};
-use super::contents::{ContentsError, entries};
+use super::contents::{Contents, ContentsError, entries, removed};
 
 /// A key of the bucket `alarm` (`etcdserverpb.AlarmMember`).
 #[derive(Message)]
@@ -37,6 +37,13 @@ pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<Origin>, Content
         origins.extend(pair.and_then(|pair| serde_json::from_slice::<Origin>(&pair.value).ok()));
     })?;
     Ok(origins)
+}
+
+/// Returns the members and the recoveries that the data has seen. Reads the whole file.
+pub fn read_ancestry<F: ReadAt + ?Sized>(file: &F) -> Result<Ancestry, ContentsError> {
+    let members = Contents::read_members(file)?.into_iter().map(|member| member.id).collect();
+    let removed = Vec::from_iter(removed(&Database::open_preallocated(file)?)?);
+    Ok(Ancestry::new(members, removed, read_origins(file)?))
 }
 
 /// Returns the revision of the keys.

@@ -5,6 +5,7 @@ mod required_policy;
 mod rival_histories;
 mod second_cluster;
 mod survivors;
+mod unrecorded_members;
 
 use std::collections::BTreeMap;
 use std::fs;

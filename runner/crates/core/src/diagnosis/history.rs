@@ -46,6 +46,20 @@ pub struct Holdings {
     pub last_write: u64,
     /// The origins of the recoveries on this node that the data has come through, the oldest first.
     pub origins: Vec<Origin>,
+    /// Where its data comes from, or `None` if its whole database was not read.
+    pub ancestry: Option<Ancestry>,
+}
+
+/// What a member's database says about its cluster's past.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Ancestry {
+    /// The cluster's members.
+    pub members: Vec<MemberId>,
+    /// The members that the cluster has removed.
+    pub removed: Vec<MemberId>,
+    /// The recoveries on any node that the data has come through.
+    pub origins: Vec<Origin>,
 }
 
 /// What a working cluster has of a former member's data.
@@ -55,6 +69,8 @@ pub struct Comparison {
     pub has_more: Fact,
     /// Whether the cluster is known to be recovered from the member's.
     pub is_successor: bool,
+    /// Whether the cluster records a recovery that the member's data has not come through.
+    pub has_other_origin: Fact,
     /// Both sides in words.
     pub description: String,
 }
@@ -80,6 +96,18 @@ impl Origin {
     }
 }
 
+impl Ancestry {
+    /// Describes a database with these members, removed members and origins.
+    pub fn new(members: Vec<MemberId>, removed: Vec<MemberId>, origins: Vec<Origin>) -> Self {
+        Self { members, removed, origins }
+    }
+
+    /// Returns how many of the members in this recovery's data the database knows.
+    pub fn count_common_members(&self, origin: &Origin) -> usize {
+        origin.members.iter().filter(|id| self.members.contains(id) || self.removed.contains(id)).count()
+    }
+}
+
 impl Holdings {
     /// Compares this data with that of the working cluster at `endpoint`. `own_url` is the member's client URL if it answers.
     pub async fn compare(&self, cluster: &dyn RecoveryClient, own_url: Option<&str>, endpoint: &str) -> Comparison {
@@ -91,7 +119,9 @@ impl Holdings {
             own_keys = cluster.count_keys(url).await;
         }
         let revision = cluster.read_revision(endpoint).await;
-        let origins = cluster.read_origins(endpoint).await.unwrap_or_default();
+        let origins = cluster.read_origins(endpoint).await;
+        let is_readable = origins.is_ok();
+        let origins = origins.unwrap_or_default();
         let list = cluster.member_list(endpoint).await.unwrap_or_default();
         let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
 
@@ -104,6 +134,7 @@ impl Holdings {
         let more = if has_later_entry { ", and its log has writes from after the recovered data" } else { "" };
         let origin = match found {
             Some(origin) => format!("was recovered from revision {}", origin.revision),
+            None if !is_readable => "its records of recoveries cannot be read".to_owned(),
             None => "has no record of a recovery from this data".to_owned(),
         };
         let description = format!(
@@ -111,13 +142,43 @@ impl Holdings {
             describe(own.position.revision, own_keys),
             describe(revision, cluster.count_keys(endpoint).await)
         );
-        Comparison { has_more: own.has_more_than(revision, &members, &origins), is_successor: found.is_some(), description }
+        let has_more = own.has_more_than(revision, &members, &origins);
+        let has_other_origin = match (is_readable, self.find_other_origin(&origins), &self.ancestry) {
+            (true, None, _) => Fact::No,
+            (true, Some(_), Some(_)) => Fact::Yes,
+            _ => Fact::Unknown,
+        };
+        Comparison { has_more, is_successor: found.is_some(), has_other_origin, description }
+    }
+
+    fn list_inherited_origins(&self) -> impl Iterator<Item = &Origin> {
+        self.origins.iter().chain(self.ancestry.iter().flat_map(|ancestry| &ancestry.origins))
+    }
+
+    /// Returns the first of a cluster's recoveries that this data is not known to have come through.
+    fn find_other_origin<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
+        origins.iter().find(|origin| self.list_inherited_origins().all(|inherited| inherited != *origin))
+    }
+
+    /// Returns the recovery from this member's log, even if the member had not joined yet or was removed already.
+    fn find_fork<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
+        let ancestry = self.ancestry.as_ref()?;
+        // After another recovery, this data has a log that the cluster has never seen.
+        let has_same_past = self.list_inherited_origins().all(|inherited| origins.contains(inherited));
+        // One id proves nothing, as a cluster that was founded again can have its founder's.
+        let fork =
+            self.find_other_origin(origins).filter(|fork| has_same_past && ancestry.count_common_members(fork) > 1)?;
+        // Data that has removed one of those members is no earlier state of the recovered data, whatever its revision.
+        // A forced start without a record leaves such data.
+        let has_gone_on = fork.members.iter().any(|id| ancestry.removed.contains(id));
+        (!has_gone_on || self.position.revision > Some(fork.revision)).then_some(fork)
     }
 
     fn find_origin<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
         // A cluster that descends from this node's own recovery has gone on from there.
         let first = origins.iter().rposition(|origin| self.origins.contains(origin)).map_or(0, |own| own + 1);
-        self.ids.iter().find_map(|id| origins[first..].iter().rfind(|origin| origin.members.contains(id)))
+        let named = self.ids.iter().find_map(|id| origins[first..].iter().rfind(|origin| origin.members.contains(id)));
+        named.or_else(|| self.find_fork(origins))
     }
 
     /// Whether this data has writes that a cluster with this revision, these members and these origins lacks.
@@ -175,6 +236,29 @@ mod tests {
             assert_eq!(compare(&hold(revision), &origins), expected, "{revision}");
         }
         assert_eq!(compare(&Holdings::default(), &origins), Fact::Unknown);
+    }
+
+    #[test]
+    fn a_member_that_no_origin_names_is_compared_only_within_its_own_log() {
+        let (first, second) = (make_origin("first", &[2, 3], 11), make_origin("second", &[2, 7], 5000));
+        let rival = make_origin("rival", &[2, 3], 5);
+        let origins = [first.clone(), second];
+        let list_ids = |ids: Vec<u64>| ids.into_iter().map(MemberId).collect();
+        for (members, removed, inherited, revision, expected) in [
+            (vec![2, 3], vec![], vec![], 11, Fact::No),
+            (vec![2, 3], vec![], vec![], 12, Fact::Yes),
+            (vec![], vec![2, 3], vec![], 12, Fact::Yes),
+            (vec![2], vec![3], vec![], 11, Fact::Unknown),
+            (vec![2, 7], vec![3], vec![first.clone()], 5000, Fact::No),
+            (vec![2, 7], vec![3], vec![first], 5001, Fact::Yes),
+            (vec![2], vec![], vec![], 11, Fact::Unknown),
+            (vec![2, 3], vec![], vec![rival], 11, Fact::Unknown),
+            (vec![2, 7], vec![3], origins.to_vec(), 11, Fact::Unknown),
+        ] {
+            let ancestry = Some(Ancestry::new(list_ids(members), list_ids(removed), inherited));
+            let holdings = Holdings { ancestry, ..hold(revision) };
+            assert_eq!(compare(&holdings, &origins), expected, "{holdings:?}");
+        }
     }
 
     #[test]

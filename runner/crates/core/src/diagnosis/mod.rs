@@ -14,7 +14,7 @@ use crate::terms::Severity;
 pub use certificates::CertificateFile;
 pub use client::RecoveryClient;
 pub use fact::Fact;
-pub use history::{Comparison, Holdings, Origin, Position};
+pub use history::{Ancestry, Comparison, Holdings, Origin, Position};
 pub use links::Links;
 pub use members::{explain_refused_removal, find_out_of_reach};
 pub use presence::Presence;

@@ -250,7 +250,8 @@ impl OwnMember {
         let is_listed = list.get(id).is_some();
         if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
             let member = self.describe_as_former(journal);
-            runner_recovery::check_not_dropped(&*cluster.trust().cluster()?, endpoint, &member, self.ignores_newer).await?;
+            let client = cluster.trust().cluster()?;
+            runner_recovery::check_not_dropped(&*client, endpoint, &list, &member, self.ignores_newer).await?;
         }
         // A repeated command can ask neither this member nor its database for the other members.
         // A full disk must not keep the member from leaving.
