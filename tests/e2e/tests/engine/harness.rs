@@ -66,8 +66,10 @@ async fn a_dropped_scratch_leaves_no_process_and_no_folder() {
 async fn a_killed_test_process_leaves_no_process_and_no_folder() {
     let note = Scratch::new();
     let file = note.join("victim");
+    // A filtered run sets up only what a test asks for, and does not hear the victim ask.
+    let binary = newest();
     if let Some(file) = std::env::var_os("HARNESS_VICTIM") {
-        let mut cluster = RealCluster::start(1, &newest(), Tls::Off).await;
+        let mut cluster = RealCluster::start(1, &binary, Tls::Off).await;
         let id = cluster.members[0].id().expect("it runs");
         std::fs::write(file, format!("{id} {}", cluster.scratch.path().display())).unwrap();
         std::future::pending::<()>().await;
