@@ -123,11 +123,11 @@ pub(crate) fn show(context: &Context, text: &str, document: &impl serde::Seriali
 /// # Errors
 ///
 /// Fails if the operator declines, or if there is no terminal to ask on.
-pub(crate) fn accept(context: &Context, what: &str, question: &str, yes: bool) -> Result<(), SupplyError> {
+pub(crate) fn accept(what: &str, question: &str, yes: bool) -> Result<(), SupplyError> {
     if yes {
         return Ok(());
     }
-    match confirmed(context, question) {
+    match confirmed(question) {
         Some(true) => Ok(()),
         Some(false) => Err(SupplyError::Declined(what.to_owned())),
         None => Err(SupplyError::NobodyToAsk(what.to_owned())),

@@ -86,7 +86,7 @@ async fn choose_lost_voter(
         let label = seen.member.label();
         let question =
             format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);
-        confirm_departure(context, &question, &label, "replace")?;
+        confirm_departure(&question, &label, "replace")?;
     }
     Ok(seen.member.clone())
 }

@@ -97,7 +97,7 @@ fn confirm(proposal: &Proposal, yes: bool, context: &Context) -> Result<(), Fail
     for line in &proposal.risks {
         context.printer.say(&context.printer.stderr.style.clean(line));
     }
-    match yes.then_some(true).or_else(|| confirmed(context, "Make the new cluster?")) {
+    match yes.then_some(true).or_else(|| confirmed("Make the new cluster?")) {
         Some(true) => Ok(()),
         Some(false) => Err(Failure::bad_input("not recovered; nothing was changed")),
         None => Err(Failure::bad_input("not recovered: there is no terminal to ask on")

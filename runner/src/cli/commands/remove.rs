@@ -101,7 +101,7 @@ pub(crate) async fn remove_member(
         cluster.print_policy_notes(ChangeKind::Remove, context);
         let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
         let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
-        confirm_departure(context, &question, &label, "remove")?;
+        confirm_departure(&question, &label, "remove")?;
     }
 
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);

@@ -91,7 +91,7 @@ pub(crate) async fn agreed(
     let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
     if !agrees(&replaced) {
         print_policy_notes(&prepared.run_config, ChangeKind::Replace, context);
-        confirm_departure(context, &question, &label, "replace")?;
+        confirm_departure(&question, &label, "replace")?;
     }
     Ok(replaced)
 }

@@ -2,13 +2,12 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use crate::cli::invocation::context::Context;
 use crate::pipeline::Failure;
 
 /// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
 /// command does to it: "remove" or "replace".
-pub(crate) fn confirm_departure(context: &Context, question: &str, label: &str, verb: &str) -> Result<(), Failure> {
-    match confirmed(context, question) {
+pub(crate) fn confirm_departure(question: &str, label: &str, verb: &str) -> Result<(), Failure> {
+    match confirmed(question) {
         Some(true) => Ok(()),
         Some(false) => Err(Failure::bad_input(format!("{label} was not {verb}d; nothing was changed"))),
         None => Err(Failure::bad_input(format!("{label} was not {verb}d: there is no terminal to ask on"))
@@ -17,8 +16,9 @@ pub(crate) fn confirm_departure(context: &Context, question: &str, label: &str, 
 }
 
 /// Asks a question that is answered with yes or no. Returns `None` if there is no terminal to ask on.
-pub(crate) fn confirmed(context: &Context, question: &str) -> Option<bool> {
-    if !io::stdin().is_terminal() || !context.printer.stderr.terminal {
+pub(crate) fn confirmed(question: &str) -> Option<bool> {
+    // The printer does not count `TERM=dumb` as a terminal, but a question needs no cursor movement.
+    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
         return None;
     }
     let mut stderr = io::stderr().lock();

@@ -42,6 +42,22 @@ async fn a_lost_voter_is_replaced() {
     }
 }
 
+#[tokio::test]
+async fn a_dumb_terminal_is_asked_and_only_a_yes_removes_the_member() {
+    let stage = Stage::set(3, &newest(), Tls::On).await;
+    let command = remove(&stage.node, &stage.cluster, "m3", false);
+    let words = [command.get_program()].into_iter().chain(command.get_args());
+    let line = words.map(|word| format!("'{}'", word.display())).collect::<Vec<_>>().join(" ");
+    for (answer, code, members) in [("", 2, 3), ("n", 2, 3), ("y", 0, 2)] {
+        let mut terminal = Command::new("/bin/sh");
+        terminal.args(["-c", r#"echo "$0" | script --quiet --return --command "$1" /dev/null"#, answer, &line]);
+        terminal.env_clear().env("TERM", "dumb").envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        let asked = Spawned::start(terminal).finish(SOON).await.expect_code(code);
+        assert!(asked.stdout.contains("[y/N]"), "{}", asked.stdout);
+        assert_eq!(names(&stage.cluster, 0).await.len(), members);
+    }
+}
+
 /// Any member may be the one that is removed: the leader, and the only one whose endpoint was given.
 #[tokio::test]
 async fn the_leader_is_removed_through_its_own_endpoint() {

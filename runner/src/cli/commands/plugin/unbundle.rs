@@ -53,7 +53,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.say(Difference { old, new: &candidate.entry }.to_string().trim_end());
     }
     if !changed.is_empty() {
-        accept(context, "the update from the bundle", "Accept these differences?", args.yes)?;
+        accept("the update from the bundle", "Accept these differences?", args.yes)?;
     }
     write_policy(&args, &loaded)?;
     change.accept(&loaded.candidates)?;

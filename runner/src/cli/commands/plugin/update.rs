@@ -64,7 +64,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     // A damaged store is repaired without a question, as there is nothing new to accept.
     if !only_signature_differs(&old, new) {
         context.printer.say(Difference { old: &old, new }.to_string().trim_end());
-        accept(context, &format!("the update of {}", old.name), "Accept this difference?", args.yes)?;
+        accept(&format!("the update of {}", old.name), "Accept this difference?", args.yes)?;
     }
     change.accept(std::slice::from_ref(&candidate))?;
     show(context, &format!("{} is accepted: {}", new.name, new.digest), new);
