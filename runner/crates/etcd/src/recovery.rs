@@ -9,13 +9,15 @@ use etcd_client::{
 };
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
 use runner_core::diagnosis::{Origin, RecoveryClient};
+use runner_core::text::one_line;
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
 
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
 
 const MAX_ORIGINS: usize = 1000;
-const MAX_ORIGINS_BYTES: usize = 1 << 20;
+const MAX_ORIGINS_MEBIBYTES: usize = 1;
+const MAX_SHOWN_KEY_LENGTH: usize = 200;
 
 /// How long an etcd that has just started may take to check a password.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -57,11 +59,20 @@ impl RecoveryClient for EtcdCluster {
     }
 
     async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
-        let mut pairs =
-            self.read_prefix(endpoint, Origin::KEY_PREFIX, MAX_ORIGINS, MAX_ORIGINS_BYTES).await?.unwrap_or_default();
+        let unreadable = |text: String| ClusterError::new(Reason::Other, text, endpoint);
+        let pairs = self.read_prefix(endpoint, Origin::KEY_PREFIX, MAX_ORIGINS + 1, MAX_ORIGINS_MEBIBYTES << 20).await?;
+        let mut pairs = pairs.filter(|pairs| pairs.len() <= MAX_ORIGINS).ok_or_else(|| {
+            unreadable(format!("{} has more than {MAX_ORIGINS} keys or {MAX_ORIGINS_MEBIBYTES} MiB", Origin::KEY_PREFIX))
+        })?;
         // The clocks of two nodes may differ.
         pairs.sort_by_key(|pair| pair.mod_revision);
-        Ok(pairs.iter().filter_map(|pair| serde_json::from_slice(&pair.value).ok()).collect())
+        let origins = pairs.iter().map(|pair| {
+            serde_json::from_slice(&pair.value).map_err(|_| {
+                let key = one_line(&String::from_utf8_lossy(&pair.key), MAX_SHOWN_KEY_LENGTH);
+                unreadable(format!("the key {key} is damaged, or another program has written it"))
+            })
+        });
+        origins.collect()
     }
 
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {

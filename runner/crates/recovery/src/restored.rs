@@ -170,12 +170,24 @@ async fn check_is_successor(
     let mut others = member.members.iter().filter(|other| other.id != id);
     let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
         || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
+    if has_common_node {
+        return Ok(list);
+    }
+
+    let origins = cluster.read_origins(endpoint).await.map_err(|error| {
+        refuse(format!("cannot tell whether that cluster was recovered from this node's: {error}"))
+            .hint("fix that cause, and run the same command again")
+            .hint(
+                "only if all writes that the other cluster lacks may be lost: stop this node's etcd for good, and move its \
+                 data aside",
+            )
+    })?;
     // The survivor may have missed this member's join, and then has recorded only members that came before.
     let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
     let is_related = |origin: &Origin| {
         origin.members.contains(&id) || ancestry.is_some_and(|ancestry| ancestry.count_common_members(origin) > 0)
     };
-    if has_common_node || cluster.read_origins(endpoint).await.is_ok_and(|origins| origins.iter().any(is_related)) {
+    if origins.iter().any(is_related) {
         return Ok(list);
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))

@@ -119,9 +119,10 @@ impl Holdings {
             own_keys = cluster.count_keys(url).await;
         }
         let revision = cluster.read_revision(endpoint).await;
-        let origins = cluster.read_origins(endpoint).await;
-        let is_readable = origins.is_ok();
-        let origins = origins.unwrap_or_default();
+        let (origins, read_error) = match cluster.read_origins(endpoint).await {
+            Ok(origins) => (origins, None),
+            Err(error) => (Vec::new(), Some(error.message)),
+        };
         let list = cluster.member_list(endpoint).await.unwrap_or_default();
         let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
 
@@ -132,10 +133,10 @@ impl Holdings {
         let found = own.find_origin(&origins);
         let has_later_entry = own.origins.is_empty() && found.is_some_and(|origin| own.last_write > origin.index);
         let more = if has_later_entry { ", and its log has writes from after the recovered data" } else { "" };
-        let origin = match found {
-            Some(origin) => format!("was recovered from revision {}", origin.revision),
-            None if !is_readable => "its records of recoveries cannot be read".to_owned(),
-            None => "has no record of a recovery from this data".to_owned(),
+        let origin = match (found, &read_error) {
+            (Some(origin), _) => format!("was recovered from revision {}", origin.revision),
+            (None, Some(error)) => format!("its records of recoveries cannot be read: {error}"),
+            (None, None) => "has no record of a recovery from this data".to_owned(),
         };
         let description = format!(
             "this node's data is at {}{more}; the cluster at {endpoint} is at {}, and {origin}",
@@ -143,9 +144,9 @@ impl Holdings {
             describe(revision, cluster.count_keys(endpoint).await)
         );
         let has_more = own.has_more_than(revision, &members, &origins);
-        let has_other_origin = match (is_readable, self.find_other_origin(&origins), &self.ancestry) {
-            (true, None, _) => Fact::No,
-            (true, Some(_), Some(_)) => Fact::Yes,
+        let has_other_origin = match (read_error, self.find_other_origin(&origins), &self.ancestry) {
+            (None, None, _) => Fact::No,
+            (None, Some(_), Some(_)) => Fact::Yes,
             _ => Fact::Unknown,
         };
         Comparison { has_more, is_successor: found.is_some(), has_other_origin, description }

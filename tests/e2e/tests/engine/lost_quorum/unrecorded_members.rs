@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use etcd_client::GetOptions;
 use runner_harness::running::end;
 use runner_harness::{Finished, Node, Scratch, Tls, find_etcdutl, newest};
 use rustix::process::Signal;
@@ -10,6 +11,7 @@ use super::survivors::{found, kill, write_keys};
 use super::{assert_refused, recover, run};
 
 const KEEP_IDS: &str = "--bump-revision=0";
+const RECORDS_PREFIX: &str = "/runner.dev/recoveries/";
 
 fn format_etcdutl_flag() -> String {
     format!("--etcdutl={}", find_etcdutl().display())
@@ -54,6 +56,36 @@ async fn a_plain_leave_keeps_the_writes_of_a_missed_member() {
     let [recovered, missed] = recover_after_missed_replacements(&scratch, KEEP_IDS).await;
     let left = run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await;
     assert_refused(left, 10, "f has writes that the other cluster lacks");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn unreadable_records_do_not_rule_out_a_recovery() {
+    let scratch = Scratch::new();
+    let [recovered, missed] = recover_after_missed_replacements(&scratch, KEEP_IDS).await;
+    let mut client = recovered.client().await;
+    let records = client.get(RECORDS_PREFIX, Some(GetOptions::new().with_prefix())).await.unwrap();
+    let (key, record) = (records.kvs()[0].key_str().unwrap(), records.kvs()[0].value());
+    let assert_data_stays = async |cause: &str| {
+        assert_refused(run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await, 10, cause);
+        assert_refused(leave_after_recovery(&missed, &recovered, &[]).await, 10, cause);
+        assert!(missed.data_dir.join("member").exists());
+    };
+
+    client.put(key, "{", None).await.unwrap();
+    assert_data_stays(key).await;
+
+    client.put(key, vec![b' '; 1 << 20], None).await.unwrap();
+    assert_data_stays("more than 1000 keys or 1 MiB").await;
+
+    // These keys are sorted before the record.
+    client.put(key, record, None).await.unwrap();
+    for number in 0..1000 {
+        client.put(format!("{RECORDS_PREFIX}-{number}"), "", None).await.unwrap();
+    }
+    assert_data_stays("more than 1000 keys or 1 MiB").await;
+
+    run(missed.command("leave"), &["--endpoints", &recovered.client_url(), "--ignore-newer"]).await.expect_code(0);
 }
 
 #[tokio::test]
