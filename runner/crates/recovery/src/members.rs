@@ -45,7 +45,13 @@ impl Candidates {
         let (ours, others): (Vec<_>, Vec<_>) = answers.witnesses.iter().partition(is_ours);
         let collect =
             |witnesses: Vec<&Witness>| witnesses.iter().flat_map(|witness| witness.list.members.clone()).collect::<Vec<_>>();
-        let listed = merge(known, remembered, &collect(ours));
+        let mut listed = merge(known, remembered, &collect(ours));
+        // A member that was recovered has a new id, so only its address ties its answer to this entry.
+        for member in listed.iter_mut().filter(|member| member.client_urls.is_empty()) {
+            if let Some(peer) = answers.list_answering_peers().find(|peer| peer.has_peer_urls(&member.peer_urls)) {
+                member.client_urls.clone_from(&peer.client_urls);
+            }
+        }
 
         // An answer comes first, because it has the client URLs that a manifest lacks.
         let own = make_entry(&own.name, &own.peer_urls, &own.client_urls);

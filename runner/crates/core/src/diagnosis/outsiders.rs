@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use futures::future::{OptionFuture, join};
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
+use super::{Cause, Fact, Known, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
 use crate::runner;
@@ -134,7 +134,7 @@ async fn find_second_clusters<'a>(
     for witness in &survey.witnesses {
         let is_second = match &witness.status {
             _ if !witness.is_related_to(&reference.list) => {
-                witness.has_quorum && have_common_origin(cluster, &witness.url, &reference.endpoint).await
+                witness.has_quorum && have_common_origin(cluster, witness, reference).await
             }
             Some(status) if witness.has_quorum => {
                 status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
@@ -159,11 +159,18 @@ async fn find_second_clusters<'a>(
     lists
 }
 
-/// Whether two clusters were recovered from one. Each recovery gives new ids, so nothing else shows that.
-async fn have_common_origin(cluster: &dyn RecoveryClient, one: &str, other: &str) -> bool {
-    let (one, other) = join(cluster.read_origins(one), cluster.read_origins(other)).await;
-    let list_ids = |origins: Vec<Origin>| origins.into_iter().flat_map(|origin| origin.members).collect::<BTreeSet<_>>();
-    !list_ids(one.unwrap_or_default()).is_disjoint(&list_ids(other.unwrap_or_default()))
+/// Whether one cluster was recovered from the other, or both from a third. A recovery gives new ids, so only its record
+/// shows that.
+async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> bool {
+    let (one, other) =
+        join(collect_ids(cluster, &one.url, &one.list), collect_ids(cluster, &other.endpoint, &other.list)).await;
+    !one.is_disjoint(&other)
+}
+
+/// Returns the ids of a cluster's members, and of the members that its data had before each recovery.
+async fn collect_ids(cluster: &dyn RecoveryClient, endpoint: &str, list: &MemberList) -> BTreeSet<MemberId> {
+    let origins = cluster.read_origins(endpoint).await.unwrap_or_default();
+    origins.into_iter().flat_map(|origin| origin.members).chain(list.members.iter().map(|member| member.id)).collect()
 }
 
 /// Whether this node was recovered with new ids, and the cluster still lists the member that it had before.

@@ -72,11 +72,17 @@ impl Survey {
         self.witnesses.extend(peers.into_iter().flatten());
     }
 
-    /// Returns the members in all lists of the cluster that is meant.
+    /// Returns the members in all lists of the cluster that is meant, and any other member whose peer port has answered.
     fn collect_members(&self, known: &Known) -> Vec<Member> {
         let id = self.find_meant(known).map(|list| list.cluster_id);
         let lists = self.witnesses.iter().map(|witness| &witness.list).chain(&known.list);
-        lists.filter(|list| Some(list.cluster_id) == id).flat_map(|list| &list.members).cloned().collect()
+        let listed = lists.filter(|list| Some(list.cluster_id) == id).flat_map(|list| &list.members);
+        listed.chain(self.list_answering_peers()).cloned().collect()
+    }
+
+    /// Returns each member whose peer port has answered, as its own list has it. Nothing else may name its client URLs.
+    pub fn list_answering_peers(&self) -> impl Iterator<Item = &Member> {
+        self.witnesses.iter().filter(|witness| witness.status.is_none()).filter_map(|witness| witness.list.get(witness.id?))
     }
 
     /// Returns a list of the cluster that is meant.

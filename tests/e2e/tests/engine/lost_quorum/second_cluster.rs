@@ -6,7 +6,7 @@ use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
-use super::survivors::{found, kill, restore, save_snapshot, write_keys};
+use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{assert_refused, find_printed, recover, run};
 
 async fn stop(node: &Node) {
@@ -33,9 +33,34 @@ async fn a_database_without_client_urls_hides_no_recovery() {
     let b = Node::plan(&scratch, "b", &etcd, Tls::On).with_ca_of(&a.pki_dir);
     run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
     stop(&a).await;
-    recover(&b, &["--yes"]).await.expect_code(0);
+    recover_with_new_ids(&b).await;
 
     assert_not_started(&a).await;
+    assert_refused(recover(&a, &["--yes"]).await, 10, &format!("({}) has a quorum", b.client_url()));
+
+    // Nothing can stop a second recovery while the first cluster is down.
+    stop(&b).await;
+    recover_with_new_ids(&a).await;
+    run(b.command("start"), &["--ignore-member=a"]).await.expect_code(0);
+    wait_for_advice(&a, "[second-cluster]").await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_node() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    stop(&c).await;
+    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
+    stop(&a).await;
+    stop(&b).await;
+    recover_with_new_ids(&c).await;
+    for old in [&a, &b] {
+        run(old.command("start"), &["--start-timeout=1s", "--ignore-member=c"]).await.expect_code(0);
+    }
+
+    wait_for_advice(&c, "[second-cluster]").await;
+    run(c.command("status"), &["--check"]).await.expect_code(5);
 }
 
 #[tokio::test]
