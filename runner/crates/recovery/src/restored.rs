@@ -95,18 +95,25 @@ fn is_unrecovered(list: &MemberList, member: &FormerMember<'_>) -> bool {
 }
 
 /// Checks a cluster that no longer lists the member, and has the same id. A recovery without a bump keeps that id, and drops
-/// members without a removal.
+/// members without a removal. Returns a warning if only the lack of a record speaks against such a recovery.
 pub async fn check_not_dropped(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
     list: &MemberList,
     member: &FormerMember<'_>,
     ignores_newer: bool,
-) -> Result<(), Failure> {
-    let Some(comparison) = compare(cluster, endpoint, member).await else { return Ok(()) };
-    match has_parted(&comparison, is_unrecovered(list, member)) {
-        Fact::No => Ok(()),
-        has_parted => judge(member, comparison, has_parted == Fact::Yes, ignores_newer).map(drop),
+) -> Result<Option<String>, Failure> {
+    let Some(comparison) = compare(cluster, endpoint, member).await else { return Ok(None) };
+    let is_unrecovered = is_unrecovered(list, member);
+    match has_parted(&comparison, is_unrecovered) {
+        Fact::No if is_unrecovered || comparison.has_more == Fact::No => Ok(None),
+        // Ordinary removals can leave the same member list as `--force-new-cluster`.
+        Fact::No => Ok(Some(format!(
+            "not checked whether the cluster has all writes of {}: a removal loses none, but a recovery can; if the \
+             cluster was recovered, keep this node's old data",
+            member.plan.name
+        ))),
+        has_parted => judge(member, comparison, has_parted == Fact::Yes, ignores_newer).map(|_| None),
     }
 }
 
@@ -176,7 +183,10 @@ async fn check_is_successor(
 
     let origins = cluster.read_origins(endpoint).await.map_err(|error| {
         refuse(format!("cannot tell whether that cluster was recovered from this node's: {error}"))
-            .hint("fix that cause, and run the same command again")
+            .hint(format!(
+                "run the same command again once the keys below {} can be read; delete no key that runner has written",
+                Origin::KEY_PREFIX
+            ))
             .hint(
                 "only if all writes that the other cluster lacks may be lost: stop this node's etcd for good, and move its \
                  data aside",

@@ -251,7 +251,11 @@ impl OwnMember {
         if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
             let member = self.describe_as_former(journal);
             let client = cluster.trust().cluster()?;
-            runner_recovery::check_not_dropped(&*client, endpoint, &list, &member, self.ignores_newer).await?;
+            if let Some(warning) =
+                runner_recovery::check_not_dropped(&*client, endpoint, &list, &member, self.ignores_newer).await?
+            {
+                host.warn(&warning);
+            }
         }
         // A repeated command can ask neither this member nor its database for the other members.
         // A full disk must not keep the member from leaving.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use etcd_client::GetOptions;
+use etcd_client::{DeleteOptions, GetOptions};
 use runner_harness::running::end;
 use runner_harness::{Finished, Node, Scratch, Tls, find_etcdutl, newest};
 use rustix::process::Signal;
@@ -86,6 +86,17 @@ async fn unreadable_records_do_not_rule_out_a_recovery() {
     assert_data_stays("more than 1000 keys or 1 MiB").await;
 
     run(missed.command("leave"), &["--endpoints", &recovered.client_url(), "--ignore-newer"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_plain_leave_says_that_it_cannot_see_a_recovery_without_a_record() {
+    let scratch = Scratch::new();
+    let [recovered, missed] = recover_after_missed_replacements(&scratch, KEEP_IDS).await;
+    recovered.client().await.delete(RECORDS_PREFIX, Some(DeleteOptions::new().with_prefix())).await.unwrap();
+
+    let left = run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await.expect_code(0).stderr;
+    assert!(left.contains("not checked whether the cluster has all writes of f"), "{left}");
 }
 
 #[tokio::test]
