@@ -95,7 +95,7 @@ pub(crate) async fn remove_member(
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
     if cluster.has_policy() && !cluster.is_dry_run {
-        printer.say("the policy has not been asked yet");
+        printer.say("runner asks the policy before it removes the member");
     }
     if !yes && !cluster.is_dry_run {
         cluster.print_policy_notes(ChangeKind::Remove, context);

@@ -30,9 +30,11 @@ pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) 
             seen.member.label(),
             seen.describe_fault()
         );
-        return Err(refuse(text).hint(
-            "let this node reach its client URL, and run the command again; or stop it first, if it is to leave at once",
-        ));
+        return Err(refuse(text)
+            .hint(format!("first run {}, which also looks for a second cluster at that address", runner!("status")))
+            .hint(
+                "let this node reach its client URL, and run the command again; or stop it first, if it is to leave at once",
+            ));
     }
     let first = seen.member.learner || !seen.healthy();
     if first {
