@@ -184,7 +184,7 @@ async fn check_is_successor(
     let origins = cluster.read_origins(endpoint).await.map_err(|error| {
         refuse(format!("cannot tell whether that cluster was recovered from this node's: {error}"))
             .hint(format!(
-                "run the same command again once the keys below {} can be read; delete no key that runner has written",
+                "if another program has put keys below {}, move only those elsewhere; then run the same command again",
                 Origin::KEY_PREFIX
             ))
             .hint(

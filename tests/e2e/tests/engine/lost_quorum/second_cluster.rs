@@ -64,6 +64,21 @@ async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_no
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_deliberate_copy_works_beside_its_source() {
+    let scratch = Scratch::new();
+    let [source] = found(&scratch, ["source"]).await;
+    let [copy] = found(&scratch, ["copy"]).await;
+    let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
+    assert_refused(restore(&copy, &snapshot, &[]).await, 10, "has a quorum");
+    restore(&copy, &snapshot, &["--ignore-newer", "--ignore-member=source"]).await.expect_code(0);
+
+    run(copy.command("status"), &["--check"]).await.expect_code(0);
+    stop(&copy).await;
+    run(copy.command("start"), &[]).await.expect_code(0);
+}
+
+#[tokio::test]
 async fn a_recovered_cluster_is_seen_without_its_quorum_and_without_a_journal() {
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;
