@@ -106,20 +106,34 @@ fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
 pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<String> {
     let endpoints = quote_for_shell(&recovery.plan.client_urls.join(","));
     let mut steps = Vec::new();
+    // Only --ignore-member lets a snapshot be restored beside its working source, whose nodes look like "old nodes".
+    let may_be_copy = recovery.request.snapshot.is_some() && !recovery.request.ignored_members.is_empty();
+    let may_have_old_nodes = !may_be_copy || !recovery.former_members.is_empty();
+    if may_be_copy {
+        steps.push(
+            "if this is a copy of a cluster that must go on working, run none of these steps on that cluster's nodes or \
+             against its API servers"
+                .to_owned(),
+        );
+    }
     match method {
-        JoinMethod::Runner(_) | JoinMethod::OtherTool => steps.extend([
-            "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
-            format!("run {} on each old node that still has its state; it needs --ignore-newer \
-                 where writes are given up", runner!("leave --after-recovery --endpoints {endpoints}").elsewhere()),
-            match method {
+        JoinMethod::Runner(_) | JoinMethod::OtherTool => {
+            steps.push("restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned());
+            if may_have_old_nodes {
+                steps.push(format!(
+                    "run {} on each old node that still has its state; it needs --ignore-newer where writes are given up",
+                    runner!("leave --after-recovery --endpoints {endpoints}").elsewhere()
+                ));
+            }
+            steps.push(match method {
                 JoinMethod::Runner(flags) => format!(
                     "run {} on each further node, one at a time, with its own --name \
                      and --advertise-address and the CA's files as for any join", runner!("join --endpoints {endpoints}{flags}").elsewhere()),
                 _ => "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
                       cluster; do not start its old unit before that"
                     .to_owned(),
-            },
-        ]),
+            });
+        }
         JoinMethod::Kubeadm => {
             let names = recovery.former_members.iter().filter(|member| member.started() && !member.peer_urls.is_empty());
             // An old source may have this node's name at another address.
@@ -133,12 +147,17 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
             if !names.is_empty() {
                 steps.push(format!("delete the old nodes: `kubectl delete node --ignore-not-found -- {}`", names.join(" ")));
             }
+            if may_have_old_nodes {
+                steps.push("run `kubeadm reset` on each old node that is to be used again".to_owned());
+            }
             steps.extend([
-                "run `kubeadm reset` on each old node that is to be used again".to_owned(),
                 "get a key here with `kubeadm init phase upload-certs --upload-certs`, and a line for it with \
                  `kubeadm token create --print-join-command --certificate-key KEY`"
                     .to_owned(),
-                format!("run that line with {} in place of `kubeadm join` on each further node, one at a time", runner!("kubeadm-join")),
+                format!(
+                    "run that line with {} in place of `kubeadm join` on each further node, one at a time",
+                    runner!("kubeadm-join")
+                ),
             ]);
         }
     }

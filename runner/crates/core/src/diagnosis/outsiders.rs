@@ -1,14 +1,14 @@
 //! Finds what answers at a known address and is not part of the cluster: a second cluster, a former member, or a
 //! wrong endpoint.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{OptionFuture, join};
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, RecoveryClient, list_names};
+use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
-use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
+use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, View};
 use crate::runner;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
@@ -28,7 +28,8 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
 
     found.causes.extend(find_writes_left_behind(cluster, known, survey, &reference).await);
     found.causes.extend(find_twins(cluster, survey, &reference).await);
-    let others = find_second_clusters(cluster, known, survey, view, &reference).await;
+    let (others, warnings) = find_second_clusters(cluster, known, survey, view, &reference).await;
+    found.causes.extend(warnings);
     for other in &others {
         let departed = view.members.iter().filter(|seen| !seen.healthy() && has_node_of(other, &seen.member));
         found.departed.extend(departed.map(|seen| seen.member.id));
@@ -122,19 +123,25 @@ async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Referenc
     (urls.len() > 1).then_some(cause)
 }
 
-/// Returns the lists of the other clusters that have a common origin with this one.
+/// Returns the lists of the other clusters that have a common origin with this one, and a warning for each cluster whose
+/// origin cannot be compared.
 async fn find_second_clusters<'a>(
     cluster: &dyn RecoveryClient,
     known: &'a Known,
     survey: &'a Survey,
     view: &View,
     reference: &Reference,
-) -> Vec<&'a MemberList> {
+) -> (Vec<&'a MemberList>, Vec<Cause>) {
     let mut lists = Vec::new();
+    let mut warnings = BTreeMap::new();
     for witness in &survey.witnesses {
         let is_second = match &witness.status {
             _ if !witness.is_related_to(&reference.list) => {
-                witness.has_quorum && have_common_origin(cluster, witness, reference).await
+                witness.has_quorum
+                    && have_common_origin(cluster, witness, reference).await.unwrap_or_else(|error| {
+                        warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, &error));
+                        false
+                    })
             }
             Some(status) if witness.has_quorum => {
                 status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
@@ -156,21 +163,22 @@ async fn find_second_clusters<'a>(
     lists.retain(|list| !reference.has_same_ids(list));
     let mut seen = BTreeSet::new();
     lists.retain(|list| seen.insert((list.cluster_id, list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>())));
-    lists
+    warnings.retain(|id, _| lists.iter().all(|list| list.cluster_id != *id));
+    (lists, warnings.into_values().collect())
 }
 
 /// Whether one cluster was recovered from the other, or both from a third. A recovery gives new ids, so only its record
-/// shows that.
-async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> bool {
-    let (one, other) =
-        join(collect_ids(cluster, &one.url, &one.list), collect_ids(cluster, &other.endpoint, &other.list)).await;
-    !one.is_disjoint(&other)
+/// shows that. One cluster's records can prove a common origin, but only those of both clusters can rule it out.
+async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> Result<bool, ClusterError> {
+    let (origins, other_origins) = join(cluster.read_origins(&one.url), cluster.read_origins(&other.endpoint)).await;
+    let ids = collect_ids(&one.list, origins.as_deref().unwrap_or_default());
+    let other_ids = collect_ids(&other.list, other_origins.as_deref().unwrap_or_default());
+    if ids.is_disjoint(&other_ids) { other_origins.and(origins).map(|_| false) } else { Ok(true) }
 }
 
 /// Returns the ids of a cluster's members, and of the members that its data had before each recovery.
-async fn collect_ids(cluster: &dyn RecoveryClient, endpoint: &str, list: &MemberList) -> BTreeSet<MemberId> {
-    let origins = cluster.read_origins(endpoint).await.unwrap_or_default();
-    origins.into_iter().flat_map(|origin| origin.members).chain(list.members.iter().map(|member| member.id)).collect()
+fn collect_ids(list: &MemberList, origins: &[Origin]) -> BTreeSet<MemberId> {
+    origins.iter().flat_map(|origin| &origin.members).copied().chain(list.members.iter().map(|member| member.id)).collect()
 }
 
 /// Whether this node was recovered with new ids, and the cluster still lists the member that it had before.
@@ -253,6 +261,19 @@ async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other
         ))
         .then(first.describe_choice(&second))
         .then(second.describe_choice(&first))
+}
+
+fn explain_unknown_origin(url: &str, error: &ClusterError) -> Cause {
+    let message = format!(
+        "another cluster works at {url}, and runner cannot tell whether a recovery has split it from this one: {error}"
+    );
+    Cause::new(Severity::Warning, "origin-unknown", message)
+        .then("check that no client, such as an API server, has endpoints of both clusters")
+        .then(format!(
+            "let this user read the keys below {} in both clusters, and move only other programs' keys away from there; \
+             then run the same command again",
+            Origin::KEY_PREFIX
+        ))
 }
 
 fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {

@@ -61,6 +61,16 @@ async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_no
 
     wait_for_advice(&c, "[second-cluster]").await;
     run(c.command("status"), &["--check"]).await.expect_code(5);
+
+    // The record of one side is proof enough.
+    let foreign_key = "/runner.dev/recoveries/foreign";
+    a.client().await.put(foreign_key, "", None).await.unwrap();
+    wait_for_advice(&c, "[second-cluster]").await;
+
+    c.client().await.put(foreign_key, "", None).await.unwrap();
+    let advice = wait_for_advice(&c, "another cluster works at").await;
+    assert!(advice.contains(foreign_key) && advice.matches("[origin-unknown]").count() == 1, "{advice}");
+    run(c.command("status"), &["--check"]).await.expect_code(4);
 }
 
 #[tokio::test]
@@ -71,7 +81,9 @@ async fn a_deliberate_copy_works_beside_its_source() {
     let [copy] = found(&scratch, ["copy"]).await;
     let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
     assert_refused(restore(&copy, &snapshot, &[]).await, 10, "has a quorum");
-    restore(&copy, &snapshot, &["--ignore-newer", "--ignore-member=source"]).await.expect_code(0);
+    let restored = restore(&copy, &snapshot, &["--ignore-newer", "--ignore-member=source"]).await.expect_code(0);
+    let steps = restored.stdout + &restored.stderr;
+    assert!(steps.contains("none of these steps on that cluster's nodes") && !steps.contains("--after-recovery"), "{steps}");
 
     run(copy.command("status"), &["--check"]).await.expect_code(0);
     stop(&copy).await;
