@@ -78,7 +78,7 @@ fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
         return vec![text.to_owned()];
     }
     let is_voter = |other: &&Survivor| !other.member.peer_urls.is_empty() && other.member.voter();
-    let names = join_labels(survey.others.iter().filter(is_voter).filter(|voter| !voter.is_alive()));
+    let names = join_labels(survey.list_left_behind().filter(is_voter).filter(|voter| !voter.is_alive()));
     if names.is_empty() {
         return Vec::new();
     }
@@ -87,7 +87,7 @@ fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
          bring it back instead: that may end the outage, and loses nothing."
     )];
     let needed = quorum(survey.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
-    if survey.others.iter().filter(is_voter).count() >= needed {
+    if survey.list_left_behind().filter(is_voter).count() >= needed {
         // A restore gives the cluster another id, and members of different clusters ignore each other.
         let fate = if is_bumped {
             ""

@@ -150,6 +150,13 @@ impl<'a> Case<'a> {
                     runner!("replace").elsewhere()
                 ),
             );
+        let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
+        let flags = format_ignore_flags(unrelated);
+        if self.survey.is_in_copied_cluster(working) {
+            return Err(failure
+                .hint("to take that cluster back to the snapshot, recover on one of its own nodes")
+                .hint(suggest_copy(&flags)));
+        }
         if !self.survey.is_own(working) && working.shares_log == Fact::No {
             failure.message.push_str(&format!(
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
@@ -168,8 +175,6 @@ impl<'a> Case<'a> {
         if working.is_listed {
             return Err(failure);
         }
-        let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
-        let flags = format_ignore_flags(unrelated);
         Err(failure.hint(format!("only if that is another cluster, whose clients will never use this node: add {flags}")))
     }
 
@@ -233,6 +238,7 @@ impl<'a> Case<'a> {
             _ => format!("{} names a leader, but serves no read", other.label()),
         });
         let reasons = reasons.reduce(|all, reason| format!("{all}; {reason}"))?;
+        let may_be_copy = self.survey.is_unrelated_snapshot() && unknown.iter().all(|other| !other.is_listed);
         let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
         let problem = Problem::new(format!("{reasons}: a recovery might make a second cluster, or lose writes"))
             .hint(format!(
@@ -240,7 +246,7 @@ impl<'a> Case<'a> {
                 runner!("status").elsewhere()
             ))
             .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
-        Some(problem)
+        Some(if may_be_copy { problem.hint(suggest_copy(&flags)) } else { problem })
     }
 
     fn find_newer(self) -> Option<Problem> {
@@ -335,6 +341,10 @@ pub(crate) fn refuse_rival(label: &str) -> Failure {
 /// Orders survivors: by their data, then voters first, then those that answer, then by the lowest id.
 fn rank(survivor: &Survivor) -> impl Ord + use<> {
     (survivor.position.index, survivor.member.voter(), survivor.presence.status().is_some(), Reverse(survivor.member.id))
+}
+
+fn suggest_copy(flags: &str) -> String {
+    format!("only to make a separate copy, which that cluster's clients will never use: add {flags}")
 }
 
 fn describe_node(survivor: &Survivor) -> String {

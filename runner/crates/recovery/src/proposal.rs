@@ -1,13 +1,12 @@
 //! All checks before a recovery, and what the operator is asked.
 
 use runner_core::cluster::Member;
-use runner_core::diagnosis::Fact;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::{Problem, clock};
 
 use crate::advice::{LOGIN_HINT, describe_risks};
 use crate::decision::Case;
-use crate::survey::{Inquiry, Survey, Survivor};
+use crate::survey::{Inquiry, Survey};
 use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request};
 
 /// A recovery that has passed its checks, and has changed nothing yet.
@@ -68,11 +67,7 @@ impl Proposal {
             );
         }
 
-        // A member with a quorum has passed the checks only because the operator has said that it is another cluster's.
-        // A deliberate copy of that cluster must not report its source as a second cluster.
-        let is_source = |other: &Survivor| self.survey.is_foreign_snapshot() && other.presence.has_quorum() == Fact::Yes;
-        let left_behind = self.survey.others.iter().filter(|other| !is_source(other));
-        let former_members: Vec<Member> = left_behind.map(|other| other.member.clone()).collect();
+        let former_members: Vec<Member> = self.survey.list_left_behind().map(|other| other.member.clone()).collect();
         let mut plan = local.plan.clone();
         plan.endpoints.extend(former_members.iter().flat_map(|member| member.client_urls.clone()));
         let mut recovery = Recovery {

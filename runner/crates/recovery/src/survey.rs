@@ -144,6 +144,30 @@ impl Survey {
         self.is_from_file && !self.source.members.iter().any(is_ours)
     }
 
+    /// Whether the snapshot is of another cluster, which was not recovered from this node's either.
+    pub(crate) fn is_unrelated_snapshot(&self) -> bool {
+        self.is_foreign_snapshot() && !self.list_all().any(|ours| ours.is_listed && self.find_origin(ours).is_some())
+    }
+
+    /// Whether the member belongs to the working cluster that an unrelated snapshot comes from. The restore then makes a
+    /// copy, and leaves no member of that cluster behind, not even one that is down.
+    pub(crate) fn is_in_copied_cluster(&self, other: &Survivor) -> bool {
+        let is_in_snapshot = |id: MemberId| self.source.members.iter().any(|member| member.id == id);
+        let has_quorum = |other: &Survivor| other.presence.has_quorum() == Fact::Yes;
+        // Another cluster may have taken over an address, so only the id in an answer shows that the source works.
+        let mut answers = self.others.iter().filter(|other| has_quorum(other)).filter_map(|other| other.presence.status());
+        let source_works = answers.any(|status| is_in_snapshot(status.member_id));
+        self.is_unrelated_snapshot()
+            && source_works
+            && !other.is_listed
+            && (has_quorum(other) || is_in_snapshot(other.member.id))
+    }
+
+    /// Lists the other members that must not go on beside the new cluster.
+    pub(crate) fn list_left_behind(&self) -> impl Iterator<Item = &Survivor> {
+        self.others.iter().filter(|other| !self.is_in_copied_cluster(other))
+    }
+
     /// Returns the recovery that has made the snapshot's cluster out of this member's.
     pub(crate) fn find_origin(&self, survivor: &Survivor) -> Option<&Origin> {
         let is_in_source = self.source.members.iter().any(|member| member.id == survivor.member.id);

@@ -1,6 +1,7 @@
 //! `runner recover` after a majority of the voters is lost, with members that run as processes.
 
 mod clients;
+mod copies;
 mod required_policy;
 mod rival_histories;
 mod second_cluster;

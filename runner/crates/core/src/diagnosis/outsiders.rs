@@ -137,11 +137,15 @@ async fn find_second_clusters<'a>(
     for witness in &survey.witnesses {
         let is_second = match &witness.status {
             _ if !witness.is_related_to(&reference.list) => {
-                witness.has_quorum
-                    && have_common_origin(cluster, witness, reference).await.unwrap_or_else(|error| {
-                        warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, &error));
-                        false
-                    })
+                let is_common = match survey.find_refusal(witness) {
+                    Some(error) => Err(error.clone()),
+                    None if witness.has_quorum => have_common_origin(cluster, witness, reference).await,
+                    None => Ok(false),
+                };
+                is_common.unwrap_or_else(|error| {
+                    warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, &error));
+                    false
+                })
             }
             Some(status) if witness.has_quorum => {
                 status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
@@ -259,13 +263,14 @@ async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other
             "decide which one counts, and keep all clients away from the other; {} with --endpoints saves either",
             runner!("snapshot")
         ))
+        .then("if one is a deliberate copy with clients of its own, stop neither; keep the copy in a separate network")
         .then(first.describe_choice(&second))
         .then(second.describe_choice(&first))
 }
 
 fn explain_unknown_origin(url: &str, error: &ClusterError) -> Cause {
     let message = format!(
-        "another cluster works at {url}, and runner cannot tell whether a recovery has split it from this one: {error}"
+        "another cluster answers at {url}, and runner cannot tell whether a recovery has split it from this one: {error}"
     );
     Cause::new(Severity::Warning, "origin-unknown", message)
         .then("check that no client, such as an API server, has endpoints of both clusters")
@@ -274,6 +279,7 @@ fn explain_unknown_origin(url: &str, error: &ClusterError) -> Cause {
              then run the same command again",
             Origin::KEY_PREFIX
         ))
+        .then("keep each key that runner has written there, even a damaged one, because nothing else shows the split")
 }
 
 fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {

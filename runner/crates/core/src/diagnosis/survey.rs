@@ -103,6 +103,12 @@ impl Survey {
         self.witnesses.iter().find(|witness| witness.url == url)
     }
 
+    /// Returns why a member that has answered at its peer port refuses this client, which leaves its quorum unknown.
+    pub(super) fn find_refusal(&self, witness: &Witness) -> Option<&ClusterError> {
+        let member = witness.list.get(witness.id?).filter(|_| witness.status.is_none())?;
+        member.client_urls.iter().filter_map(|url| self.errors.get(url)).find(|error| error.class() == Class::Fatal)
+    }
+
     /// Returns the answers of this member, at either port.
     pub(super) fn find_answers(&self, cluster_id: u64, id: MemberId) -> impl Iterator<Item = &Witness> {
         self.witnesses.iter().filter(move |witness| witness.list.cluster_id == cluster_id && witness.id == Some(id))

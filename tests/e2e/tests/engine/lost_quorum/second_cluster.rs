@@ -17,6 +17,13 @@ async fn recover_with_new_ids(node: &Node) {
     recover(node, &["--yes", &format!("--etcdutl={}", find_etcdutl().display())]).await.expect_code(0);
 }
 
+async fn require_login(node: &Node) {
+    let mut auth = node.client().await.auth_client();
+    auth.user_add("root", "secret", None).await.unwrap();
+    auth.user_grant_role("root", "root").await.unwrap();
+    auth.auth_enable().await.unwrap();
+}
+
 async fn assert_not_started(node: &Node) {
     let refused = run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(10).stderr;
     assert!(refused.contains("was not started") && !refused.contains("--ignore-member"), "{refused}");
@@ -68,26 +75,14 @@ async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_no
     wait_for_advice(&c, "[second-cluster]").await;
 
     c.client().await.put(foreign_key, "", None).await.unwrap();
-    let advice = wait_for_advice(&c, "another cluster works at").await;
+    let advice = wait_for_advice(&c, "another cluster answers at").await;
     assert!(advice.contains(foreign_key) && advice.matches("[origin-unknown]").count() == 1, "{advice}");
     run(c.command("status"), &["--check"]).await.expect_code(4);
-}
 
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_deliberate_copy_works_beside_its_source() {
-    let scratch = Scratch::new();
-    let [source] = found(&scratch, ["source"]).await;
-    let [copy] = found(&scratch, ["copy"]).await;
-    let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
-    assert_refused(restore(&copy, &snapshot, &[]).await, 10, "has a quorum");
-    let restored = restore(&copy, &snapshot, &["--ignore-newer", "--ignore-member=source"]).await.expect_code(0);
-    let steps = restored.stdout + &restored.stderr;
-    assert!(steps.contains("none of these steps on that cluster's nodes") && !steps.contains("--after-recovery"), "{steps}");
-
-    run(copy.command("status"), &["--check"]).await.expect_code(0);
-    stop(&copy).await;
-    run(copy.command("start"), &[]).await.expect_code(0);
+    c.client().await.delete(foreign_key, None).await.unwrap();
+    require_login(&a).await;
+    let status = run(c.command("status"), &["--check"]).await.expect_code(4);
+    assert!((status.stdout + &status.stderr).contains("[origin-unknown]"));
 }
 
 #[tokio::test]
@@ -112,10 +107,7 @@ async fn a_recovered_cluster_is_seen_without_a_login() {
     let [a, b] = found(&scratch, ["a", "b"]).await;
     stop(&b).await;
     recover_with_new_ids(&a).await;
-    let mut auth = a.client().await.auth_client();
-    auth.user_add("root", "secret", None).await.unwrap();
-    auth.user_grant_role("root", "root").await.unwrap();
-    auth.auth_enable().await.unwrap();
+    require_login(&a).await;
 
     assert_not_started(&b).await;
 }

@@ -1,0 +1,60 @@
+//! A snapshot is restored beside the working cluster that it comes from.
+
+use runner_harness::{Node, Scratch, Tls, newest};
+
+use super::run;
+use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice};
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn no_step_of_a_copy_stops_its_source() {
+    let scratch = Scratch::new();
+    let [a, _b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let [copy] = found(&scratch, ["copy"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    kill(&c).await;
+
+    let refusal = restore(&copy, &snapshot, &[]).await.expect_code(10).stderr;
+    assert!(refusal.contains("separate copy") && !refusal.contains("stop etcd"), "{refusal}");
+    let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
+    assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
+    assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
+
+    run(c.command("start"), &[]).await.expect_code(0);
+    run(copy.command("status"), &["--check"]).await.expect_code(0);
+    kill(&copy).await;
+    run(copy.command("start"), &[]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_copy_with_another_ca_is_told_a_way_on() {
+    let scratch = Scratch::new();
+    let [source, copy] = ["source", "copy"].map(|name| Node::plan(&scratch, name, &newest(), Tls::On));
+    for node in [&source, &copy] {
+        run(node.init(), &[]).await.expect_code(0);
+    }
+    let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
+
+    let refusal = restore(&copy, &snapshot, &[]).await.expect_code(10).stderr;
+    assert!(refusal.contains("separate copy"), "{refusal}");
+    restore(&copy, &snapshot, &["--ignore-member=source"]).await.expect_code(0);
+    run(copy.command("status"), &["--check"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_node_does_not_forget_the_successor_of_its_own_cluster() {
+    let scratch = Scratch::new();
+    let [old] = found(&scratch, ["old"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let snapshot = save_snapshot(&scratch, &old, "old.db").await;
+    kill(&old).await;
+    restore(&new, &snapshot, &[]).await.expect_code(0);
+
+    let snapshot = save_snapshot(&scratch, &new, "new.db").await;
+    restore(&old, &snapshot, &["--ignore-newer", "--ignore-member=new"]).await.expect_code(0);
+    run(old.command("status"), &["--check"]).await.expect_code(5);
+    let advice = wait_for_advice(&old, "[second-cluster]").await;
+    assert!(advice.contains("stop neither"), "{advice}");
+}
