@@ -185,7 +185,8 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
         let shown = expect_problems(|| node.command("status"), &["second-cluster"], 5).await;
         assert!(shown["problems"][0]["message"].as_str().unwrap().contains("that of c (keys: "), "{shown:#}");
         let expected = format!("if that of c counts, run {leave} each node of a, b;");
-        assert!(get_step(&shown, 1).starts_with(&expected), "{shown:#}");
+        assert!(get_step(&shown, 1).contains("stop neither"), "{shown:#}");
+        assert!(get_step(&shown, 2).starts_with(&expected), "{shown:#}");
     }
     for node in [&a, &b] {
         run_on(node, "leave", &["--after-recovery", "--endpoints", &c.client_url()]).await.expect_code(0);
