@@ -15,6 +15,7 @@ async fn no_step_of_a_copy_stops_its_source() {
     kill(&c).await;
 
     let refusal = restore(&copy, &snapshot, &[]).await.expect_code(10).stderr;
+    assert!(refusal.contains("has a quorum"), "{refusal}");
     assert!(refusal.contains("separate copy") && !refusal.contains("stop etcd"), "{refusal}");
     let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
     assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
