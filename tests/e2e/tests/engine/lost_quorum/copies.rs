@@ -1,6 +1,7 @@
 //! A snapshot is restored beside the working cluster that it comes from.
 
 use runner_harness::{Node, Scratch, Tls, newest};
+use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
 use super::run;
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice};
@@ -20,6 +21,11 @@ async fn no_step_of_a_copy_stops_its_source() {
     let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
     assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
     assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
+
+    let recovery = Recovery::list_recovered(&copy.state_dir.join(&copy.name)).pop().unwrap();
+    let steps = list_next_steps(&recovery, JoinMethod::Kubeadm).join("\n");
+    assert!(steps.starts_with("if this is a copy") && steps.contains("kubeadm-join"), "{steps}");
+    assert!(!steps.contains("kubeadm reset") && !steps.contains("kubectl delete node"), "{steps}");
 
     run(c.command("start"), &[]).await.expect_code(0);
     run(copy.command("status"), &["--check"]).await.expect_code(0);
