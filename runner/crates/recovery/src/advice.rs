@@ -49,7 +49,11 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
         ),
     });
     if survey.is_foreign_snapshot() {
-        lines.push("The snapshot may be another cluster's: none of its members was at an address of this one.".to_owned());
+        lines.push(
+            "The snapshot may be another cluster's: none of its members was at an address of this one. If this is a copy of a \
+             cluster that must go on working, follow none of the advice below on that cluster's nodes or against its API servers."
+                .to_owned(),
+        );
     }
     if !is_bumped {
         let cause = match request.revision_bump {

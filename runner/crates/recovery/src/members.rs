@@ -87,7 +87,7 @@ pub(crate) fn make_entry(name: &str, peer_urls: &[String], client_urls: &[String
 /// etcd 3.5 before 3.5.20 writes a member to its database only when it is added: there it stays a
 /// learner without a name. Unless a running member says otherwise, such an entry counts as a voter,
 /// which could be part of a second cluster.
-fn merge(known: &[Member], remembered: &[Member], answered: &[Member]) -> Vec<Member> {
+pub(crate) fn merge(known: &[Member], remembered: &[Member], answered: &[Member]) -> Vec<Member> {
     let complete = |member: &Member| {
         let is_same = |other: &&Member| other.id == member.id;
         let answers: Vec<_> = answered.iter().filter(is_same).collect();

@@ -8,11 +8,12 @@ use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
 use runner_core::diagnosis::{self, Fact, MAX_ROUNDS, Origin, Position, Presence};
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::runner;
+use runner_core::text::quote_for_shell;
 use tokio::time::{Instant, sleep};
 
 use crate::advice::suggest_own_database;
 use crate::decision::refuse;
-use crate::members::{Candidates, Clues, make_entry};
+use crate::members::{Candidates, Clues, make_entry, merge};
 use crate::node::StoredData;
 use crate::{LocalMember, Request};
 
@@ -52,6 +53,8 @@ pub(crate) struct Survivor {
     /// Whether the etcd at its addresses has the same log as this node's member, which a restore or a recovery ends.
     pub(crate) shares_log: Fact,
     pub(crate) presence: Presence,
+    /// The ids in the member list that it has answered with.
+    pub(crate) reported_members: Vec<MemberId>,
     pub(crate) position: Position,
     /// The index of the last write in its log, or zero if that was not read.
     pub(crate) last_write: u64,
@@ -149,23 +152,19 @@ impl Survey {
         self.is_foreign_snapshot() && !self.list_all().any(|ours| ours.is_listed && self.find_origin(ours).is_some())
     }
 
-    /// Whether the member belongs to the working cluster that an unrelated snapshot comes from. The restore then makes a
-    /// copy, and leaves no member of that cluster behind, not even one that is down.
-    pub(crate) fn is_in_copied_cluster(&self, other: &Survivor) -> bool {
-        let is_in_snapshot = |id: MemberId| self.source.members.iter().any(|member| member.id == id);
-        let has_quorum = |other: &Survivor| other.presence.has_quorum() == Fact::Yes;
-        // Another cluster may have taken over an address, so only the id in an answer shows that the source works.
-        let mut answers = self.others.iter().filter(|other| has_quorum(other)).filter_map(|other| other.presence.status());
-        let source_works = answers.any(|status| is_in_snapshot(status.member_id));
+    /// Whether the member belongs to a working cluster that goes on beside the restore of an unrelated snapshot, such as the
+    /// source of a copy. Only that cluster's present list counts: a member that it has dropped could form another cluster.
+    pub(crate) fn is_in_separate_cluster(&self, other: &Survivor) -> bool {
+        let works_separately = |survivor: &Survivor| !survivor.is_listed && survivor.presence.has_quorum() == Fact::Yes;
+        let mut working = self.others.iter().filter(|survivor| works_separately(survivor));
         self.is_unrelated_snapshot()
-            && source_works
             && !other.is_listed
-            && (has_quorum(other) || is_in_snapshot(other.member.id))
+            && (works_separately(other) || working.any(|working| working.reported_members.contains(&other.member.id)))
     }
 
     /// Lists the other members that must not go on beside the new cluster.
     pub(crate) fn list_left_behind(&self) -> impl Iterator<Item = &Survivor> {
-        self.others.iter().filter(|other| !self.is_in_copied_cluster(other))
+        self.others.iter().filter(|other| !self.is_in_separate_cluster(other))
     }
 
     /// Returns the recovery that has made the snapshot's cluster out of this member's.
@@ -184,7 +183,7 @@ impl Survey {
 impl Inquiry<'_> {
     /// Returns the members that the snapshot, the manifest, older journals and the operator name.
     fn list_mentioned(&self, snapshot: Option<&StoredData>) -> Vec<Member> {
-        let in_snapshot = snapshot.iter().flat_map(|data| data.members.clone());
+        let in_snapshot = snapshot.iter().flat_map(|data| merge(&data.members, &[], &[]));
         let endpoints = self.request.endpoints.iter().chain(&self.clues.endpoints);
         let given = endpoints.map(|url| make_entry(url, &[], std::slice::from_ref(url)));
         in_snapshot.chain(self.clues.mentioned.clone()).chain(self.local.node.list_initial_members()).chain(given).collect()
@@ -242,6 +241,7 @@ impl Inquiry<'_> {
         let mut survivor = Survivor::make_silent(member, is_listed);
         survivor.presence = answers.find_presence(cluster, member).await;
         let Some(witness) = answers.find_witness(member) else { return survivor };
+        survivor.reported_members = witness.list.members.iter().map(|member| member.id).collect();
         if let Some(status) = &witness.status {
             survivor.position =
                 Position { index: Some(status.raft_index), revision: cluster.read_revision(&witness.url).await };
@@ -276,6 +276,7 @@ impl Survivor {
             is_listed,
             shares_log: Fact::Unknown,
             presence: Presence::Silent,
+            reported_members: Vec::new(),
             position: Position::default(),
             last_write: 0,
             revision_before_bump: None,
@@ -283,7 +284,11 @@ impl Survivor {
     }
 
     pub(crate) fn label(&self) -> String {
-        self.member.label()
+        match self.member.peer_urls.first() {
+            // An old database lacks the names of members that have started, and an id does not lead to a node.
+            Some(url) if !self.member.started() => format!("{} at {}", self.member.id, quote_for_shell(url)),
+            _ => self.member.label(),
+        }
     }
 
     /// Returns what `--ignore-member` calls it. An address that only the operator has named has no id.

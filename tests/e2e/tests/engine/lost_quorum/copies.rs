@@ -1,10 +1,12 @@
 //! A snapshot is restored beside the working cluster that it comes from.
 
-use runner_harness::{Node, Scratch, Tls, newest};
+use std::fs;
+
+use runner_harness::{Node, Scratch, Tls, etcd_versions, newest};
 use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
-use super::run;
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice};
+use super::{recover, run};
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
@@ -64,4 +66,70 @@ async fn a_node_does_not_forget_the_successor_of_its_own_cluster() {
     run(old.command("status"), &["--check"]).await.expect_code(5);
     let advice = wait_for_advice(&old, "[second-cluster]").await;
     assert!(advice.contains("stop neither"), "{advice}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn one_working_member_with_its_old_id_does_not_hide_the_old_majority() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    kill(&b).await;
+    kill(&c).await;
+    recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0);
+
+    let steps = restore(&new, &snapshot, &["--ignore-member=a"]).await.expect_code(0).stderr;
+    assert!(steps.contains("power them off"), "{steps}");
+
+    kill(&a).await;
+    for node in [&b, &c] {
+        run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    }
+    wait_for_advice(&new, "[second-cluster]").await;
+    kill(&new).await;
+    run(new.command("start"), &[]).await.expect_code(10);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_source_is_spared_although_its_members_have_changed_since_the_snapshot() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+    let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+    for node in [&b, &c] {
+        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
+    kill(&c).await;
+    let [copy] = found(&scratch, ["copy"]).await;
+    kill(&copy).await;
+    fs::remove_dir_all(copy.data_dir.join("member")).unwrap();
+
+    let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
+    assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
+
+    run(c.command("start"), &[]).await.expect_code(0);
+    run(copy.command("status"), &["--check"]).await.expect_code(0);
+}
+
+/// The database of this etcd keeps each member that has joined as a learner without a name.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn all_voters_of_a_silent_source_are_named_after_a_caution() {
+    let scratch = Scratch::new();
+    let etcd = etcd_versions().into_iter().find(|etcd| etcd.version == "3.5.16").unwrap();
+    let [a, b, new] = ["a", "b", "new"].map(|name| Node::plan(&scratch, name, &etcd, Tls::Off));
+    for command in [a.init(), new.init(), b.join(&[a.client_url()])] {
+        run(command, &[]).await.expect_code(0);
+    }
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    kill(&a).await;
+    kill(&b).await;
+
+    let advice = restore(&new, &snapshot, &[]).await.expect_code(0).stderr;
+    let (before, warning) = advice.split_once("First make sure").unwrap();
+    assert!(warning.contains(&b.peer_url()), "{advice}");
+    assert!(before.contains("must go on working"), "{advice}");
 }
