@@ -152,10 +152,14 @@ impl<'a> Case<'a> {
             );
         let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
         let flags = format_ignore_flags(unrelated);
-        if self.survey.is_in_separate_cluster(working) {
+        if self.survey.is_in_copied_cluster(working) {
             return Err(failure
-                .hint("if the snapshot is that cluster's, and that cluster must go back to it, recover on one of its own nodes")
+                .hint("to take that cluster back to the snapshot, recover on one of its own nodes")
                 .hint(suggest_copy(&flags)));
+        }
+        if self.survey.is_unrelated_snapshot() && !working.is_listed {
+            failure = failure
+                .hint("to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it");
         }
         if !self.survey.is_own(working) && working.shares_log == Fact::No {
             failure.message.push_str(&format!(
@@ -344,7 +348,7 @@ fn rank(survivor: &Survivor) -> impl Ord + use<> {
 }
 
 fn suggest_copy(flags: &str) -> String {
-    format!("only to make a separate copy of the snapshot's data, which that cluster's clients will never use: add {flags}")
+    format!("only to make a separate copy, which that cluster's clients will never use: add {flags}")
 }
 
 fn describe_node(survivor: &Survivor) -> String {

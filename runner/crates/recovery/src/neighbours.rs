@@ -46,7 +46,8 @@ impl Neighbourhood<'_> {
                 && !ignored.contains(&other.label())
                 && !ignored.contains(&other.id.to_string())
         });
-        let asked = others.flat_map(|other| other.peer_urls.iter().map(move |url| self.check_address(cluster, other, url)));
+        let asked =
+            others.flat_map(|other| other.peer_urls.iter().map(move |url| self.check_address(cluster, other, url, ignored)));
         join_all(asked).await.into_iter().filter_map(Result::transpose).collect()
     }
 
@@ -55,8 +56,12 @@ impl Neighbourhood<'_> {
         cluster: &dyn RecoveryClient,
         other: &Member,
         url: &str,
+        ignored: &[String],
     ) -> Result<Option<String>, Failure> {
+        // An old database lacks names, so the operator knows only the name in the answer.
+        let is_ignored = |its: &Member| !other.started() && ignored.contains(&its.label());
         match join(cluster.peer_members(url), cluster.listens(url)).await {
+            (Ok(list), _) if list.using_peer_url(&other.peer_urls).is_some_and(is_ignored) => Ok(None),
             (Ok(list), _) if !self.is_foreign(&list) && list.get(self.identity.member_id).is_some() => Ok(None),
             (Ok(list), _) => self.judge(other, url, &self.observe(cluster, other, list).await).map(Some),
             (Err(error), true) => {

@@ -121,7 +121,7 @@ impl Survey {
         for alarm in of_this_cluster.filter_map(|survivor| survivor.presence.status()).flat_map(MemberStatus::alarms) {
             alarms.extend(Some(alarm).filter(|alarm| !alarms.contains(alarm)));
         }
-        Ok(Self {
+        let mut survey = Self {
             is_from_file: snapshot.is_some(),
             source: snapshot.unwrap_or(StoredData { position: own.position, alarms: alarms.clone(), ..stored }),
             own,
@@ -130,7 +130,9 @@ impl Survey {
             alarms,
             is_running: local.node.is_running().await,
             own_database_hint: suggest_own_database(local),
-        })
+        };
+        survey.clear_reused_names();
+        Ok(survey)
     }
 
     pub(crate) fn list_all(&self) -> impl Iterator<Item = &Survivor> + Clone {
@@ -152,19 +154,32 @@ impl Survey {
         self.is_foreign_snapshot() && !self.list_all().any(|ours| ours.is_listed && self.find_origin(ours).is_some())
     }
 
-    /// Whether the member belongs to a working cluster that goes on beside the restore of an unrelated snapshot, such as the
-    /// source of a copy. Only that cluster's present list counts: a member that it has dropped could form another cluster.
-    pub(crate) fn is_in_separate_cluster(&self, other: &Survivor) -> bool {
-        let works_separately = |survivor: &Survivor| !survivor.is_listed && survivor.presence.has_quorum() == Fact::Yes;
-        let mut working = self.others.iter().filter(|survivor| works_separately(survivor));
-        self.is_unrelated_snapshot()
-            && !other.is_listed
-            && (works_separately(other) || working.any(|working| working.reported_members.contains(&other.member.id)))
+    /// Whether the member belongs to the working cluster that an unrelated snapshot comes from, so that the restore makes a
+    /// copy. Only that cluster's present list counts: the members that it has dropped could form another cluster.
+    pub(crate) fn is_in_copied_cluster(&self, other: &Survivor) -> bool {
+        // Another cluster may have taken over an address, so only the ids in an answer show that the source works.
+        let is_source = |survivor: &Survivor| {
+            survivor.presence.has_quorum() == Fact::Yes
+                && self.source.members.iter().any(|member| survivor.reported_members.contains(&member.id))
+        };
+        let lists_other = |survivor: &Survivor| is_source(survivor) && survivor.reported_members.contains(&other.member.id);
+        self.is_unrelated_snapshot() && !other.is_listed && (is_source(other) || self.others.iter().any(lists_other))
+    }
+
+    /// Advice about a dropped member must not send the operator to the source's member that has its name now.
+    fn clear_reused_names(&mut self) {
+        let in_source = self.others.iter().filter(|other| self.is_in_copied_cluster(other));
+        let (ids, names): (Vec<_>, Vec<_>) = in_source.map(|other| (other.member.id, other.member.name.clone())).unzip();
+        for other in self.others.iter_mut().filter(|other| !other.is_listed && !other.is_alive()) {
+            if names.contains(&other.member.name) && !ids.contains(&other.member.id) {
+                other.member.name.clear();
+            }
+        }
     }
 
     /// Lists the other members that must not go on beside the new cluster.
     pub(crate) fn list_left_behind(&self) -> impl Iterator<Item = &Survivor> {
-        self.others.iter().filter(|other| !self.is_in_separate_cluster(other))
+        self.others.iter().filter(|other| !self.is_in_copied_cluster(other))
     }
 
     /// Returns the recovery that has made the snapshot's cluster out of this member's.

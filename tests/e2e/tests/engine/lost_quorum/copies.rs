@@ -5,8 +5,13 @@ use std::fs;
 use runner_harness::{Node, Scratch, Tls, etcd_versions, newest};
 use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
-use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice};
+use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{recover, run};
+
+fn describe_kubeadm_steps(node: &Node) -> String {
+    let recovery = Recovery::list_recovered(&node.state_dir.join(&node.name)).pop().unwrap();
+    list_next_steps(&recovery, JoinMethod::Kubeadm).join("\n")
+}
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
@@ -24,8 +29,7 @@ async fn no_step_of_a_copy_stops_its_source() {
     assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
     assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
 
-    let recovery = Recovery::list_recovered(&copy.state_dir.join(&copy.name)).pop().unwrap();
-    let steps = list_next_steps(&recovery, JoinMethod::Kubeadm).join("\n");
+    let steps = describe_kubeadm_steps(&copy);
     assert!(steps.starts_with("if this is a copy") && steps.contains("kubeadm-join"), "{steps}");
     assert!(!steps.contains("kubeadm reset") && !steps.contains("kubectl delete node"), "{steps}");
 
@@ -93,11 +97,10 @@ async fn one_working_member_with_its_old_id_does_not_hide_the_old_majority() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn a_source_is_spared_although_its_members_have_changed_since_the_snapshot() {
+async fn a_source_is_spared_although_it_has_grown_since_the_snapshot() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
-    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
     let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in [&b, &c] {
         run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
@@ -132,4 +135,45 @@ async fn all_voters_of_a_silent_source_are_named_after_a_caution() {
     let (before, warning) = advice.split_once("First make sure").unwrap();
     assert!(warning.contains(&b.peer_url()), "{advice}");
     assert!(before.contains("must go on working"), "{advice}");
+
+    kill(&new).await;
+    for node in [&a, &b] {
+        run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    }
+    write_keys(&b, "back", 1).await;
+    run(new.command("start"), &["--ignore-member=a"]).await.expect_code(10);
+    run(new.command("start"), &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    let refusal = restore(&new, &snapshot, &[]).await.expect_code(10).stderr;
+    restore(&new, &snapshot, &["--ignore-member=a"]).await.expect_code(0);
+    run(new.command("status"), &["--check"]).await.expect_code(5);
+    assert!(refusal.contains("a new snapshot") && refusal.contains("join again"), "{refusal}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_dropped_member_is_not_called_by_the_name_of_its_successor() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    let [copy] = found(&scratch, ["copy"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    run(b.command("leave"), &["--yes"]).await.expect_code(0);
+    let elsewhere = Scratch::new();
+    let successor = Node::plan(&elsewhere, "b", &newest(), Tls::Off);
+    run(successor.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+
+    let advice = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
+    assert!(advice.contains(&format!("{} cannot come back", b.peer_url())), "{advice}");
+    let steps = describe_kubeadm_steps(&copy);
+    assert!(!steps.contains("kubectl delete node"), "{steps}");
 }
