@@ -57,19 +57,27 @@ pub struct PrintedCommand {
     pub words: String,
     /// Whether the command is for another machine, where this machine's flags would be wrong.
     pub is_elsewhere: bool,
+    /// Whether the command gets the `--endpoints` of this invocation.
+    pub inherits_endpoints: bool,
     has_backquotes: bool,
 }
 
 impl PrintedCommand {
     /// Creates a command for this machine.
     pub fn new(program: Program, words: String) -> Self {
-        Self { program, words, is_elsewhere: false, has_backquotes: true }
+        Self { program, words, is_elsewhere: false, inherits_endpoints: true, has_backquotes: true }
     }
 
     /// Returns the command for another machine.
     #[must_use]
     pub fn elsewhere(self) -> Self {
         Self { is_elsewhere: true, ..self }
+    }
+
+    /// Returns the command for this node's own cluster, where this invocation's `--endpoints` may lead to another cluster.
+    #[must_use]
+    pub fn without_endpoints(self) -> Self {
+        Self { inherits_endpoints: false, ..self }
     }
 
     /// Returns the command without backquotes, for the end of a line.
@@ -89,15 +97,21 @@ impl PrintedCommand {
     }
 
     fn encode(&self) -> String {
-        let traits = [self.program == Program::Etcdctl, self.is_elsewhere, self.has_backquotes];
+        let traits = [self.program == Program::Etcdctl, self.is_elsewhere, self.has_backquotes, self.inherits_endpoints];
         traits.map(|is_set| if is_set { "1" } else { "0" }).concat() + &self.words
     }
 
     fn decode(text: &str) -> Option<Self> {
-        let (traits, words) = text.split_at_checked(3)?;
+        let (traits, words) = text.split_at_checked(4)?;
         let is_set = |index: usize| traits.as_bytes()[index] == b'1';
         let program = if is_set(0) { Program::Etcdctl } else { Program::Runner };
-        Some(Self { program, words: words.to_owned(), is_elsewhere: is_set(1), has_backquotes: is_set(2) })
+        Some(Self {
+            program,
+            words: words.to_owned(),
+            is_elsewhere: is_set(1),
+            has_backquotes: is_set(2),
+            inherits_endpoints: is_set(3),
+        })
     }
 }
 
@@ -172,7 +186,7 @@ mod tests {
 
     #[test]
     fn half_a_command_is_not_printed() {
-        assert_eq!(render_between("run #001remove 1", "#", |it| it.spell("runner", "")), "run …");
+        assert_eq!(render_between("run #0011remove 1", "#", |it| it.spell("runner", "")), "run …");
     }
 
     #[test]

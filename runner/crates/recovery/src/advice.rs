@@ -165,7 +165,7 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
             ]);
         }
     }
-    steps.push(format!("{} here shows whether an old member has come back", runner!("status")));
+    steps.push(format!("{} here shows whether an old member has come back", runner!("status").without_endpoints()));
     steps
 }
 

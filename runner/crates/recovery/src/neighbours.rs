@@ -124,12 +124,16 @@ impl Neighbourhood<'_> {
             );
         // A recovery keeps the member's name.
         let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
-        let may_be_unrelated =
-            !sighting.is_recovered && other.started() && answering.is_some_and(|its| its.name != other.name);
+        let is_stranger = |its: &Member| match other.started() {
+            true => its.name != other.name,
+            false => !self.has_node_of(other) && !self.has_former_voter(list),
+        };
+        let may_be_unrelated = !sighting.is_recovered && answering.is_some_and(is_stranger);
         Err(match may_be_unrelated {
             true => refusal.hint(format!(
-                "only if that address now belongs to an unrelated cluster with other clients, run {}",
-                runner!("start --ignore-member NAME")
+                "only if that address now belongs to an unrelated cluster with other clients, run {}, where NAME is {}",
+                runner!("start --ignore-member NAME"),
+                other.argument()
             )),
             false => refusal,
         })

@@ -10,6 +10,9 @@ use runner_launch::recovery::{Staging, assign_identity};
 
 use crate::installed::{identify, read_database};
 
+const GIVE_UP_HINT: &str =
+    "only if all writes that the other cluster lacks may be lost: stop this node's etcd for good, and move its data aside";
+
 /// This node's member, in a cluster that may have been recovered without it.
 pub struct FormerMember<'a> {
     /// Its ids.
@@ -187,10 +190,7 @@ async fn check_is_successor(
                 "if another program has put keys below {}, move only those elsewhere; then run the same command again",
                 Origin::KEY_PREFIX
             ))
-            .hint(
-                "only if all writes that the other cluster lacks may be lost: stop this node's etcd for good, and move its \
-                 data aside",
-            )
+            .hint(GIVE_UP_HINT)
     })?;
     // The survivor may have missed this member's join, and then has recorded only members that came before.
     let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
@@ -199,6 +199,12 @@ async fn check_is_successor(
     };
     if origins.iter().any(is_related) {
         return Ok(list);
+    }
+    let mut ancestors = ancestry.iter().flat_map(|ancestry| &ancestry.origins).flat_map(|own| &own.members);
+    if ancestors.any(|ancestor| origins.iter().any(|origin| origin.members.contains(ancestor))) {
+        return Err(refuse(format!("the cluster at {endpoint} and this node's were recovered separately from one cluster"))
+            .hint("if one is a deliberate copy with clients of its own, stop neither")
+            .hint(GIVE_UP_HINT));
     }
     Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
         .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))))

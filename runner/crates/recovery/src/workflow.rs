@@ -68,8 +68,12 @@ pub async fn run(
     // Nothing shows this recovery to the others between its last step and the start of its etcd.
     match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
         Some(other) => {
-            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label()))
-                .hint(format!("keep all clients away from one of them; {} here says how to end either", runner!("status"))))
+            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label())).hint(
+                format!(
+                    "keep all clients away from one of them; {} here says how to end either",
+                    runner!("status").without_endpoints()
+                ),
+            ))
         }
         None => settled,
     }

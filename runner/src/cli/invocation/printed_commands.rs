@@ -198,8 +198,11 @@ impl PrintedCommands {
             _ if command.is_elsewhere => String::new(),
             _ if command.program == Program::Etcdctl => render(self.etcdctl_flags.iter()),
             Some(accepted) => {
-                let is_wanted =
-                    |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
+                let is_wanted = |(name, _): &&Flag| {
+                    accepted.contains(name)
+                        && (command.inherits_endpoints || name != "endpoints")
+                        && !words.contains(&format!("--{name}").as_str())
+                };
                 render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))
             }
             None => String::new(),

@@ -7,6 +7,7 @@ use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{recover, run};
+use crate::printed_commands::paste;
 
 fn describe_kubeadm_steps(node: &Node) -> String {
     let recovery = Recovery::list_recovered(&node.state_dir.join(&node.name)).pop().unwrap();
@@ -158,6 +159,16 @@ async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
     restore(&new, &snapshot, &["--ignore-member=a"]).await.expect_code(0);
     run(new.command("status"), &["--check"]).await.expect_code(5);
     assert!(refusal.contains("a new snapshot") && refusal.contains("join again"), "{refusal}");
+
+    kill(&new).await;
+    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
+    let (first_hint, _) = refusal.split_once("if that cluster's data counts").unwrap();
+    assert!(first_hint.contains("--ignore-member") && first_hint.contains("for each of: a\n"), "{refusal}");
+    run(new.command("start"), &["--ignore-member=a"]).await.expect_code(0);
+
+    let flags = ["--after-recovery", "--yes", "--endpoints", &new.client_url()];
+    let refusal = run(a.command("leave"), &flags).await.expect_code(10).stderr;
+    assert!(refusal.contains("recovered separately") && refusal.contains("move its data aside"), "{refusal}");
 }
 
 #[tokio::test]
@@ -176,4 +187,30 @@ async fn a_dropped_member_is_not_called_by_the_name_of_its_successor() {
     assert!(advice.contains(&format!("{} cannot come back", b.peer_url())), "{advice}");
     let steps = describe_kubeadm_steps(&copy);
     assert!(!steps.contains("kubectl delete node"), "{steps}");
+
+    run(b.init(), &[]).await.expect_code(0);
+    kill(&copy).await;
+    let refusal = run(copy.command("start"), &[]).await.expect_code(10).stderr;
+    let name = refusal.split_once("where NAME is ").expect(&refusal).1.trim();
+    run(copy.command("start"), &["--ignore-member", name]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_printed_status_finds_an_old_cluster_that_was_given_as_endpoints() {
+    let scratch = Scratch::new();
+    let [old] = found(&scratch, ["old"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let snapshot = save_snapshot(&scratch, &old, "snapshot.db").await;
+    kill(&old).await;
+    let steps = restore(&new, &snapshot, &["--endpoints", &old.client_url()]).await.expect_code(0).stderr;
+    let steps = steps.replace("`runner status", "`runner status --check");
+    paste(&steps, "runner status").await.expect_code(0);
+
+    run(old.command("start"), &[]).await.expect_code(0);
+    paste(&steps, "runner status").await.expect_code(5);
+
+    kill(&new).await;
+    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
+    assert!(!refusal.contains("--ignore-member"), "{refusal}");
 }
