@@ -5,7 +5,12 @@ use std::{fs, path::Path, process::Command};
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
 
-use crate::{context::Context, dist, process, say, scratch::Scratch, setup};
+use crate::{
+    context::Context,
+    dist, process, say,
+    scratch::{self, Scratch},
+    setup,
+};
 
 /// A way to get runner.
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -32,7 +37,7 @@ pub(crate) fn run(context: &Context, ways: &[Way]) -> Result<()> {
         fs::copy(context.source("tests/installed.sh"), folder.join("installed.sh"))?;
         match way {
             Way::Packages => copy_packages(context, folder)?,
-            Way::Cargo => process::stream(cargo_outside(context, folder).args([
+            Way::Cargo => process::stream(cargo_outside(context, folder)?.args([
                 "install",
                 "--locked",
                 "--git",
@@ -58,10 +63,14 @@ fn git_url(context: &Context) -> String {
 }
 
 /// Prepares cargo outside the workspace, as on a machine without protoc.
-fn cargo_outside(context: &Context, folder: &Path) -> Command {
+fn cargo_outside(context: &Context, folder: &Path) -> Result<Command> {
+    // Cargo takes its git checkouts for unchanging, so `cargo install` would reuse the crates of an earlier commit.
+    let build_folder = context.target.join("installed");
+    scratch::remove(&build_folder)?;
+
     let mut cargo = context.cargo(&[]);
-    cargo.current_dir(folder).env("PROTOC", "/nonexistent").env("CARGO_TARGET_DIR", context.target.join("installed"));
-    cargo
+    cargo.current_dir(folder).env("PROTOC", "/nonexistent").env("CARGO_TARGET_DIR", build_folder);
+    Ok(cargo)
 }
 
 fn copy_packages(context: &Context, folder: &Path) -> Result<()> {
@@ -81,7 +90,7 @@ fn build_vendor(context: &Context, folder: &Path) -> Result<()> {
     let manifest = fs::read_to_string(project.join("standalone.toml"))?;
     fs::write(project.join("Cargo.toml"), manifest.replace("COMMIT", commit.trim()).replace("URL", &git_url(context)))?;
     fs::copy(context.source("Cargo.lock"), project.join("Cargo.lock"))?;
-    process::stream(cargo_outside(context, &project).arg("build").env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
+    process::stream(cargo_outside(context, &project)?.arg("build").env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
     fs::copy(context.target.join("installed/debug/acme-join"), folder.join("bin/acme-join"))?;
     Ok(())
 }
