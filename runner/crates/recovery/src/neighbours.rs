@@ -1,13 +1,16 @@
 //! Looks for another cluster on the nodes that a member knows, before that member starts from its data.
 //!
-//! It asks the peer ports. They need neither a quorum nor a login, and every database has their URLs.
+//! It asks the peer ports. They need neither a quorum nor a login, and every database has their URLs. A member that
+//! only the `--endpoints` of a recovery have named is asked at its client port.
 
 use futures::future::{join, join_all};
-use runner_core::cluster::{Member, MemberList, quorum};
-use runner_core::diagnosis::RecoveryClient;
+use runner_core::cluster::{Member, MemberId, MemberList, quorum};
+use runner_core::diagnosis::{Fact, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
+
+use crate::Recovery;
 
 /// A member that is about to start, and the nodes that it knows.
 pub struct Neighbourhood<'a> {
@@ -17,8 +20,8 @@ pub struct Neighbourhood<'a> {
     pub plan: &'a JoinPlan,
     /// The members of its cluster.
     pub members: Vec<Member>,
-    /// The members that were left behind when its data was recovered.
-    pub former_members: Vec<Member>,
+    /// The recoveries on this node that have led to its ids.
+    pub recoveries: Vec<Recovery>,
 }
 
 /// An etcd at a known address that belongs to another cluster, or does not list this member.
@@ -28,6 +31,8 @@ struct Sighting {
     endpoint: Option<String>,
     /// Whether its cluster has the record of a recovery that left this member behind.
     is_recovered: bool,
+    /// Whether its cluster has, or was recovered from, a member of the cluster that this node's data was recovered from.
+    has_common_origin: Fact,
     /// Whether its cluster has the same id, and works without a majority of the voters that this member knows.
     has_gone_on: bool,
     /// Whether this node's recovery left it behind, and too few of its cluster's voters run for a quorum.
@@ -40,14 +45,13 @@ impl Neighbourhood<'_> {
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
     pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
-        let former = self.former_members.iter().filter(|former| !self.has_node_of(former));
-        let others = self.members.iter().chain(former).filter(|other| {
-            other.id != self.identity.member_id
-                && !ignored.contains(&other.label())
-                && !ignored.contains(&other.id.to_string())
+        let former = self.list_former_members().filter(|former| !self.has_node_of(former));
+        let others = self.members.iter().chain(former);
+        let others = others.filter(|other| other.id != self.identity.member_id && !is_among(other, ignored));
+        let asked = others.flat_map(|other| {
+            let urls = if other.peer_urls.is_empty() { &other.client_urls } else { &other.peer_urls };
+            urls.iter().map(move |url| self.check_address(cluster, other, url, ignored))
         });
-        let asked =
-            others.flat_map(|other| other.peer_urls.iter().map(move |url| self.check_address(cluster, other, url, ignored)));
         join_all(asked).await.into_iter().filter_map(Result::transpose).collect()
     }
 
@@ -59,11 +63,12 @@ impl Neighbourhood<'_> {
         ignored: &[String],
     ) -> Result<Option<String>, Failure> {
         // An old database lacks names, so the operator knows only the name in the answer.
-        let is_ignored = |its: &Member| !other.started() && ignored.contains(&its.label());
-        match join(cluster.peer_members(url), cluster.listens(url)).await {
-            (Ok(list), _) if list.using_peer_url(&other.peer_urls).is_some_and(is_ignored) => Ok(None),
+        let is_ignored = |its: &Member| !has_name(other) && ignored.contains(&its.label());
+        let answer = if other.peer_urls.is_empty() { cluster.member_list(url) } else { cluster.peer_members(url) };
+        match join(answer, cluster.listens(url)).await {
+            (Ok(list), _) if find_at_address(&list, other).is_some_and(is_ignored) => Ok(None),
             (Ok(list), _) if !self.is_foreign(&list) && list.get(self.identity.member_id).is_some() => Ok(None),
-            (Ok(list), _) => self.judge(other, url, &self.observe(cluster, other, list).await).map(Some),
+            (Ok(list), _) => self.judge(other, url, &self.observe(cluster, other, list).await, ignored).map(Some),
             (Err(error), true) => {
                 Ok(Some(format!("not checked whether the node of {} runs another cluster: {error}", other.label())))
             }
@@ -75,24 +80,31 @@ impl Neighbourhood<'_> {
     async fn observe(&self, cluster: &dyn RecoveryClient, other: &Member, list: MemberList) -> Sighting {
         let (own_id, is_foreign) = (self.identity.member_id, self.is_foreign(&list));
         // A learner serves no reads.
-        let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
+        let answering = find_at_address(&list, other).filter(|its| its.voter());
         let endpoint = answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).cloned();
 
-        let (mut is_recovered, mut has_gone_on) = (false, false);
+        let (mut ancestors, mut has_gone_on) = (None, false);
         if let Some(endpoint) = endpoint.as_ref().filter(|_| list.get(own_id).is_none()) {
             let origins = cluster.read_origins(endpoint).await;
-            is_recovered = origins.is_ok_and(|all| all.iter().any(|origin| origin.members.contains(&own_id)));
+            ancestors = origins.ok().map(|all| all.into_iter().flat_map(|origin| origin.members).collect::<Vec<_>>());
             // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
             has_gone_on = !is_foreign
                 && self.lacks_own_majority(&list)
                 && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list));
         }
+        let is_recovered = ancestors.as_ref().is_some_and(|ids| ids.contains(&own_id));
+        let mut ids = list.members.iter().map(|member| &member.id).chain(ancestors.iter().flatten());
+        let has_common_origin = match (ids.any(|id| self.is_ancestor(*id)), &ancestors) {
+            (true, _) => Fact::Yes,
+            (false, Some(_)) => Fact::No,
+            (false, None) => Fact::Unknown,
+        };
         let is_old_minority = is_foreign && !self.has_node_of(other) && !self.has_majority(cluster, &list).await;
-        Sighting { list, endpoint, is_recovered, has_gone_on, is_old_minority }
+        Sighting { list, endpoint, is_recovered, has_common_origin, has_gone_on, is_old_minority }
     }
 
     /// Refuses the start, or returns a warning.
-    fn judge(&self, other: &Member, url: &str, sighting: &Sighting) -> Result<String, Failure> {
+    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Failure> {
         let (name, list, endpoint) = (&self.plan.name, &sighting.list, sighting.endpoint.as_deref());
         let (place, label) = (endpoint.unwrap_or(url), other.label());
         let reason = if sighting.is_recovered {
@@ -115,28 +127,55 @@ impl Neighbourhood<'_> {
             format!("the node of {label} runs another cluster at {place}, so there could be two with different data")
         };
 
-        let refusal = self
-            .refuse(&reason)
-            .hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint)))
-            .hint(
-                "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
-                 for good, and move their data aside",
+        let mut refusal = self.refuse(&reason);
+        if self.was_ignored(list) {
+            refusal = refusal.hint(
+                "if the two clusters are meant for different clients, stop neither; keep a copy in a separate network",
             );
-        // A recovery keeps the member's name.
-        let answering = list.using_peer_url(&other.peer_urls).filter(|its| its.voter());
-        let is_stranger = |its: &Member| match other.started() {
-            true => its.name != other.name,
-            false => !self.has_node_of(other) && !self.has_former_voter(list),
-        };
-        let may_be_unrelated = !sighting.is_recovered && answering.is_some_and(is_stranger);
-        Err(match may_be_unrelated {
-            true => refusal.hint(format!(
+        }
+        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint))).hint(
+            "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
+                 for good, and move their data aside",
+        );
+        if self.may_be_unrelated(other, sighting) {
+            let flags = ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)));
+            let flags = flags.collect::<Vec<_>>().concat();
+            refusal = refusal.hint(format!(
                 "only if that address now belongs to an unrelated cluster with other clients, run {}, where NAME is {}",
-                runner!("start --ignore-member NAME"),
+                runner!("start --ignore-member NAME{flags}"),
                 other.argument()
-            )),
-            false => refusal,
-        })
+            ));
+        }
+        Err(refusal)
+    }
+
+    fn may_be_unrelated(&self, other: &Member, sighting: &Sighting) -> bool {
+        let list = &sighting.list;
+        let Some(answering) = find_at_address(list, other).filter(|its| its.voter()) else { return false };
+        // A recovery keeps the member's name.
+        let has_other_name = has_name(other) && answering.name != other.name;
+        let is_unknown = !has_name(other) && !self.has_former_voter(list);
+        match sighting.has_common_origin {
+            _ if sighting.is_recovered => false,
+            Fact::Yes => false,
+            Fact::No if !self.has_node_of(other) => has_other_name || is_unknown || self.was_ignored(list),
+            Fact::No | Fact::Unknown => has_other_name,
+        }
+    }
+
+    /// Lists the members that were left behind when this node's data was recovered.
+    fn list_former_members(&self) -> impl Iterator<Item = &Member> {
+        self.recoveries.iter().flat_map(|recovery| &recovery.former_members)
+    }
+
+    fn is_ancestor(&self, id: MemberId) -> bool {
+        self.recoveries.iter().flat_map(|recovery| &recovery.origin).any(|origin| origin.members.contains(&id))
+    }
+
+    /// Whether the operator told this node's recovery to ignore one of these members.
+    fn was_ignored(&self, list: &MemberList) -> bool {
+        let mut ignored = self.recoveries.iter().map(|recovery| &recovery.request.ignored_members);
+        ignored.any(|names| list.members.iter().any(|member| is_among(member, names)))
     }
 
     fn refuse(&self, reason: &str) -> Failure {
@@ -155,7 +194,7 @@ impl Neighbourhood<'_> {
     }
 
     fn has_node_of(&self, other: &Member) -> bool {
-        self.members.iter().any(|member| member.has_peer_urls(&other.peer_urls))
+        self.members.iter().any(|member| member.has_peer_urls(&other.peer_urls) || serves_endpoint(member, other))
     }
 
     /// Whether this is another cluster's list. A recovery without a bump keeps the cluster's id, but none of the other voters.
@@ -164,7 +203,7 @@ impl Neighbourhood<'_> {
     }
 
     fn has_former_voter(&self, list: &MemberList) -> bool {
-        let is_former = |voter: &Member| self.former_members.iter().any(|former| former.id == voter.id);
+        let is_former = |voter: &Member| self.list_former_members().any(|former| former.id == voter.id);
         list.voters().any(|voter| voter.id != self.identity.member_id && is_former(voter))
     }
 
@@ -181,4 +220,22 @@ impl Neighbourhood<'_> {
         let running = answers.filter(|its| its.cluster_id == list.cluster_id && self.is_foreign(its));
         running.count() >= quorum(list.voters().count())
     }
+}
+
+fn is_among(member: &Member, names_or_ids: &[String]) -> bool {
+    names_or_ids.contains(&member.label()) || names_or_ids.contains(&member.id.to_string())
+}
+
+/// Whether the member's name is known. A member without a peer URL is only called by its endpoint.
+fn has_name(member: &Member) -> bool {
+    member.started() && !member.peer_urls.is_empty()
+}
+
+fn find_at_address<'a>(list: &'a MemberList, other: &Member) -> Option<&'a Member> {
+    list.using_peer_url(&other.peer_urls).or_else(|| list.members.iter().find(|member| serves_endpoint(member, other)))
+}
+
+/// Whether `other` is known only by an endpoint, and this member serves there.
+fn serves_endpoint(member: &Member, other: &Member) -> bool {
+    other.peer_urls.is_empty() && other.client_urls.iter().any(|url| member.client_urls.contains(url))
 }

@@ -10,8 +10,8 @@ use runner_launch::recovery::{Staging, assign_identity};
 
 use crate::installed::{identify, read_database};
 
-const GIVE_UP_HINT: &str =
-    "only if all writes that the other cluster lacks may be lost: stop this node's etcd for good, and move its data aside";
+const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd for good on every node \
+    of this member's cluster, and move their data aside; then join those nodes to the other cluster";
 
 /// This node's member, in a cluster that may have been recovered without it.
 pub struct FormerMember<'a> {
@@ -200,12 +200,17 @@ async fn check_is_successor(
     if origins.iter().any(is_related) {
         return Ok(list);
     }
-    let mut ancestors = ancestry.iter().flat_map(|ancestry| &ancestry.origins).flat_map(|own| &own.members);
-    if ancestors.any(|ancestor| origins.iter().any(|origin| origin.members.contains(ancestor))) {
-        return Err(refuse(format!("the cluster at {endpoint} and this node's were recovered separately from one cluster"))
-            .hint("if one is a deliberate copy with clients of its own, stop neither")
-            .hint(GIVE_UP_HINT));
-    }
-    Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
-        .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))))
+    let ancestors = || ancestry.iter().flat_map(|ancestry| &ancestry.origins).flat_map(|own| &own.members);
+    let relation = if ancestors().any(|ancestor| list.get(*ancestor).is_some()) {
+        format!("this node's cluster was recovered from the cluster at {endpoint}, and not the other way round")
+    } else if ancestors().any(|ancestor| origins.iter().any(|origin| origin.members.contains(ancestor))) {
+        format!("the cluster at {endpoint} and this node's were recovered separately from one cluster")
+    } else {
+        return Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
+            .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))));
+    };
+    Err(refuse(relation)
+        .hint("if this node's cluster counts, leave this node as it is")
+        .hint("if one is a deliberate copy with clients of its own, stop neither")
+        .hint(GIVE_UP_HINT))
 }

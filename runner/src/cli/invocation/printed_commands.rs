@@ -198,12 +198,13 @@ impl PrintedCommands {
             _ if command.is_elsewhere => String::new(),
             _ if command.program == Program::Etcdctl => render(self.etcdctl_flags.iter()),
             Some(accepted) => {
-                let is_wanted = |(name, _): &&Flag| {
-                    accepted.contains(name)
-                        && (command.inherits_endpoints || name != "endpoints")
-                        && !words.contains(&format!("--{name}").as_str())
-                };
-                render(self.flags.iter().chain(&self.find_displaced_policy()).filter(is_wanted))
+                let is_wanted =
+                    |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
+                // Without the flag, ETCDCTL_ENDPOINTS would still apply.
+                let no_endpoints = flag("endpoints", "");
+                let is_replaced = |(name, _): &Flag| name == "endpoints" && !command.inherits_endpoints;
+                let flags = self.flags.iter().map(|given| if is_replaced(given) { &no_endpoints } else { given });
+                render(flags.chain(&self.find_displaced_policy()).filter(is_wanted))
             }
             None => String::new(),
         }

@@ -2,6 +2,7 @@
 
 mod clients;
 mod copies;
+mod left_behind;
 mod required_policy;
 mod rival_histories;
 mod second_cluster;

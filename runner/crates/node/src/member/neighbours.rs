@@ -1,6 +1,5 @@
 //! Checks, with what this node's files say, that the start of its member makes no second cluster.
 
-use runner_core::cluster::Member;
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, Running};
 use runner_core::runner;
@@ -62,34 +61,9 @@ impl Restart<'_> {
             }
         }
         let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
-        let own: Vec<_> = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
-        let former_members = own.iter().flat_map(|recovery| recovery.former_members.clone()).collect();
+        let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
 
-        let neighbourhood = Neighbourhood { identity, plan, members, former_members };
-        let mut refusal = match neighbourhood.check(cluster, ignored).await {
-            Ok(more) => return Ok([warnings, more].concat()),
-            Err(refusal) => refusal,
-        };
-        // The other hints end one of the two clusters, so the one that keeps both comes first.
-        let strangers: Vec<_> = own.iter().flat_map(list_ignored_strangers).collect();
-        if !strangers.is_empty() && neighbourhood.check(cluster, &[ignored, &strangers].concat()).await.is_ok() {
-            let hint = format!(
-                "only if that is an unrelated cluster with other clients, or this node is a deliberate copy: keep both, and \
-                 run {} with one such flag for each of: {}",
-                runner!("start --ignore-member NAME"),
-                strangers.join(", ")
-            );
-            refusal.hints.insert(0, hint);
-        }
-        Err(refusal)
+        warnings.extend(Neighbourhood { identity, plan, members, recoveries }.check(cluster, ignored).await?);
+        Ok(warnings)
     }
-}
-
-/// Names the members that a recovery with `--ignore-member` has left behind, although its data does not list them.
-fn list_ignored_strangers(recovery: &Recovery) -> Vec<String> {
-    let Some(origin) = recovery.origin.as_ref().filter(|_| !recovery.request.ignored_members.is_empty()) else {
-        return Vec::new();
-    };
-    let is_stranger = |member: &&Member| !member.peer_urls.is_empty() && !origin.members.contains(&member.id);
-    recovery.former_members.iter().filter(is_stranger).map(Member::argument).collect()
 }

@@ -163,12 +163,12 @@ async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
     kill(&new).await;
     let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
     let (first_hint, _) = refusal.split_once("if that cluster's data counts").unwrap();
-    assert!(first_hint.contains("--ignore-member") && first_hint.contains("for each of: a\n"), "{refusal}");
+    assert!(first_hint.contains("stop neither") && !refusal.contains("--ignore-member"), "{refusal}");
     run(new.command("start"), &["--ignore-member=a"]).await.expect_code(0);
 
     let flags = ["--after-recovery", "--yes", "--endpoints", &new.client_url()];
     let refusal = run(a.command("leave"), &flags).await.expect_code(10).stderr;
-    assert!(refusal.contains("recovered separately") && refusal.contains("move its data aside"), "{refusal}");
+    assert!(refusal.contains("recovered separately") && refusal.contains("on every node"), "{refusal}");
 }
 
 #[tokio::test]
@@ -209,6 +209,8 @@ async fn the_printed_status_finds_an_old_cluster_that_was_given_as_endpoints() {
 
     run(old.command("start"), &[]).await.expect_code(0);
     paste(&steps, "runner status").await.expect_code(5);
+    let with_variable = steps.replace("`runner status", &format!("`ETCDCTL_ENDPOINTS={} runner status", old.client_url()));
+    paste(&with_variable, "ETCDCTL_ENDPOINTS").await.expect_code(5);
 
     kill(&new).await;
     let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
