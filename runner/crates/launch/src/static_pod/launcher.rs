@@ -350,8 +350,8 @@ impl Launcher for StaticPodLauncher {
             return Ok(false);
         }
         self.asked_for.fetch_add(1, Ordering::Relaxed);
-        self.end(whose).await?;
-        Ok(true)
+        // A security module can forbid signals to a container. A refused signal cannot arrive later, so the join may go on.
+        Ok(self.end(whose).await.inspect_err(|error| tracing::warn!("the learner cannot be restarted: {error}")).is_ok())
     }
 
     fn restart_takes(&self) -> Duration {

@@ -99,22 +99,30 @@ fn killed_in_every_call_of_it_then_resumed_or_rolled_back() {
 }
 
 #[test]
-fn a_restart_that_fails_is_said_and_costs_no_more_than_the_wait() {
+fn a_learner_whose_stop_may_still_arrive_gets_no_vote() {
+    for seconds in 1..=12 {
+        let faults = Faults::none().at(Op::Stop, 1, Fault::AppliedLate(Duration::from_secs(seconds)));
+        let world = world(1, SilentLearner::Restart, faults);
+        let conclusion = virtually(world.run(Operation::Join));
+        assert_eq!(conclusion.outcome, Outcome::RolledBack, "{seconds} s: {conclusion:?}");
+        assert!(!world.must_be_whole("a stop was late"));
+        assert_eq!(world.simulation.quorum_lost(), Duration::ZERO);
+    }
+}
+
+#[test]
+fn a_restart_that_fails_undoes_the_join() {
     let refused = world(3, SilentLearner::Restart, Faults::none().at(Op::Stop, 1, Fault::Fail(Reason::Other)));
-    assert!(joined(&refused) > Duration::from_secs(7));
-    assert_eq!(refused.simulation.count(Op::Stop), 1, "it is tried once");
-    let said = refused
-        .events()
-        .iter()
-        .any(|event| matches!(&event.kind, EventKind::Waiting { reason, .. } if reason.contains("cannot be restarted")));
-    assert!(said, "{:?}", refused.events());
+    let conclusion = virtually(refused.run(Operation::Join));
+    assert!(format!("{conclusion:?}").contains("--silent-learner wait"), "{conclusion:?}");
+    assert!(!refused.must_be_whole("the restart was refused"));
     // The call took effect, but its answer was lost.
     for op in [Op::Stop, Op::Start] {
         let nth = if op == Op::Stop { 1 } else { 2 };
         let world = world(3, SilentLearner::Restart, Faults::none().at(op, nth, Fault::AnswerLost));
         let conclusion = virtually(world.run(Operation::Join));
-        assert!(matches!(conclusion.outcome, Outcome::Joined | Outcome::RolledBack), "{op:?}: {conclusion:?}");
-        assert_eq!(world.must_be_whole("an answer was lost"), conclusion.outcome == Outcome::Joined, "{op:?}");
+        assert_eq!(conclusion.outcome, Outcome::RolledBack, "{op:?}: {conclusion:?}");
+        assert!(!world.must_be_whole("an answer was lost"), "{op:?}");
         assert_eq!(world.simulation.quorum_lost(), Duration::ZERO);
     }
     // The learner is stopped and does not start again: it has no vote, so that the cluster does not miss it, and the

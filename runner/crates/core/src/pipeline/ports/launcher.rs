@@ -186,7 +186,7 @@ pub trait Launcher: Send + Sync {
 
     /// Restarts the member with its existing data. Returns true once it was handed over, and false if nothing was done:
     /// the launcher cannot do that within a second or two (if an operator starts the member, for example), or cannot tell
-    /// that the process is this member's. Only called for a learner.
+    /// that the process is this member's. Only called for a learner. An error undoes the join.
     async fn restart(&self, spec: &MemberSpec) -> Result<bool, Problem> {
         let _ = spec;
         Ok(false)

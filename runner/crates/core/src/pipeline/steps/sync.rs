@@ -115,7 +115,7 @@ impl Action for Sync {
                 GateDecision::Closed { reason } => {
                     watch.check_stall(run, &seen, &reason).await?;
                     watch.write_for(run, &seen, id).await;
-                    watch.wake(run, &seen, id).await;
+                    watch.wake(run, &seen, id).await?;
                     watch.tell_silence(run, &seen);
                     let comes = seen.metrics.snapshot_in_flight == Some(true) && !awaited(run);
                     let long = watch.patience.waited() > LONG || (comes && watch.left.is_some_and(|left| left > LONG));
@@ -276,8 +276,8 @@ impl Watch {
 
     /// Restarts a learner that has all data but does not serve clients, so that it need not wait for the end of etcd's
     /// request timeout. A large database is loaded no sooner than that, so its member is left alone. This is tried only
-    /// once. If it fails, the run goes on waiting, and ends if the member is not running.
-    async fn wake(&mut self, run: &mut Run, seen: &Seen, id: MemberId) {
+    /// once. A failed restart ends the run, because its stop may still take effect when the member has a vote.
+    async fn wake(&mut self, run: &mut Run, seen: &Seen, id: MemberId) -> Result<(), Failure> {
         let named = *self.named.get_or_insert(seen.sample.leader_index);
         let caught_up = seen.metrics.applied_index.is_some_and(|applied| applied >= named)
             && seen.metrics.snapshot_in_flight != Some(true)
@@ -292,35 +292,35 @@ impl Watch {
         let silent = seen.silent && caught_up && possible && !only_slow;
         let Some(age) = (if silent { age(run).await } else { None }).filter(|age| pays_off(run, seen, *age)) else {
             self.closed = None;
-            return;
+            return Ok(());
         };
         let (now, election) = (Instant::now(), run.services.launcher.election_timeout());
         let first = run.member.is_first_start && age < PUBLISHES_AGAIN;
         let overlooked = first && seen.metrics.proposals_pending.is_some();
         let grace = if overlooked { OVERLOOKED } else { GRACE.max(election / 4) };
         if now - *self.closed.get_or_insert(now) < grace {
-            return;
+            return Ok(());
         }
         // The list must come from the quorum: a learner that has become a voter meanwhile must not be restarted,
         // because its vote would be missing.
-        let Ok(list) = run.member_list().await else { return };
+        let Ok(list) = run.member_list().await else { return Ok(()) };
         if !list.get(id).is_some_and(|member| member.learner && member.started()) {
-            return;
+            return Ok(());
         }
         self.woken = true;
         let spec = run.member_spec(&list, id);
-        let reason = match run.services.launcher.restart(&spec).await {
-            Ok(true) => {
-                self.restarted = true;
-                "the member has the data but does not serve clients; restarted, because etcd would wait for up to 7 s"
-                    .to_owned()
-            }
-            Ok(false) => return,
-            Err(error) => format!("the member has the data but does not serve clients, and cannot be restarted: {error}"),
-        };
-        self.silent = None;
-        self.patience.renew();
-        run.emit(EventKind::Waiting { step: Step::Sync, reason, left: None });
+        self.restarted = run.services.launcher.restart(&spec).await.map_err(|error| {
+            Failure::launch(error)
+                .hint("runner could not restart the learner; to join without that restart, add --silent-learner wait")
+        })?;
+        if self.restarted {
+            self.silent = None;
+            self.patience.renew();
+            let reason =
+                "the member has the data but does not serve clients; restarted, because etcd would wait for up to 7 s";
+            run.emit(EventKind::Waiting { step: Step::Sync, reason: reason.to_owned(), left: None });
+        }
+        Ok(())
     }
 
     fn summary(&self, lag: u64) -> String {
