@@ -169,6 +169,7 @@ async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
     let flags = ["--after-recovery", "--yes", "--endpoints", &new.client_url()];
     let refusal = run(a.command("leave"), &flags).await.expect_code(10).stderr;
     assert!(refusal.contains("recovered separately") && refusal.contains("on every node"), "{refusal}");
+    assert!(refusal.contains("move their data aside"), "{refusal}");
 }
 
 #[tokio::test]

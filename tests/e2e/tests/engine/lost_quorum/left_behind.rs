@@ -24,7 +24,7 @@ async fn a_recovered_survivor_without_a_name_is_not_taken_for_a_stranger() {
     recover(&b, &["--yes"]).await.expect_code(0);
 
     let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    assert!(!refusal.contains("--ignore-member"), "{refusal}");
+    assert!(refusal.contains("runs another cluster") && !refusal.contains("--ignore-member"), "{refusal}");
 }
 
 #[tokio::test]
