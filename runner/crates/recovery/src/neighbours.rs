@@ -1,10 +1,10 @@
 //! Looks for another cluster on the nodes that a member knows, before that member starts from its data.
 //!
 //! It asks the peer ports. They need neither a quorum nor a login, and every database has their URLs. A member that
-//! only the `--endpoints` of a recovery have named is asked at its client port.
+//! a recovery has left behind is asked at its client port if its peer port is unknown or does not answer.
 
 use futures::future::{join, join_all};
-use runner_core::cluster::{Member, MemberId, MemberList, quorum};
+use runner_core::cluster::{ClusterError, Member, MemberId, MemberList, quorum};
 use runner_core::diagnosis::{Fact, RecoveryClient};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
@@ -64,8 +64,7 @@ impl Neighbourhood<'_> {
     ) -> Result<Option<String>, Failure> {
         // An old database lacks names, so the operator knows only the name in the answer.
         let is_ignored = |its: &Member| !has_name(other) && ignored.contains(&its.label());
-        let answer = if other.peer_urls.is_empty() { cluster.member_list(url) } else { cluster.peer_members(url) };
-        match join(answer, cluster.listens(url)).await {
+        match join(self.read_members(cluster, other, url), cluster.listens(url)).await {
             (Ok(list), _) if find_at_address(&list, other).is_some_and(is_ignored) => Ok(None),
             (Ok(list), _) if !self.is_foreign(&list) && list.get(self.identity.member_id).is_some() => Ok(None),
             (Ok(list), _) => self.judge(other, url, &self.observe(cluster, other, list).await, ignored).map(Some),
@@ -76,6 +75,22 @@ impl Neighbourhood<'_> {
         }
     }
 
+    async fn read_members(
+        &self,
+        cluster: &dyn RecoveryClient,
+        other: &Member,
+        url: &str,
+    ) -> Result<MemberList, ClusterError> {
+        if other.peer_urls.is_empty() {
+            return cluster.member_list(url).await;
+        }
+        match (cluster.peer_members(url).await, other.client_urls.first()) {
+            // A firewall may open the old peer ports only to the old nodes.
+            (Err(error), Some(endpoint)) if !self.has_node_of(other) => cluster.member_list(endpoint).await.or(Err(error)),
+            (answer, _) => answer,
+        }
+    }
+
     /// Asks what the list alone does not tell.
     async fn observe(&self, cluster: &dyn RecoveryClient, other: &Member, list: MemberList) -> Sighting {
         let (own_id, is_foreign) = (self.identity.member_id, self.is_foreign(&list));
@@ -83,15 +98,17 @@ impl Neighbourhood<'_> {
         let answering = find_at_address(&list, other).filter(|its| its.voter());
         let endpoint = answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).cloned();
 
-        let (mut ancestors, mut has_gone_on) = (None, false);
-        if let Some(endpoint) = endpoint.as_ref().filter(|_| list.get(own_id).is_none()) {
-            let origins = cluster.read_origins(endpoint).await;
-            ancestors = origins.ok().map(|all| all.into_iter().flat_map(|origin| origin.members).collect::<Vec<_>>());
-            // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
-            has_gone_on = !is_foreign
-                && self.lacks_own_majority(&list)
-                && cluster.member_list(endpoint).await.is_ok_and(|list| self.lacks_own_majority(&list));
+        let (mut ancestors, mut confirmed) = (None, None);
+        if let Some(endpoint) = endpoint.as_ref().filter(|_| is_foreign || list.get(own_id).is_none()) {
+            let (origins, members) = join(cluster.read_origins(endpoint), cluster.member_list(endpoint)).await;
+            let origins = origins.ok().filter(|_| list.get(own_id).is_none());
+            ancestors = origins.map(|all| all.into_iter().flat_map(|origin| origin.members).collect::<Vec<_>>());
+            confirmed = members.ok();
         }
+        // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
+        let has_gone_on = !is_foreign
+            && self.lacks_own_majority(&list)
+            && confirmed.as_ref().is_some_and(|list| self.lacks_own_majority(list));
         let is_recovered = ancestors.as_ref().is_some_and(|ids| ids.contains(&own_id));
         let mut ids = list.members.iter().map(|member| &member.id).chain(ancestors.iter().flatten());
         let has_common_origin = match (ids.any(|id| self.is_ancestor(*id)), &ancestors) {
@@ -99,7 +116,10 @@ impl Neighbourhood<'_> {
             (false, Some(_)) => Fact::No,
             (false, None) => Fact::Unknown,
         };
-        let is_old_minority = is_foreign && !self.has_node_of(other) && !self.has_majority(cluster, &list).await;
+        // Only a cluster with a quorum answers at a client port.
+        let has_quorum = other.peer_urls.is_empty() || confirmed.is_some_and(|list| self.is_foreign(&list));
+        let is_old_minority =
+            is_foreign && !self.has_node_of(other) && !has_quorum && !self.has_majority(cluster, &list).await;
         Sighting { list, endpoint, is_recovered, has_common_origin, has_gone_on, is_old_minority }
     }
 

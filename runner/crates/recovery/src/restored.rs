@@ -186,6 +186,7 @@ async fn check_is_successor(
 
     let origins = cluster.read_origins(endpoint).await.map_err(|error| {
         refuse(format!("cannot tell whether that cluster was recovered from this node's: {error}"))
+            .hint("check --endpoints first: that cluster may be unrelated to this node's, and then you must stop neither")
             .hint(format!(
                 "if another program has put keys below {}, move only those elsewhere; then run the same command again",
                 Origin::KEY_PREFIX

@@ -1,6 +1,6 @@
 //! After a restore on a new node, another cluster answers at the addresses that were left behind.
 
-use runner_harness::{Node, Scratch, Tls, etcd_versions, newest};
+use runner_harness::{Node, Scratch, Tls, etcd_versions, free_port, newest};
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
 use super::{recover, run};
@@ -51,6 +51,39 @@ async fn a_start_asks_old_members_that_only_the_endpoints_named() {
     let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
     assert!(refusal.contains(&format!("runs again at {}", b.client_url())), "{refusal}");
     run(new.command("start"), &["--ignore-member=b"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn an_old_cluster_with_unreachable_peer_ports_prevents_a_start() {
+    let scratch = Scratch::new();
+    let [old] = found(&scratch, ["old"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let mut client = old.client().await;
+    let id = client.member_list().await.unwrap().members()[0].id();
+    client.member_update(id, [format!("http://127.0.0.1:{}", free_port())]).await.unwrap();
+    let snapshot = save_snapshot(&scratch, &old, "snapshot.db").await;
+    kill(&old).await;
+    restore(&new, &snapshot, &[]).await.expect_code(0);
+    kill(&new).await;
+    run(old.command("start"), &[]).await.expect_code(0);
+
+    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
+    assert!(refusal.contains(&format!("runs again at {}", old.client_url())), "{refusal}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn leave_warns_that_a_cluster_of_unknown_origin_may_be_unrelated() {
+    let scratch = Scratch::new();
+    let [own] = found(&scratch, ["own"]).await;
+    let [stranger] = found(&scratch, ["stranger"]).await;
+    write_keys(&stranger, "/runner.dev/recoveries/", 1).await;
+
+    let flags = ["--after-recovery", "--yes", "--endpoints", &stranger.client_url()];
+    let refusal = run(own.command("leave"), &flags).await.expect_code(10).stderr;
+    let (first_hint, _) = refusal.split_once("if another program has put keys").expect(&refusal);
+    assert!(first_hint.contains("may be unrelated"), "{refusal}");
 }
 
 #[tokio::test]
