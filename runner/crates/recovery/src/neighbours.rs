@@ -148,6 +148,11 @@ impl Neighbourhood<'_> {
         };
 
         let mut refusal = self.refuse(&reason);
+        if !self.has_node_of(other) && self.members.len() > 1 {
+            refusal = refusal.hint(
+                "start no other member of this node's cluster until you have decided: the other nodes do not check that address",
+            );
+        }
         if self.was_ignored(list) {
             refusal = refusal.hint(
                 "if the two clusters are meant for different clients, stop neither; keep a copy in a separate network",
@@ -160,6 +165,10 @@ impl Neighbourhood<'_> {
         if self.may_be_unrelated(other, sighting) {
             let flags = ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)));
             let flags = flags.collect::<Vec<_>>().concat();
+            refusal = refusal.hint(
+                "runner cannot rule out that both clusters come from the same data, because replaced or restored members \
+                 have new ids; find out which clients use that cluster",
+            );
             refusal = refusal.hint(format!(
                 "only if that address now belongs to an unrelated cluster with other clients, run {}, where NAME is {}",
                 runner!("start --ignore-member NAME{flags}"),

@@ -123,7 +123,7 @@ async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Referenc
     (urls.len() > 1).then_some(cause)
 }
 
-/// Returns the lists of the other clusters that have a common origin with this one, and a warning for each cluster whose
+/// Returns the lists of the other clusters that have a common origin with this one, and a finding for each cluster whose
 /// origin cannot be compared.
 async fn find_second_clusters<'a>(
     cluster: &dyn RecoveryClient,
@@ -134,6 +134,7 @@ async fn find_second_clusters<'a>(
 ) -> (Vec<&'a MemberList>, Vec<Cause>) {
     let mut lists = Vec::new();
     let mut warnings = BTreeMap::new();
+    let is_recovered = known.holdings.as_ref().is_some_and(|holdings| !holdings.origins.is_empty());
     for witness in &survey.witnesses {
         let is_second = match &witness.status {
             _ if !witness.is_related_to(&reference.list) => {
@@ -142,6 +143,10 @@ async fn find_second_clusters<'a>(
                     None if witness.has_quorum => have_common_origin(cluster, witness, reference).await,
                     None => Ok(false),
                 };
+                let is_former_address = is_recovered && !known.endpoints.contains(&witness.url);
+                if is_former_address && witness.has_quorum && matches!(is_common, Ok(false)) {
+                    warnings.entry(witness.list.cluster_id).or_insert_with(|| explain_reused_address(&witness.url));
+                }
                 is_common.unwrap_or_else(|error| {
                     warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, &error));
                     false
@@ -172,7 +177,7 @@ async fn find_second_clusters<'a>(
 }
 
 /// Whether one cluster was recovered from the other, or both from a third. A recovery gives new ids, so only its record
-/// shows that. One cluster's records can prove a common origin, but only those of both clusters can rule it out.
+/// shows that. One cluster's records can prove a common origin, but a `false` needs those of both clusters.
 async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> Result<bool, ClusterError> {
     let (origins, other_origins) = join(cluster.read_origins(&one.url), cluster.read_origins(&other.endpoint)).await;
     let ids = collect_ids(&one.list, origins.as_deref().unwrap_or_default());
@@ -280,6 +285,16 @@ fn explain_unknown_origin(url: &str, error: &ClusterError) -> Cause {
             Origin::KEY_PREFIX
         ))
         .then("keep each key that runner has written there, even a damaged one, because nothing else shows the split")
+}
+
+/// This is no warning, because an unrelated cluster may keep the address for years.
+fn explain_reused_address(url: &str) -> Cause {
+    let message = format!(
+        "another cluster works at {url}, the address of a former member; runner cannot rule out that it is the old \
+         cluster, because replaced or restored members have new ids"
+    );
+    Cause::new(Severity::Info, "origin-unknown", message)
+        .then("check that no client of this cluster, such as an API server, uses that cluster")
 }
 
 fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {

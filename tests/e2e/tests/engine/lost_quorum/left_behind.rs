@@ -88,6 +88,31 @@ async fn leave_warns_that_a_cluster_of_unknown_origin_may_be_unrelated() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
+async fn an_old_cluster_with_only_new_ids_is_not_passed_over() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
+    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(a.command("leave"), &["--yes"]).await.expect_code(0);
+    kill(&b).await;
+    restore(&new, &snapshot, &["--endpoints", &b.client_url()]).await.expect_code(0);
+    let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
+    run(later.join(&[new.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(b.command("start"), &[]).await.expect_code(0);
+
+    let status = run(new.command("status"), &[]).await.stdout;
+    assert!(status.contains(&format!("another cluster works at {}", b.client_url())), "{status}");
+
+    kill(&new).await;
+    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
+    let (cautions, _) = refusal.split_once("--ignore-member").expect(&refusal);
+    assert!(cautions.contains("start no other member") && cautions.contains("cannot rule out"), "{refusal}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn the_hints_lead_past_two_unrelated_clusters() {
     let scratch = Scratch::new();
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
