@@ -7,6 +7,7 @@ use std::{
     sync::{Mutex, PoisonError},
     thread,
     time::{Duration, Instant},
+    vec::IntoIter,
 };
 
 use super::{Arguments, report, selection::Test};
@@ -19,7 +20,8 @@ const TESTS_PER_CORE: usize = 3;
 /// The time after which a test counts as hung, and is killed.
 const TEST_TIMEOUT: Duration = Duration::from_mins(30);
 
-/// The packages whose tests only compute, in virtual time. They use the time that the others leave.
+/// The packages whose tests only compute, in virtual time. They get half of the cores while tests with real servers run, and
+/// all cores afterwards.
 const SIMULATED_PACKAGES: [&str; 1] = ["runner-simulated"];
 
 /// The packages with long tests. They start first, so that none of them runs alone at the end.
@@ -61,35 +63,33 @@ pub(super) fn run(context: &Context, arguments: &Arguments, tests: Vec<Test>, re
     let given = std::env::var("RUST_TEST_THREADS").ok().and_then(|text| text.parse().ok());
     let at_once = given.filter(|count| *count > 0).unwrap_or(cores * TESTS_PER_CORE);
 
-    let queues = [(Mutex::new(real.into_iter()), at_once, false), (Mutex::new(simulated.into_iter()), cores, true)];
+    let (real, simulated) = (Mutex::new(real.into_iter()), Mutex::new(simulated.into_iter()));
     let all_ended = Mutex::new(Vec::new());
-    thread::scope(|scope| {
-        for (queue, workers, has_low_priority) in &queues {
-            let take_next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-            for _ in 0..*workers {
-                let all_ended = &all_ended;
-                scope.spawn(move || {
-                    while let Some(test) = take_next() {
-                        let ended = run_one(context, arguments, test, ready, logs, *has_low_priority);
-                        report::print_result(&ended, arguments.has_option(&["--nocapture", "--no-capture"]));
-                        all_ended.lock().unwrap_or_else(PoisonError::into_inner).push(ended);
-                    }
-                });
-            }
+    let work = |queue: &Mutex<IntoIter<Test>>| {
+        let take_next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+        while let Some(test) = take_next() {
+            let ended = run_one(context, arguments, test, ready, logs);
+            report::print_result(&ended, arguments.has_option(&["--nocapture", "--no-capture"]));
+            all_ended.lock().unwrap_or_else(PoisonError::into_inner).push(ended);
         }
+    };
+    let work_side_by_side = |queue: &Mutex<IntoIter<Test>>, workers: usize| {
+        thread::scope(|scope| {
+            for _ in 0..workers {
+                scope.spawn(|| work(queue));
+            }
+        });
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| work_side_by_side(&simulated, cores / 2));
+        work_side_by_side(&real, at_once);
+        work_side_by_side(&simulated, cores - cores / 2);
     });
     all_ended.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn run_one(
-    context: &Context,
-    arguments: &Arguments,
-    test: Test,
-    ready: &Parts,
-    logs: &Path,
-    has_low_priority: bool,
-) -> Ended {
-    let mut command = test.prepare(context, arguments, has_low_priority);
+fn run_one(context: &Context, arguments: &Arguments, test: Test, ready: &Parts, logs: &Path) -> Ended {
+    let mut command = test.prepare(context, arguments);
     command.env("RUNNER_TEST_TIER", if arguments.full || arguments.takes_ignored() { "full" } else { "default" });
     match ready {
         Parts::All => command.env_remove("RUNNER_TEST_PARTS"),

@@ -54,11 +54,8 @@ impl Program {
     }
 
     /// Returns the command that runs the program.
-    pub(super) fn command(&self, context: &Context, has_low_priority: bool) -> Command {
-        let mut command = context.command(if has_low_priority { Path::new("nice") } else { &self.file });
-        if has_low_priority {
-            command.arg(&self.file);
-        }
+    pub(super) fn command(&self, context: &Context) -> Command {
+        let mut command = context.command(&self.file);
         // cargo sets these when it runs a test program.
         command.current_dir(&self.folder).env("CARGO_MANIFEST_DIR", &self.folder).env("CARGO_PKG_NAME", &self.package);
         command
@@ -66,7 +63,7 @@ impl Program {
 
     /// Lists the tests that these arguments of libtest choose, the ignored ones included.
     pub(super) fn list_tests(&self, context: &Context, arguments: &[String]) -> Result<Vec<String>> {
-        let listed = process::output(self.command(context, false).arg("--list").args(arguments))?;
+        let listed = process::output(self.command(context).arg("--list").args(arguments))?;
         Ok(listed.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
     }
 
@@ -77,7 +74,7 @@ impl Program {
             return Ok(BTreeMap::new());
         }
         // libtest lists no reasons, but prints each when it skips the test.
-        let skipped = process::output(self.command(context, false).arg("--exact").args(&ignored))?;
+        let skipped = process::output(self.command(context).arg("--exact").args(&ignored))?;
         let find_reason = |name: &str| {
             let line = skipped.lines().find(|line| line.starts_with(&format!("test {name} ")))?;
             line.split_once(" ... ignored, ").map(|(_, reason)| reason.to_owned())

@@ -39,10 +39,10 @@ impl Test {
         matches!(self, Self::Single { program, .. } if packages.contains(&program.package.as_str()))
     }
 
-    pub(super) fn prepare(&self, context: &Context, arguments: &Arguments, has_low_priority: bool) -> Command {
+    pub(super) fn prepare(&self, context: &Context, arguments: &Arguments) -> Command {
         match self {
             Self::Single { program, name } => {
-                let mut command = program.command(context, has_low_priority);
+                let mut command = program.command(context);
                 // Without `--nocapture`, a test that is killed would leave no output.
                 command.args(["--exact", name, "--include-ignored", "--nocapture"]);
                 command
