@@ -11,6 +11,8 @@
 #   recoveries/  the journal of a recovery in each phase, with its site.json
 #   plugins/  a store with its lock file, and a bundle
 #   events/   the steps and fields of each operation's JSON events
+#   other-tools/  the journals of another tool's unit and pod, after a restore
+#   policies/  policies of each kind; digests.json has their digests, and keys.json the keys in etcd
 #   config/   the policy, profiles and cluster list that the release shipped or documented
 #
 # record_api.py beside this file records the public Rust items.
@@ -19,7 +21,7 @@ set -eu
 commit=${1:?the commit of the release}
 RUNNER_BIN=$(realpath "${2:?its binary}")
 shift 2
-[ $# -gt 0 ] || set -- joins plugins copies_and_replacements changes recoveries events
+[ $# -gt 0 ] || set -- joins plugins copies_and_replacements changes recoveries events other_tools keys
 cd "$(dirname "$0")/../.."
 RECORD_INTO=$PWD/tests/released/$commit
 # The fixtures contain the path of the temporary folder.
@@ -32,12 +34,15 @@ for file in $files; do
     case $file in
     runner/profiles/*.toml) git show "$commit:$file" >"$config/${file##*/}" ;;
     */policy/tests/full.yaml) git show "$commit:$file" >"$config/policy.yaml" ;;
-    runner/WATCH.md | docs/watch.md)
+    runner/WATCH.md | docs/watch.md | docs/reference/watch.md)
         echo 'apiVersion: runner.dev/v1alpha1' >"$config/clusters.yaml"
         git show "$commit:$file" | sed -n '/^kind: ClusterList/,/^```/p' | sed '$d' >>"$config/clusters.yaml"
         ;;
     esac
 done
+
+# A new release begins with the policies of the first one that had digests.
+cp -R tests/released/ac6d31cf/policies "$RECORD_INTO/"
 
 for part; do
     cargo test -p runner-e2e --test engine -- --ignored --exact "released::record::$part"

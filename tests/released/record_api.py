@@ -103,6 +103,9 @@ class Writer:
         return item
 
     def write_path(self, path: Json) -> str:
+        if str(path["id"]) not in self.crate["paths"]:
+            # The type is hidden from the documentation, and so is not released.
+            return "_"
         key = self.api.make_key(self.crate, path["id"])
         if key in self.api.public:
             name = self.api.public[key]
