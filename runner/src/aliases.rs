@@ -29,27 +29,21 @@ pub(crate) mod cluster {
     }
 }
 
-pub(crate) mod config {
-    /// Policy files: which plugins judge a join, with which settings, grants and limits.
-    pub mod policy {
-        #[doc(hidden)]
-        pub use runner_config::policy::HumanDuration as Span;
-        pub use runner_config::policy::*;
-        #[doc(hidden)]
-        pub use runner_core::terms::{FailurePolicy, Mode, OnApprovalTimeout, StaleLearner};
+pub(crate) mod policy {
+    #[doc(hidden)]
+    pub use runner_config::policy::HumanDuration as Span;
+    #[doc(hidden)]
+    pub use runner_core::terms::{FailurePolicy, Mode, OnApprovalTimeout, StaleLearner};
 
-        alias! {
-            Mistake = config::policy::Diagnostic;
-            Place = config::policy::Location;
-        }
+    alias! {
+        Mistake = config::policy::Diagnostic;
+        Place = config::policy::Location;
     }
+}
 
-    /// Profiles of distributions: their files, their defaults, and rules that users cannot loosen.
-    pub mod profile {
-        pub use runner_config::profile::*;
-        #[doc(hidden)]
-        pub use runner_core::terms::LauncherKind;
-    }
+pub(crate) mod profile {
+    #[doc(hidden)]
+    pub use runner_core::terms::LauncherKind;
 }
 
 pub(crate) mod kubeadm {
@@ -90,22 +84,21 @@ pub(crate) mod pipeline {
     #[doc(hidden)]
     #[deprecated = "use `runner::terms::Step`, and its method `name` for the text"]
     pub type StepName = &'static str;
+}
 
-    /// Decides whether a join may take over an existing member and the data on this node.
-    pub mod adoption {
-        #[doc(hidden)]
-        pub use runner_core::pipeline::adoption::Adoption as Standing;
-        pub use runner_core::pipeline::adoption::*;
+pub(crate) mod adoption {
+    #[doc(hidden)]
+    pub use runner_core::pipeline::adoption::Adoption as Standing;
+    use runner_core::pipeline::adoption::{Adoption, decide};
 
-        use crate::{cluster::MemberList, pipeline::DataDir};
+    use crate::{cluster::MemberList, pipeline::DataDir};
 
-        alias! { Stop = pipeline::adoption::Blocker; }
+    alias! { Stop = pipeline::adoption::Blocker; }
 
-        #[doc(hidden)]
-        #[deprecated = "use `runner::pipeline::adoption::decide`"]
-        pub fn standing(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>, path: &str) -> Adoption {
-            decide(list, peer_urls, dir, path)
-        }
+    #[doc(hidden)]
+    #[deprecated = "use `runner::pipeline::adoption::decide`"]
+    pub fn standing(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>, path: &str) -> Adoption {
+        decide(list, peer_urls, dir, path)
     }
 }
 

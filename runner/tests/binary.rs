@@ -10,7 +10,17 @@ fn it_says_its_version() {
     let said = Command::new(env!("CARGO_BIN_EXE_runner")).arg("--version").output().expect("it was built for this test");
     assert!(said.status.success());
     let text = String::from_utf8(said.stdout).expect("text");
-    assert_eq!(text.trim(), format!("runner {}", env!("CARGO_PKG_VERSION")));
+    let head = Command::new("git").args(["--git-dir=../.git", "rev-parse", "HEAD"]).output();
+    let head = head.ok().filter(|head| head.status.success());
+    let commit = head.map(|head| format!(" ({})", String::from_utf8_lossy(&head.stdout[..8]))).unwrap_or_default();
+    assert_eq!(text.trim(), format!("runner {}{commit}", env!("CARGO_PKG_VERSION")));
+}
+
+#[test]
+fn the_changelog_and_the_watchers_image_have_this_version() {
+    let version = env!("CARGO_PKG_VERSION");
+    assert!(include_str!("../CHANGELOG.md").contains(&format!("\n## {version}\n")));
+    assert!(include_str!("../manifests/watch.yaml").contains(&format!("/runner:{version}\n")));
 }
 
 mod as_kubeadm {

@@ -3,8 +3,10 @@
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use tracing_subscriber::EnvFilter;
@@ -19,7 +21,7 @@ use self::invocation::context::{CommandResult, Context, Global};
 use self::invocation::printed_commands::PrintedCommands;
 use self::invocation::telemetry::{self, Telemetry};
 use self::invocation::{active_profile, core_files};
-use crate::pipeline::Failure;
+use self::print::failure::{FailurePrinter, print_usage_json};
 use crate::report::{ColorChoice, Printer};
 
 mod args;
@@ -82,7 +84,7 @@ enum Command {
     /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]
     Status(status::Args),
-    /// Say what a finding's code or an exit status means, and what to do
+    /// Say what a code or an exit status means, and what to do
     Explain(explain::Args),
     /// Start this node's member from its existing data after a reboot or a power cut; needs no quorum
     Start(start::Args),
@@ -174,7 +176,10 @@ fn run(distribution: Distribution) -> ExitCode {
         command = short_help::shorten(command);
     }
     let words = kubeadm_line::respell_verbosity(words);
-    let matches = command.try_get_matches_from_mut(words).unwrap_or_else(|error| error.exit());
+    let matches = command.try_get_matches_from_mut(&words).unwrap_or_else(|error| {
+        print_usage_json(&error, &words, &command);
+        error.exit()
+    });
     let cli = match Cli::from_arg_matches(&matches) {
         Ok(cli) => cli,
         Err(error) => error.exit(),
@@ -185,10 +190,12 @@ fn run(distribution: Distribution) -> ExitCode {
     let commands =
         PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag).keeping(helpful.find_node_policy());
     let telemetry = Telemetry::new(&matches);
-    let failed = |failure: &Failure| {
-        let problem = commands.complete_problem(failure);
-        printer.print_error(&problem.message, &problem.hints);
-        ExitCode::from(failure.outcome.exit_status())
+    let subcommand = matches.subcommand_name().unwrap_or_default().to_owned();
+    let failures =
+        FailurePrinter { printer, output: cli.global.output, subcommand, commands: commands.clone(), tally: Arc::default() };
+    let failed = |error: &CommandError| {
+        failures.print(error);
+        ExitCode::from(error.outcome().exit_status())
     };
     let defaults = active_profile::defaults(&distribution, cli.profile).and_then(|defaults| {
         if let Some(profile) = &defaults.profile {
@@ -200,7 +207,7 @@ fn run(distribution: Distribution) -> ExitCode {
         Ok(defaults) => defaults,
         Err(failure) => {
             telemetry.finish(failure.outcome.exit_status(), printer);
-            return failed(&failure);
+            return failed(&failure.into());
         }
     };
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
@@ -210,10 +217,10 @@ fn run(distribution: Distribution) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let context =
-        Context { global: cli.global, printer, defaults, commands: commands.clone(), telemetry: telemetry.clone() };
+    let tally = Arc::clone(&failures.tally);
+    let context = Context { global: cli.global, printer, defaults, commands, telemetry: telemetry.clone(), tally };
     let ended = runtime.block_on(cli.command.run(&context));
-    telemetry.finish(ended.as_ref().map_or_else(|failure| failure.outcome.exit_status(), |status| status.code()), printer);
+    telemetry.finish(ended.as_ref().map_or_else(|error| error.outcome().exit_status(), |status| status.code()), printer);
     // Threads that still compile plugins must not delay the exit.
     runtime.shutdown_background();
     match ended {
@@ -225,43 +232,45 @@ fn run(distribution: Distribution) -> ExitCode {
 /// Returns the command line under the program's own name, with these defaults in its help.
 fn command(defaults: &Defaults) -> clap::Command {
     let program = &defaults.distribution;
-    let command = Cli::command().name(program.name()).bin_name(program.name()).version(program.version());
+    // A vendor's program has a version of its own, to which runner's commit does not belong.
+    let version = if *program == Distribution::runner() { env!("RUNNER_VERSION_TEXT") } else { program.version() };
+    let command = Cli::command().name(program.name()).bin_name(program.name()).version(version);
     short_help::group_commands(help::with_defaults(command, defaults))
 }
 
 impl Command {
-    async fn run(self, context: &Context) -> CommandResult {
-        match self {
-            Self::Init(args) => init::run(*args, context).await,
-            Self::Join(args) => join::run(*args, context).await,
-            Self::KubeadmJoin(args) => kubeadm_join::run(*args, context).await,
-            Self::Kubeadm(_) => Err(kubeadm::refuse_flags()),
-            Self::Check(args) => check::run(*args, context).await,
-            Self::Plan(args) => plan::run(args, context).await,
-            Self::Replace(args) => replace::run(*args, context).await,
-            Self::Remove(args) => remove::run(*args, context).await,
-            Self::Leave(args) => leave::run(*args, context).await,
-            Self::Promote(args) => promote::run(*args, context).await,
-            Self::Watch(args) => watch::run(*args, context).await,
-            Self::Snapshot(args) => snapshot::run(args, context).await,
-            Self::Status(args) => status::run(args, context).await,
-            Self::Explain(args) => explain::run(&args, context),
-            Self::Start(args) => start::run(args, context).await,
-            Self::Recover(args) => recover::run(*args, context).await,
-            Self::Resume(args) => resume::resume(args, context).await,
-            Self::Rollback(args) => resume::rollback(args, context).await,
-            Self::Runs(args) => runs::run(&args, context),
-            Self::Report(args) => report::run(args, context),
-            Self::Certs(command) => certs::run(command, context).await,
-            Self::Demo(args) => demo::run(args, context).await,
-            Self::Rbac(args) => rbac::run(args, context).await,
-            Self::Alerts(args) => alerts::run(&args, context),
-            Self::Completion(args) => reference::completion(&args, command(&context.defaults), context),
-            Self::Man(args) => reference::man(&args, command(&context.defaults)),
-            Self::Plugin(command) => plugin::run(command, context).await,
-            Self::Policy(command) => policy::run(command, context).await,
-            Self::Profile(command) => profile::run(command, &self::command(&context.defaults), context),
-        }
+    async fn run(self, context: &Context) -> CommandResult<CommandError> {
+        Ok(match self {
+            Self::Init(args) => init::run(*args, context).await?,
+            Self::Join(args) => join::run(*args, context).await?,
+            Self::KubeadmJoin(args) => kubeadm_join::run(*args, context).await?,
+            Self::Kubeadm(_) => return Err(kubeadm::refuse_flags().into()),
+            Self::Check(args) => check::run(*args, context).await?,
+            Self::Plan(args) => plan::run(args, context).await?,
+            Self::Replace(args) => replace::run(*args, context).await?,
+            Self::Remove(args) => remove::run(*args, context).await?,
+            Self::Leave(args) => leave::run(*args, context).await?,
+            Self::Promote(args) => promote::run(*args, context).await?,
+            Self::Watch(args) => watch::run(*args, context).await?,
+            Self::Snapshot(args) => snapshot::run(args, context).await?,
+            Self::Status(args) => status::run(args, context).await?,
+            Self::Explain(args) => explain::run(&args, context)?,
+            Self::Start(args) => start::run(args, context).await?,
+            Self::Recover(args) => recover::run(*args, context).await?,
+            Self::Resume(args) => resume::resume(args, context).await?,
+            Self::Rollback(args) => resume::rollback(args, context).await?,
+            Self::Runs(args) => runs::run(&args, context)?,
+            Self::Report(args) => report::run(args, context)?,
+            Self::Certs(command) => certs::run(command, context).await?,
+            Self::Demo(args) => demo::run(args, context).await?,
+            Self::Rbac(args) => rbac::run(args, context).await?,
+            Self::Alerts(args) => alerts::run(&args, context)?,
+            Self::Completion(args) => reference::completion(&args, command(&context.defaults), context)?,
+            Self::Man(args) => reference::man(&args, command(&context.defaults))?,
+            Self::Plugin(command) => plugin::run(command, context).await?,
+            Self::Policy(command) => policy::run(command, context).await?,
+            Self::Profile(command) => profile::run(command, &self::command(&context.defaults), context)?,
+        })
     }
 }
 

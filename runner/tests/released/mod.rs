@@ -10,6 +10,7 @@ mod paths {
     include!("../../../tests/released/580fe7d/test-support-paths.rs");
     include!("../../../tests/released/a3caeaf/paths.rs");
     include!("../../../tests/released/9c2d401/paths.rs");
+    include!("../../../tests/released/ac6d31cf/paths.rs");
 }
 
 /// A new field, a new variant, a new required method or another signature stops the compiler here.
@@ -36,6 +37,7 @@ mod shapes {
     }
 
     include!("../../../tests/released/9c2d401/shapes.rs");
+    include!("../../../tests/released/ac6d31cf/shapes.rs");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use runner_core::refusal::Code;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -152,6 +153,20 @@ impl Finished {
     pub fn expect_code(self, code: i32) -> Self {
         assert_eq!(self.code(), Some(code), "\n--- stdout\n{}\n--- stderr\n{}", self.stdout, self.stderr);
         self
+    }
+
+    /// Panics with the whole output unless the command has refused with this code, in its text or in its JSON.
+    #[track_caller]
+    pub fn expect_refusal(self, code: Code) -> Self {
+        let is_in_json = self.events().last().is_some_and(|last| last["code"] == code.name());
+        let has_code = is_in_json || self.stderr.contains(&format!("[{}]", code.name()));
+        assert!(has_code, "no {code:?}\n--- stdout\n{}\n--- stderr\n{}", self.stdout, self.stderr);
+        self.expect_code(10)
+    }
+
+    /// Whether a message has a command of runner that begins with these words.
+    pub fn suggests(&self, words: &str) -> bool {
+        self.stderr.contains(&format!("`runner {words}"))
     }
 
     /// The events on standard output, for a run with `--output json`.

@@ -21,8 +21,10 @@ pub mod pipeline;
 pub mod plain_record;
 pub mod printed_command;
 mod problem;
+pub mod refusal;
 pub mod requirement;
 pub mod serving;
+pub mod stored_key;
 pub mod summary;
 pub mod terms;
 pub mod text;
@@ -30,14 +32,15 @@ mod unchecked;
 pub mod user_file;
 pub mod watch;
 
-/// Reads and makes the plans of runs. It is apart from [`pipeline`], all of which the crate
-/// `runner` exports and keeps stable.
+/// Reads and makes the plans of runs.
 pub mod workflow {
+    pub use crate::pipeline::leave::check_membership;
     pub use crate::pipeline::plan::continuation::{RepeatedReplacement, check_continuation, continue_replacement};
     pub use crate::pipeline::plan::workflow::{
         Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal, plan_standby,
     };
     pub use crate::pipeline::ports::backups::chain_backups;
+    pub use crate::pipeline::removal::check_removal;
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
     pub use crate::pipeline::workflows::dry_run;
 }

@@ -7,6 +7,7 @@
 //! Only a program that calls [`start_marking`] gets marks. Every other user of these crates reads plain text.
 
 use std::borrow::Cow;
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
@@ -59,13 +60,15 @@ pub struct PrintedCommand {
     pub is_elsewhere: bool,
     /// Whether the command gets the `--endpoints` of this invocation.
     pub inherits_endpoints: bool,
+    /// Whether the message tells the operator to run the command, and does not only speak of it.
+    pub is_suggested: bool,
     has_backquotes: bool,
 }
 
 impl PrintedCommand {
     /// Creates a command for this machine.
     pub fn new(program: Program, words: String) -> Self {
-        Self { program, words, is_elsewhere: false, inherits_endpoints: true, has_backquotes: true }
+        Self { program, words, is_elsewhere: false, inherits_endpoints: true, is_suggested: true, has_backquotes: true }
     }
 
     /// Returns the command for another machine.
@@ -78,6 +81,12 @@ impl PrintedCommand {
     #[must_use]
     pub fn without_endpoints(self) -> Self {
         Self { inherits_endpoints: false, ..self }
+    }
+
+    /// Returns the command for a sentence that only speaks of it, such as one about an earlier run.
+    #[must_use]
+    pub fn mentioned(self) -> Self {
+        Self { is_suggested: false, ..self.elsewhere() }
     }
 
     /// Returns the command without backquotes, for the end of a line.
@@ -97,12 +106,18 @@ impl PrintedCommand {
     }
 
     fn encode(&self) -> String {
-        let traits = [self.program == Program::Etcdctl, self.is_elsewhere, self.has_backquotes, self.inherits_endpoints];
+        let traits = [
+            self.program == Program::Etcdctl,
+            self.is_elsewhere,
+            self.has_backquotes,
+            self.inherits_endpoints,
+            self.is_suggested,
+        ];
         traits.map(|is_set| if is_set { "1" } else { "0" }).concat() + &self.words
     }
 
     fn decode(text: &str) -> Option<Self> {
-        let (traits, words) = text.split_at_checked(4)?;
+        let (traits, words) = text.split_at_checked(5)?;
         let is_set = |index: usize| traits.as_bytes()[index] == b'1';
         let program = if is_set(0) { Program::Etcdctl } else { Program::Runner };
         Some(Self {
@@ -111,6 +126,7 @@ impl PrintedCommand {
             is_elsewhere: is_set(1),
             has_backquotes: is_set(2),
             inherits_endpoints: is_set(3),
+            is_suggested: is_set(4),
         })
     }
 }
@@ -138,6 +154,16 @@ pub fn render(text: &str, spell: impl Fn(&PrintedCommand) -> String) -> Cow<'_, 
         Some(mark) if text.contains(mark.as_str()) => Cow::Owned(render_between(text, mark, spell)),
         _ => Cow::Borrowed(text),
     }
+}
+
+/// Returns the marked commands of a text.
+pub fn list_commands(text: &str) -> Vec<PrintedCommand> {
+    let commands = RefCell::new(Vec::new());
+    render(text, |command| {
+        commands.borrow_mut().push(command.clone());
+        String::new()
+    });
+    commands.into_inner()
 }
 
 /// Returns the text with its commands as they were made, for a file or a reader that has no use for an invocation's flags.
@@ -186,7 +212,7 @@ mod tests {
 
     #[test]
     fn half_a_command_is_not_printed() {
-        assert_eq!(render_between("run #0011remove 1", "#", |it| it.spell("runner", "")), "run …");
+        assert_eq!(render_between("run #00111remove 1", "#", |it| it.spell("runner", "")), "run …");
     }
 
     #[test]

@@ -8,10 +8,12 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::clock;
+use crate::refusal::{Code, Refusal};
 use crate::runner;
+use crate::stored_key::LaterKey;
 use crate::summary::Author;
 use crate::text::one_line;
-use crate::{Problem, clock};
 
 /// How much of a digest a message shows: `sha256:` and twelve digits.
 const SHORT_DIGEST_CHARS: usize = 19;
@@ -57,6 +59,9 @@ pub struct Requirement {
     /// Who stored it.
     #[serde(default)]
     pub set_by: Option<Author>,
+    /// Set if a later release has stored the requirement. No policy meets such a requirement.
+    #[serde(skip)]
+    pub later_key: Option<LaterKey>,
 }
 
 impl PolicyId {
@@ -85,23 +90,31 @@ impl Requirement {
                 distinct.push(policy);
             }
         }
-        Self { policies: distinct, set_at: Some(clock::now()), set_by: Some(Author::current()) }
+        Self { policies: distinct, set_at: Some(clock::now()), set_by: Some(Author::current()), later_key: None }
+    }
+
+    /// Stands for a requirement that this release cannot read.
+    pub fn of_later_release(key: LaterKey) -> Self {
+        Self { policies: Vec::new(), set_at: None, set_by: None, later_key: Some(key) }
     }
 
     /// Returns why a change under these policies is refused, or `None` if one of them is accepted.
-    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Problem> {
+    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Refusal> {
+        if let Some(key) = &self.later_key {
+            return Some(key.refuse());
+        }
         let accepted = || applied.iter().filter(|policy| self.policies.iter().any(|it| it.digest == policy.id.digest));
         if accepted().any(|policy| policy.altered_by.is_none()) {
             return None;
         }
         if let Some(flag) = accepted().find_map(|policy| policy.altered_by.as_ref()) {
             let message = format!("the cluster requires {self}, and {flag} alters it");
-            return Some(Problem::new(message).hint(format!("omit {flag}")));
+            return Some(Refusal::new(Code::PolicyRequired, message).hint(format!("omit {flag}")));
         }
 
         let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
         let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
-        Some(Problem::new(format!("the cluster requires {self}, and this node has {own}")).hint(
+        Some(Refusal::new(Code::PolicyRequired, format!("the cluster requires {self}, and this node has {own}")).hint(
             format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
              --policy; {} prints a file's digest", runner!("policy check FILE")),
         ))
@@ -117,6 +130,9 @@ impl fmt::Display for PolicyId {
 
 impl fmt::Display for Requirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.later_key.is_some() {
+            return f.write_str("a policy that only a later runner can read");
+        }
         let policies: Vec<_> = self.policies.iter().map(ToString::to_string).collect();
         write!(f, "the policy {}", policies.join(" or "))
     }
@@ -134,15 +150,19 @@ mod tests {
     fn one_unaltered_policy_with_an_accepted_digest_is_enough() {
         let requirement = Requirement::new([apply("old").id, apply("new").id, apply("old").id]);
         let altered = AppliedPolicy { altered_by: Some("--max-lag".to_owned()), ..apply("old") };
-        let object = |applied: &[AppliedPolicy]| requirement.find_objection(applied).map(|problem| problem.message);
 
-        assert_eq!(object(&[apply("other"), apply("new")]), None);
-        assert_eq!(object(&[altered.clone(), apply("new")]), None);
-        assert!(object(&[altered]).unwrap().ends_with("--max-lag alters it"));
-        assert!(object(&[apply("other")]).unwrap().ends_with("has prod (other) from policy.yaml"));
-        assert_eq!(
-            object(&[]).unwrap(),
-            "the cluster requires the policy prod (old) or prod (new), and this node has no policy"
-        );
+        assert_eq!(requirement.find_objection(&[apply("other"), apply("new")]), None);
+        assert_eq!(requirement.find_objection(&[altered.clone(), apply("new")]), None);
+        let refusals = [&[altered][..], &[apply("other")], &[]].map(|applied| requirement.find_objection(applied).unwrap());
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        the cluster requires the policy prod (old) or prod (new), and --max-lag alters it [policy-required]
+        hint: omit --max-lag
+
+        the cluster requires the policy prod (old) or prod (new), and this node has prod (other) from policy.yaml [policy-required]
+        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as --policy; `runner policy check FILE` prints a file's digest
+
+        the cluster requires the policy prod (old) or prod (new), and this node has no policy [policy-required]
+        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as --policy; `runner policy check FILE` prints a file's digest
+        ");
     }
 }

@@ -24,6 +24,7 @@ use user::User;
 pub use hash::DataHash;
 pub use lock::{EtcdLock, LEASE_TTL, PREFIX as LOCK_PREFIX};
 pub use read::KeyValue;
+pub use requirement::StoredRequirement;
 pub use snapshot::{Piece, Snapshot};
 
 #[doc(hidden)]
@@ -319,7 +320,7 @@ impl Cluster for EtcdCluster {
     }
 
     async fn read_requirement(&self, endpoint: &str) -> Result<Option<runner_core::requirement::Requirement>> {
-        Ok(self.read_versioned_requirement(endpoint).await?.map(|(requirement, _)| requirement))
+        self.read_stored_requirement(endpoint).await?.requirement
     }
 
     async fn is_forced(&self, endpoint: &str) -> Option<bool> {

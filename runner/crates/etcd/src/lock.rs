@@ -21,6 +21,7 @@ use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
 use runner_core::clock;
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_core::pipeline::{JoinLock, Queue};
+use runner_core::stored_key::{self, KeyError};
 
 /// How long the key of a dead run remains. Long enough to survive an election (1 s by default, and an election extends
 /// leases) and a lost connection; short enough that the next run does not wait long. etcd checks leases every 500 ms.
@@ -146,8 +147,7 @@ impl EtcdLock {
     fn entry(&self, lease: i64) -> String {
         let entry =
             Entry { run: self.run.clone(), node: self.node.clone(), since: clock::now(), lease: format!("{lease:x}") };
-        // Three strings and a time always serialise.
-        serde_json::to_string(&entry).unwrap_or_default()
+        stored_key::encode(&entry)
     }
 
     /// Writes into our key since when the run has held the lock, unless the key was replaced. Only other runs read
@@ -201,7 +201,8 @@ impl JoinLock for EtcdLock {
                 place.waited = true;
                 return Ok(Some(holder(&queue[0], position)));
             }
-            if std::mem::replace(&mut place.waited, false) {
+            // A later release may have begun this run.
+            if std::mem::replace(&mut place.waited, false) && !matches!(read_entry(&queue[0]), Err(KeyError::Later(_))) {
                 self.note_held(endpoint, place).await;
             }
             return Ok(None);
@@ -254,18 +255,23 @@ impl Drop for Place {
     }
 }
 
+fn read_entry(kv: &KeyValue) -> Result<Entry, KeyError> {
+    stored_key::decode(kv.key(), kv.value())
+}
+
 /// Describes the holder of the lock from the first key of the queue. If the value cannot be read, the key still names
 /// the run.
 fn holder(kv: &KeyValue, before: usize) -> Queue {
-    let entry: Option<Entry> = serde_json::from_slice(kv.value()).ok();
     // A run's id has no slash in it, and the prefix ends with one.
     let run = String::from_utf8_lossy(kv.key().rsplit(|b| *b == b'/').next().unwrap_or_default()).into_owned();
-    match entry {
-        Some(entry) => {
+    let describe = |node: &str| Queue { run: run.clone(), node: node.to_owned(), age: Duration::ZERO, before };
+    match read_entry(kv) {
+        Ok(entry) => {
             let age = clock::now().duration_since(entry.since).max(SignedDuration::ZERO).unsigned_abs();
             Queue { run: entry.run, node: entry.node, age, before }
         }
-        None => Queue { run, node: "another node".to_owned(), age: Duration::ZERO, before },
+        Err(KeyError::Later(_)) => describe("a node with a later runner (upgrade this one)"),
+        Err(KeyError::Damaged) => describe("another node"),
     }
 }
 
@@ -329,8 +335,8 @@ mod tests {
             since: "2026-01-02T03:04:05Z".parse().unwrap(),
             lease: "694d8e9e05c52164".into(),
         };
-        let text = serde_json::to_string(&entry).unwrap();
-        assert_eq!(text, r#"{"run":"r1","node":"cp-2","since":"2026-01-02T03:04:05Z","lease":"694d8e9e05c52164"}"#);
-        assert_eq!(serde_json::from_str::<Entry>(&text).unwrap(), entry);
+        let text = stored_key::encode(&entry);
+        insta::assert_snapshot!(text, @r#"{"version":1,"run":"r1","node":"cp-2","since":"2026-01-02T03:04:05Z","lease":"694d8e9e05c52164"}"#);
+        assert_eq!(stored_key::decode(b"key", text.as_bytes()), Ok(entry));
     }
 }

@@ -8,8 +8,8 @@ use etcd_client::{
     AlarmAction, AlarmOptions, AlarmType, Channel, Client, Compare, CompareOp, ConnectOptions, GetOptions, Txn, TxnOp,
 };
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
-use runner_core::diagnosis::{Origin, RecoveryClient};
-use runner_core::text::one_line;
+use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
+use runner_core::stored_key::{self, KeyError, show_key};
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
 
@@ -17,7 +17,6 @@ use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
 
 const MAX_ORIGINS: usize = 1000;
 const MAX_ORIGINS_MEBIBYTES: usize = 1;
-const MAX_SHOWN_KEY_LENGTH: usize = 200;
 
 /// How long an etcd that has just started may take to check a password.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -58,7 +57,7 @@ impl RecoveryClient for EtcdCluster {
         claim::is_held(peer_url, waits).await
     }
 
-    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>, OriginsError> {
         let unreadable = |text: String| ClusterError::new(Reason::Other, text, endpoint);
         let pairs = self.read_prefix(endpoint, Origin::KEY_PREFIX, MAX_ORIGINS + 1, MAX_ORIGINS_MEBIBYTES << 20).await?;
         let mut pairs = pairs.filter(|pairs| pairs.len() <= MAX_ORIGINS).ok_or_else(|| {
@@ -66,18 +65,23 @@ impl RecoveryClient for EtcdCluster {
         })?;
         // The clocks of two nodes may differ.
         pairs.sort_by_key(|pair| pair.mod_revision);
-        let origins = pairs.iter().map(|pair| {
-            serde_json::from_slice(&pair.value).map_err(|_| {
-                let key = one_line(&String::from_utf8_lossy(&pair.key), MAX_SHOWN_KEY_LENGTH);
-                unreadable(format!("the key {key} is damaged, or another program has written it"))
-            })
-        });
-        origins.collect()
+        let (mut origins, mut damaged) = (Vec::new(), None);
+        for pair in &pairs {
+            match stored_key::decode(&pair.key, &pair.value) {
+                Ok(origin) => origins.push(origin),
+                Err(KeyError::Later(key)) => return Err(OriginsError::Later(key)),
+                Err(KeyError::Damaged) => damaged = damaged.or(Some(show_key(&pair.key))),
+            }
+        }
+        match damaged {
+            Some(key) => Err(unreadable(format!("the key {key} is damaged, or another program has written it")).into()),
+            None => Ok(origins),
+        }
     }
 
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
         let key = format!("{}{}", Origin::KEY_PREFIX, origin.run);
-        let value = serde_json::json!(origin).to_string();
+        let value = stored_key::encode(origin);
         let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
         let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);
         self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)

@@ -4,16 +4,18 @@
 
 use std::cmp::Reverse;
 
-use runner_core::Problem;
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
 use runner_core::diagnosis::{Fact, Presence};
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use crate::Request;
 use crate::advice::{STOP_OTHERS_HINT, join_labels};
 use crate::survey::{Survey, Survivor};
+
+#[cfg(test)]
+mod tests;
 
 /// A survey, and what the operator has asked for.
 #[derive(Clone, Copy)]
@@ -22,19 +24,15 @@ pub(crate) struct Case<'a> {
     pub(crate) request: &'a Request,
 }
 
-pub(crate) fn refuse(message: String) -> Failure {
-    Failure::new(Outcome::CheckRefused, message)
-}
-
 impl<'a> Case<'a> {
     /// Fails if a new cluster must not be made here. The tie among equal survivors is not looked at.
-    pub(crate) fn check(self) -> Result<(), Failure> {
+    pub(crate) fn check(self) -> Result<(), Refusal> {
         self.check_is_possible()?;
-        self.find_risks(false).map_or(Ok(()), |risks| Err(risks.ends(Outcome::CheckRefused)))
+        self.find_risks(false).map_or(Ok(()), Err)
     }
 
     /// Fails for what no flag should be added to: another command or another node is the way on.
-    pub(crate) fn check_is_possible(self) -> Result<(), Failure> {
+    pub(crate) fn check_is_possible(self) -> Result<(), Refusal> {
         self.check_named_survivor()?;
         self.check_none_recovers()?;
         self.check_none_has_quorum()?;
@@ -43,10 +41,10 @@ impl<'a> Case<'a> {
     }
 
     /// Returns all risks that the operator has not accepted, each with its flag.
-    pub(crate) fn find_risks(self, with_tie: bool) -> Option<Problem> {
+    pub(crate) fn find_risks(self, with_tie: bool) -> Option<Refusal> {
         let of_data =
             self.find_newer().or_else(|| self.find_uncompared()).or_else(|| self.find_winner().filter(|_| with_tie));
-        self.find_unaskable().into_iter().chain(of_data.filter(|_| !self.request.ignores_newer)).reduce(Problem::and)
+        self.find_unaskable().into_iter().chain(of_data.filter(|_| !self.request.ignores_newer)).reduce(Refusal::and)
     }
 
     /// Returns a member on another node that has a quorum, unless the operator has said that it is another cluster's.
@@ -111,48 +109,54 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn check_named_survivor(self) -> Result<(), Failure> {
+    fn check_named_survivor(self) -> Result<(), Refusal> {
         let own = &self.survey.own;
         match &self.request.survivor {
             Some(name) if !own.is_named_in(std::slice::from_ref(name)) => {
                 let text = format!("--survivor names {}, but this node's member is {}", quote_for_shell(name), own.label());
-                Err(refuse(text).hint("run the same command on the node of that member, and on no other"))
+                Err(Refusal::new(Code::SurvivorIsElsewhere, text)
+                    .hint("run the same command on the node of that member, and on no other"))
             }
             _ => Ok(()),
         }
     }
 
-    fn check_none_recovers(self) -> Result<(), Failure> {
+    fn check_none_recovers(self) -> Result<(), Refusal> {
         let rival = self.survey.others.iter().find(|other| other.presence == Presence::Recovering);
         rival.map_or(Ok(()), |rival| Err(refuse_rival(&rival.label())))
     }
 
-    fn check_none_has_quorum(self) -> Result<(), Failure> {
+    fn check_none_has_quorum(self) -> Result<(), Refusal> {
         let own = &self.survey.own;
         let own_works =
             own.presence.status().is_some() && own.presence.has_quorum() != Fact::No && !self.is_going_back_alone();
         let Some(working) = own_works.then_some(own).or_else(|| self.find_working_other()) else { return Ok(()) };
         if working.presence.has_quorum() == Fact::Unknown {
-            return Err(refuse(format!(
-                "{} names a leader, but serves no read: its cluster may have a quorum",
-                own.label()
-            ))
+            return Err(Refusal::new(
+                Code::QuorumNotRuledOut,
+                format!("{} names a leader, but serves no read: its cluster may have a quorum", own.label()),
+            )
             .hint("try again in a minute; if its etcd hangs, stop it first"));
         }
         let urls = working.member.client_urls.join(",");
         let endpoints = quote_for_shell(&urls);
+        let is_other_cluster = !self.survey.is_own(working) && working.shares_log == Fact::No;
+        let code = match is_other_cluster {
+            _ if self.survey.is_in_copied_cluster(working) => Code::SnapshotSourceWorks,
+            true => Code::OtherClusterHasQuorum,
+            false => Code::ClusterHasQuorum,
+        };
         let mut failure =
-            refuse(format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label())).hint(
-                format!(
+            Refusal::new(code, format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()))
+                .hint(format!(
                     "{} shows that cluster; to give it a voter for a lost one, use {} \
                      on a new node",
                     runner!("status --endpoints {endpoints}"),
-                    runner!("replace").elsewhere()
-                ),
-            );
+                    runner!("replace MEMBER").elsewhere()
+                ));
         let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
         let flags = format_ignore_flags(unrelated);
-        if self.survey.is_in_copied_cluster(working) {
+        if code == Code::SnapshotSourceWorks {
             return Err(failure
                 .hint("to take that cluster back to the snapshot, recover on one of its own nodes")
                 .hint(suggest_copy(&flags)));
@@ -161,7 +165,7 @@ impl<'a> Case<'a> {
             failure = failure
                 .hint("to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it");
         }
-        if !self.survey.is_own(working) && working.shares_log == Fact::No {
+        if is_other_cluster {
             failure.message.push_str(&format!(
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
                 working.position, own.position
@@ -182,7 +186,7 @@ impl<'a> Case<'a> {
         Err(failure.hint(format!("only if that is another cluster, whose clients will never use this node: add {flags}")))
     }
 
-    fn check_majority_is_gone(self) -> Result<(), Failure> {
+    fn check_majority_is_gone(self) -> Result<(), Refusal> {
         let Self { survey, request } = self;
         let is_voter = |survivor: &&Survivor| survivor.is_listed && survivor.member.voter();
         let is_left = |voter: &&Survivor| match survey.is_own(voter) {
@@ -198,7 +202,8 @@ impl<'a> Case<'a> {
         let unaskable: Vec<_> =
             self.list_others().filter(is_voter).filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
         let text = format!("{} of {voters} voters are left ({}), which is a quorum", left.len(), join_labels(left));
-        let failure = refuse(format!("{text}: the cluster can go on without a recovery, and lose nothing"));
+        let failure =
+            Refusal::new(Code::MajorityLeft, format!("{text}: the cluster can go on without a recovery, and lose nothing"));
         let failure = match (survey.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
             (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))),
@@ -217,25 +222,31 @@ impl<'a> Case<'a> {
         })
     }
 
-    fn check_own_data(self) -> Result<(), Failure> {
+    fn check_own_data(self) -> Result<(), Refusal> {
         let own = &self.survey.own;
         if self.request.snapshot.is_some() {
             return Ok(());
         }
         if self.is_corrupt(own) {
-            return Err(refuse(format!("the data of {} is corrupt, says an alarm", own.label()))
-                .hint(format!("recover on another survivor, or here with {}", runner!("recover --snapshot FILE"))));
+            return Err(Refusal::new(
+                Code::SurvivorIsCorrupt,
+                format!("the data of {} is corrupt, says an alarm", own.label()),
+            )
+            .hint(format!("recover on another survivor, or here with {}", runner!("recover --snapshot FILE"))));
         }
         // etcd would remove the last voter, and stop.
         if own.member.learner {
-            return Err(refuse(format!("{} is a learner, which etcd cannot force into a cluster", own.label()))
-                .hint("recover on a voter's node, if one is left that has the same data")
-                .hint(&self.survey.own_database_hint));
+            return Err(Refusal::new(
+                Code::SurvivorIsLearner,
+                format!("{} is a learner, which etcd cannot force into a cluster", own.label()),
+            )
+            .hint("recover on a voter's node, if one is left that has the same data")
+            .hint(&self.survey.own_database_hint));
         }
         Ok(())
     }
 
-    fn find_unaskable(self) -> Option<Problem> {
+    fn find_unaskable(self) -> Option<Refusal> {
         let unknown: Vec<_> = self.list_others().filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
         let reasons = unknown.iter().map(|other| match &other.presence {
             Presence::Unaskable(reason) => format!("{} runs, but cannot be asked ({reason})", other.label()),
@@ -244,16 +255,19 @@ impl<'a> Case<'a> {
         let reasons = reasons.reduce(|all, reason| format!("{all}; {reason}"))?;
         let may_be_copy = self.survey.is_unrelated_snapshot() && unknown.iter().all(|other| !other.is_listed);
         let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
-        let problem = Problem::new(format!("{reasons}: a recovery might make a second cluster, or lose writes"))
-            .hint(format!(
-                "run {} on the node of {names}: it shows whether that member works, and how new its data is",
-                runner!("status").elsewhere()
-            ))
-            .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
+        let problem = Refusal::new(
+            Code::MemberUnaskable,
+            format!("{reasons}: a recovery might make a second cluster, or lose writes"),
+        )
+        .hint(format!(
+            "run {} on the node of {names}: it shows whether that member works, and how new its data is",
+            runner!("status").elsewhere()
+        ))
+        .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
         Some(if may_be_copy { problem.hint(suggest_copy(&flags)) } else { problem })
     }
 
-    fn find_newer(self) -> Option<Problem> {
+    fn find_newer(self) -> Option<Refusal> {
         let survey = self.survey;
         let newer = self.list_counted().filter(|survivor| self.is_newer(survivor) == Fact::Yes);
         let newest = newer.max_by_key(|survivor| (survivor.position.revision, rank(survivor)))?;
@@ -276,18 +290,21 @@ impl<'a> Case<'a> {
                 newest.label(),
                 origin.revision
             );
-            let problem = Problem::new(text)
+            let problem = Refusal::new(Code::SnapshotLacksWrites, text)
                 .hint("to give them up, and keep all that was written since that recovery, add --ignore-newer")
                 .hint(format!("to keep them, and give up all that was written since, {way}"));
             return Some(problem);
         }
-        let problem = Problem::new(format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()))
-            .hint(format!("to keep those writes, {way}"))
-            .hint("to give them up, add --ignore-newer");
+        let problem = Refusal::new(
+            Code::NewerDataElsewhere,
+            format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()),
+        )
+        .hint(format!("to keep those writes, {way}"))
+        .hint("to give them up, add --ignore-newer");
         Some(problem)
     }
 
-    fn find_uncompared(self) -> Option<Problem> {
+    fn find_uncompared(self) -> Option<Refusal> {
         let Self { survey, request } = self;
         let is_unknown =
             |other: &&Survivor| self.is_newer(other) == Fact::Unknown && other.presence.has_quorum() != Fact::Unknown;
@@ -303,9 +320,10 @@ impl<'a> Case<'a> {
             false => ("this node", "then recover"),
         };
         let ours = survey.source.position;
-        let problem = Problem::new(format!(
-            "{source} has data up to {ours}, and {names} may have more, which cannot be read from here"
-        ))
+        let problem = Refusal::new(
+            Code::DataNotComparable,
+            format!("{source} has data up to {ours}, and {names} may have more, which cannot be read from here"),
+        )
         .hint(format!(
             "run {} on the node of {names}: it shows how far that node's data reaches",
             runner!("status").elsewhere()
@@ -317,7 +335,7 @@ impl<'a> Case<'a> {
     }
 
     /// Of survivors with the same data, every node must choose the same one, as `runner status` does.
-    fn find_winner(self) -> Option<Problem> {
+    fn find_winner(self) -> Option<Refusal> {
         let Self { survey, request } = self;
         if survey.is_from_file || request.survivor.is_some() {
             return None;
@@ -330,15 +348,18 @@ impl<'a> Case<'a> {
             .filter(is_rival)
             .max_by_key(|other| rank(other))
             .filter(|other| rank(other) > rank(&survey.own))?;
-        let problem = Problem::new(format!("{} has the same data as this node, and is the one to recover", winner.label()))
-            .hint(format!("run {} on {}", runner!("recover").elsewhere(), describe_node(winner)))
-            .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&survey.own.member.name)));
+        let problem = Refusal::new(
+            Code::SurvivorHasPrecedence,
+            format!("{} has the same data as this node, and is the one to recover", winner.label()),
+        )
+        .hint(format!("run {} on {}", runner!("recover").elsewhere(), describe_node(winner)))
+        .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&survey.own.member.name)));
         Some(problem)
     }
 }
 
-pub(crate) fn refuse_rival(label: &str) -> Failure {
-    refuse(format!("a recovery is under way on the node of {label}"))
+pub(crate) fn refuse_rival(label: &str) -> Refusal {
+    Refusal::new(Code::RecoveryUnderWay, format!("a recovery is under way on the node of {label}"))
         .hint("wait for it, and follow the steps that it prints")
 }
 

@@ -12,6 +12,7 @@ use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
+use runner_core::stored_key::LaterKey;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
@@ -97,13 +98,14 @@ impl Node for InstalledNode {
 
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem> {
         let data = read_database(&snapshot.path).map_err(|problem| {
-            problem.hint(format!("give a file that {} or `etcdctl snapshot save` has written", runner!("snapshot")))
+            problem
+                .hint(format!("give a file that {} or `etcdctl snapshot save` has written", runner!("snapshot").mentioned()))
         })?;
         snapshot.check_unchanged()?;
         Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
     }
 
-    fn read_origins(&self, snapshot: &Snapshot) -> Result<Vec<Origin>, Problem> {
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
         let unusable =
             |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", snapshot.path.display()));
         stored::read_origins(&File::open(&snapshot.path).map_err(|error| unusable(&error))?)

@@ -75,7 +75,7 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
     if reads_all {
         holdings.last_write = staging.find_last_write();
         let file = path.is_file().then(|| File::open(&path).ok()).flatten();
-        holdings.ancestry = file.and_then(|file| stored::read_ancestry(&file).ok());
+        holdings.ancestry = file.and_then(|file| stored::read_ancestry(&file).ok()?.ok());
     }
     Some(holdings)
 }

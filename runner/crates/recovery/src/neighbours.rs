@@ -5,12 +5,17 @@
 
 use futures::future::{join, join_all};
 use runner_core::cluster::{ClusterError, Member, MemberId, MemberList, quorum};
-use runner_core::diagnosis::{Fact, RecoveryClient};
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_core::diagnosis::{Fact, OriginsError, RecoveryClient};
+use runner_core::pipeline::{Identity, JoinPlan};
+use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
+use runner_core::stored_key::LaterKey;
 use runner_core::text::quote_for_shell;
 
 use crate::Recovery;
+
+#[cfg(test)]
+mod tests;
 
 /// A member that is about to start, and the nodes that it knows.
 pub struct Neighbourhood<'a> {
@@ -37,6 +42,8 @@ struct Sighting {
     has_gone_on: bool,
     /// Whether this node's recovery left it behind, and too few of its cluster's voters run for a quorum.
     is_old_minority: bool,
+    /// A record of its cluster that may tell of a recovery without this member, and that only a later release can read.
+    later_key: Option<LaterKey>,
 }
 
 impl Neighbourhood<'_> {
@@ -44,7 +51,7 @@ impl Neighbourhood<'_> {
     /// The members whose names or ids are `ignored` are not asked.
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
-    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
+    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Refusal> {
         let former = self.list_former_members().filter(|former| !self.has_node_of(former));
         let others = self.members.iter().chain(former);
         let others = others.filter(|other| other.id != self.identity.member_id && !is_among(other, ignored));
@@ -61,7 +68,7 @@ impl Neighbourhood<'_> {
         other: &Member,
         url: &str,
         ignored: &[String],
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>, Refusal> {
         // An old database lacks names, so the operator knows only the name in the answer.
         let is_ignored = |its: &Member| !has_name(other) && ignored.contains(&its.label());
         match join(self.read_members(cluster, other, url), cluster.listens(url)).await {
@@ -98,11 +105,15 @@ impl Neighbourhood<'_> {
         let answering = find_at_address(&list, other).filter(|its| its.voter());
         let endpoint = answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).cloned();
 
-        let (mut ancestors, mut confirmed) = (None, None);
+        let (mut ancestors, mut confirmed, mut later_key) = (None, None, None);
         if let Some(endpoint) = endpoint.as_ref().filter(|_| is_foreign || list.get(own_id).is_none()) {
             let (origins, members) = join(cluster.read_origins(endpoint), cluster.member_list(endpoint)).await;
-            let origins = origins.ok().filter(|_| list.get(own_id).is_none());
-            ancestors = origins.map(|all| all.into_iter().flat_map(|origin| origin.members).collect::<Vec<_>>());
+            match origins {
+                _ if list.get(own_id).is_some() => {}
+                Ok(origins) => ancestors = Some(origins.into_iter().flat_map(|origin| origin.members).collect::<Vec<_>>()),
+                Err(OriginsError::Later(key)) => later_key = Some(key),
+                Err(OriginsError::Unreadable(_)) => {}
+            }
             confirmed = members.ok();
         }
         // A restore by hand can give the same id. The peer port's list may be outdated, so only a quorum's list counts.
@@ -120,18 +131,22 @@ impl Neighbourhood<'_> {
         let has_quorum = other.peer_urls.is_empty() || confirmed.is_some_and(|list| self.is_foreign(&list));
         let is_old_minority =
             is_foreign && !self.has_node_of(other) && !has_quorum && !self.has_majority(cluster, &list).await;
-        Sighting { list, endpoint, is_recovered, has_common_origin, has_gone_on, is_old_minority }
+        Sighting { list, endpoint, is_recovered, has_common_origin, has_gone_on, is_old_minority, later_key }
     }
 
     /// Refuses the start, or returns a warning.
-    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Failure> {
+    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Refusal> {
         let (name, list, endpoint) = (&self.plan.name, &sighting.list, sighting.endpoint.as_deref());
         let (place, label) = (endpoint.unwrap_or(url), other.label());
-        let reason = if sighting.is_recovered {
-            format!("the cluster at {place} was recovered without this member")
+        let (code, reason) = if let Some(key) = &sighting.later_key {
+            let mut refusal = key.refuse();
+            refusal.message = format!("{name} was not started: the cluster at {place} does not list this member, and {key}");
+            return Err(refusal);
+        } else if sighting.is_recovered {
+            (Code::RecoveredWithoutMember, format!("the cluster at {place} was recovered without this member"))
         } else if sighting.has_gone_on {
             return Err(self
-                .refuse(&format!("the cluster at {place} works without this member"))
+                .refuse(Code::ClusterWithoutMember, &format!("the cluster at {place} works without this member"))
                 .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
                 .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(list, endpoint))));
         } else if !self.is_foreign(list) {
@@ -142,12 +157,14 @@ impl Neighbourhood<'_> {
             let text = format!("the node of {label} runs a member of another cluster, which has no majority");
             return Ok(format!("{text}; start no more of that cluster's members, and run {}", runner!("status")));
         } else if self.has_former_voter(list) {
-            format!("this node was recovered, but the old cluster runs again at {place}")
+            (Code::OldClusterRuns, format!("this node was recovered, but the old cluster runs again at {place}"))
         } else {
-            format!("the node of {label} runs another cluster at {place}, so there could be two with different data")
+            let text =
+                format!("the node of {label} runs another cluster at {place}, so there could be two with different data");
+            (Code::OtherClusterRuns, text)
         };
 
-        let mut refusal = self.refuse(&reason);
+        let mut refusal = self.refuse(code, &reason);
         if !self.has_node_of(other) && self.members.len() > 1 {
             refusal = refusal.hint(
                 "start no other member of this node's cluster until you have decided: the other nodes do not check that address",
@@ -207,8 +224,8 @@ impl Neighbourhood<'_> {
         ignored.any(|names| list.members.iter().any(|member| is_among(member, names)))
     }
 
-    fn refuse(&self, reason: &str) -> Failure {
-        Failure::new(Outcome::CheckRefused, format!("{} was not started: {reason}", self.plan.name))
+    fn refuse(&self, code: Code, reason: &str) -> Refusal {
+        Refusal::new(code, format!("{} was not started: {reason}", self.plan.name))
     }
 
     /// Names a command that compares the two clusters before this node's data is given up.
@@ -216,7 +233,7 @@ impl Neighbourhood<'_> {
         match (list.using_peer_url(&self.plan.peer_urls), endpoint) {
             (None, Some(url)) => format!(
                 "clean this node for a new join with {}",
-                runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere()
+                runner!("leave --after-recovery --endpoints={}", quote_for_shell(url))
             ),
             _ => format!("run {} to compare the two before you clean this node", runner!("status")),
         }

@@ -8,6 +8,7 @@ use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member};
 use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
+use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
 
 use crate::{Request, Snapshot};
@@ -51,8 +52,8 @@ pub(crate) trait Node: Send + Sync {
     /// Reads a snapshot. Returns `None` if it is the member's own database.
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem>;
 
-    /// Returns the recoveries that a snapshot's data has gone through. Reads the whole file.
-    fn read_origins(&self, snapshot: &Snapshot) -> Result<Vec<Origin>, Problem>;
+    /// Returns the recoveries that a snapshot's data has gone through, unless a later release has recorded one. Reads the whole file.
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem>;
 
     /// Returns the index of the last write in the member's log.
     fn find_last_write(&self) -> u64;

@@ -1,7 +1,8 @@
 //! All checks before a recovery, and what the operator is asked.
 
 use runner_core::cluster::Member;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::{CommandError, Refusal};
 use runner_core::{Problem, clock};
 
 use crate::advice::{LOGIN_HINT, describe_risks};
@@ -31,7 +32,7 @@ impl Proposal {
         given: GivenPrograms,
         clues: &Clues,
         journal: &RecoveryJournal,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, CommandError> {
         let origin = journal.find_last_origin(local);
         let survey =
             Survey::take(Inquiry { local, request: &request, clues, origin: origin.as_ref(), is_suspended: false }).await?;
@@ -39,11 +40,12 @@ impl Proposal {
         case.check_is_possible()?;
 
         let programs = local.node.check_ready(&request, &given).await;
-        let risks = case.find_risks(true);
-        let outcome = if risks.is_some() { Outcome::CheckRefused } else { Outcome::BadInput };
-        let problems = [risks, find_missing_login(local, &survey), programs.as_ref().err().cloned()];
-        if let Some(problem) = problems.into_iter().flatten().reduce(Problem::and) {
-            return Err(problem.ends(outcome));
+        let problem =
+            find_missing_login(local, &survey).into_iter().chain(programs.as_ref().err().cloned()).reduce(Problem::and);
+        match (case.find_risks(true), problem) {
+            (Some(risks), problem) => return Err(problem.into_iter().fold(risks, Refusal::and_problem).into()),
+            (None, Some(problem)) => return Err(Failure::bad_input(problem).into()),
+            (None, None) => {}
         }
 
         let can_restore = programs.is_ok_and(|programs| programs.can_restore());

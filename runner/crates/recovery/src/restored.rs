@@ -2,16 +2,16 @@
 //! old member whose cluster was recovered on another node.
 
 use runner_core::cluster::{Member, MemberList};
-use runner_core::diagnosis::{Comparison, Fact, Holdings, Origin, RecoveryClient};
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_core::diagnosis::{Comparison, Fact, Holdings, Origin, OriginsError, RecoveryClient};
+use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::refusal::{CommandError, Refusal};
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
 use crate::installed::{identify, read_database};
 
-const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd for good on every node \
-    of this member's cluster, and move their data aside; then join those nodes to the other cluster";
+mod refusals;
 
 /// This node's member, in a cluster that may have been recovered without it.
 pub struct FormerMember<'a> {
@@ -31,7 +31,7 @@ pub struct FormerMember<'a> {
 /// # Errors
 ///
 /// Fails if the data is not that of a voter with this node's peer URLs.
-pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(Identity, MemberList), Failure> {
+pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(Identity, MemberList), CommandError> {
     let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
@@ -39,13 +39,8 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     })?;
     let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
-    let peer_urls = plan.peer_urls.join(",");
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
-        let text = format!("the data in {path} is not that of a voter at {peer_urls}: not started");
-        return Err(Failure::new(Outcome::CheckRefused, text).hint(format!(
-            "restore it with --initial-advertise-peer-urls {peer_urls}, or let {} do it",
-            runner!("recover --snapshot FILE")
-        )));
+        return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")).into());
     }
     assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     Ok((identity, list))
@@ -61,10 +56,11 @@ pub async fn check_superseded(
     endpoints: &[String],
     member: &FormerMember<'_>,
     ignores_newer: bool,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<String>, CommandError> {
     let Some(first) = endpoints.first() else {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
-            .hint(format!("give the --endpoints that {} has printed", runner!("recover"))));
+            .hint(format!("give the --endpoints that {} has printed", runner!("recover").mentioned()))
+            .into());
     };
     let (mut is_removed, mut has_other_id) = (true, false);
     for endpoint in endpoints {
@@ -79,7 +75,7 @@ pub async fn check_superseded(
     if is_removed && !has_parted {
         return Ok(None);
     }
-    judge(member, comparison, has_parted, ignores_newer).map(Some)
+    Ok(Some(judge(member, comparison, has_parted, ignores_newer)?))
 }
 
 /// Whether anything shows that the cluster's history has parted from the member's, which a removal alone never causes.
@@ -105,7 +101,7 @@ pub async fn check_not_dropped(
     list: &MemberList,
     member: &FormerMember<'_>,
     ignores_newer: bool,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<String>, Refusal> {
     let Some(comparison) = compare(cluster, endpoint, member).await else { return Ok(None) };
     let is_unrecovered = is_unrecovered(list, member);
     match has_parted(&comparison, is_unrecovered) {
@@ -136,45 +132,26 @@ fn judge(
     comparison: Comparison,
     has_parted: bool,
     ignores_newer: bool,
-) -> Result<String, Failure> {
-    let verb = match comparison.has_more {
-        Fact::Yes if !ignores_newer => "has",
-        Fact::Unknown if !ignores_newer => "may have",
-        _ => return Ok(comparison.description),
-    };
-    let text = format!("{} {verb} writes that the other cluster lacks: {}", member.plan.name, comparison.description);
-    let refusal = Failure::new(Outcome::CheckRefused, text).hint(
-        "if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted",
-    );
-    // Nothing shows a recovery or a lost write, so the other cluster may be the only one that there is.
-    if !has_parted {
-        return Err(refusal.hint("a member that was only removed or replaced has no such writes"));
+) -> Result<String, Refusal> {
+    if ignores_newer || comparison.has_more == Fact::No {
+        return Ok(comparison.description);
     }
-    Err(refusal.hint(format!(
-        "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
-         move their data aside; then run {} on each node of this member's cluster, and {} here",
-        runner!("start").elsewhere(),
-        runner!("status").elsewhere()
-    )))
+    Err(match &comparison.later_key {
+        Some(key) => key.refuse(),
+        None => refusals::refuse_loss(&member.plan.name, &comparison, has_parted),
+    })
 }
 
 async fn check_is_successor(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
     member: &FormerMember<'_>,
-) -> Result<MemberList, Failure> {
+) -> Result<MemberList, CommandError> {
     let id = member.identity.member_id;
-    let refuse = |text: String| Failure::new(Outcome::CheckRefused, text);
     let list = cluster.member_list(endpoint).await;
     let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
     if list.get(id).is_some() {
-        return Err(refuse(format!("{endpoint} still lists this node's member ({id})"))
-            .hint(format!(
-                "if that is the recovered cluster, this node belongs to it and needs nothing; otherwise give only the \
-                 --endpoints that {} has printed",
-                runner!("recover")
-            ))
-            .hint("only to take the member out of that cluster, run the same command without --after-recovery"));
+        return Err(refusals::refuse_listed(endpoint, id).into());
     }
 
     let mut others = member.members.iter().filter(|other| other.id != id);
@@ -184,14 +161,9 @@ async fn check_is_successor(
         return Ok(list);
     }
 
-    let origins = cluster.read_origins(endpoint).await.map_err(|error| {
-        refuse(format!("cannot tell whether that cluster was recovered from this node's: {error}"))
-            .hint("check --endpoints first: that cluster may be unrelated to this node's, and then you must stop neither")
-            .hint(format!(
-                "if another program has put keys below {}, move only those elsewhere; then run the same command again",
-                Origin::KEY_PREFIX
-            ))
-            .hint(GIVE_UP_HINT)
+    let origins = cluster.read_origins(endpoint).await.map_err(|error| match error {
+        OriginsError::Later(key) => key.refuse(),
+        OriginsError::Unreadable(error) => refusals::refuse_unreadable_origins(&error.to_string()),
     })?;
     // The survivor may have missed this member's join, and then has recorded only members that came before.
     let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
@@ -202,16 +174,12 @@ async fn check_is_successor(
         return Ok(list);
     }
     let ancestors = || ancestry.iter().flat_map(|ancestry| &ancestry.origins).flat_map(|own| &own.members);
-    let relation = if ancestors().any(|ancestor| list.get(*ancestor).is_some()) {
-        format!("this node's cluster was recovered from the cluster at {endpoint}, and not the other way round")
+    let refusal = if ancestors().any(|ancestor| list.get(*ancestor).is_some()) {
+        refusals::refuse_ancestor(endpoint)
     } else if ancestors().any(|ancestor| origins.iter().any(|origin| origin.members.contains(ancestor))) {
-        format!("the cluster at {endpoint} and this node's were recovered separately from one cluster")
+        refusals::refuse_sibling(endpoint)
     } else {
-        return Err(refuse(format!("{endpoint} belongs to a cluster that has no node in common with this node's"))
-            .hint(format!("give only the --endpoints that {} has printed", runner!("recover"))));
+        refusals::refuse_unrelated(endpoint)
     };
-    Err(refuse(relation)
-        .hint("if this node's cluster counts, leave this node as it is")
-        .hint("if one is a deliberate copy with clients of its own, stop neither")
-        .hint(GIVE_UP_HINT))
+    Err(refusal.into())
 }

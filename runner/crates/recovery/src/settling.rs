@@ -2,6 +2,7 @@
 
 use runner_core::cluster::{Alarm, AlarmKind, Member, MemberId, Reason, advice};
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::requirement::Requirement;
 use runner_core::{etcdctl, runner};
 
 use crate::advice::name_alarm;
@@ -32,6 +33,7 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
     // The requirement is a key, so a snapshot or a survivor that was behind brings back an earlier one.
     let since = if recovery.request.snapshot.is_some() { "since this snapshot" } else { "while this member was behind" };
     match cluster.read_requirement(endpoint).await {
+        Ok(Some(Requirement { later_key: Some(key), .. })) => host.warn(&format!("before a node joins, note that {key}")),
         Ok(Some(requirement)) => host.warn(&format!(
             "the restored data requires {requirement}, so the nodes that join need that policy; if the cluster has \
              required another version {since}, repeat {} before a node joins",
@@ -86,7 +88,7 @@ fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
     let text = format!("{} is recovered, but refuses writes: an alarm {name} is raised", recovery.plan.name);
     Failure::new(Outcome::Stuck, text)
         .hint(hint)
-        .hint(format!("then run the same {} again, which only tries a write", runner!("recover")))
+        .hint(format!("then run the same {} again, which only tries a write", runner!("recover").mentioned()))
 }
 
 /// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).

@@ -6,6 +6,7 @@ use std::time::Duration;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
+use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::recovery::format_archive_time;
@@ -40,12 +41,12 @@ pub async fn run(
     timeout: Duration,
     interrupt: &Interrupt,
     host: &dyn Host,
-) -> Result<(), Failure> {
+) -> Result<(), CommandError> {
     reopen_unless_exchanged(local, journal, recovery)?;
     let is_checked = recovery.phase == Phase::Preparing;
     if is_checked {
         let prepared = match (Preparation { local, journal, recovery, timeout, interrupt, host }).run().await {
-            Ok(_) if interrupt.undo.is_cancelled() => Err(Failure::interrupted()),
+            Ok(_) if interrupt.undo.is_cancelled() => Err(Failure::interrupted().into()),
             other => other,
         };
         match prepared {
@@ -68,14 +69,14 @@ pub async fn run(
     // Nothing shows this recovery to the others between its last step and the start of its etcd.
     match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
         Some(other) => {
-            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label())).hint(
-                format!(
+            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label()))
+                .hint(format!(
                     "keep all clients away from one of them; {} here says how to end either",
                     runner!("status").without_endpoints()
-                ),
-            ))
+                ))
+                .into())
         }
-        None => settled,
+        None => Ok(settled?),
     }
 }
 
@@ -188,7 +189,7 @@ async fn start(
         Outcome::TimedOut | Outcome::Interrupted => failure,
         _ => failure.hint(format!(
             "the same {} also continues the recovery, and takes other flags for the connection",
-            runner!("recover")
+            runner!("recover").mentioned()
         )),
     })?;
     settle(local, recovery, host).await
@@ -255,7 +256,7 @@ fn finish(journal: &RecoveryJournal, recovery: &mut Recovery, phase: Phase) -> R
     Ok(())
 }
 
-fn conclude_undo(mut failure: Failure, undone: Option<Result<(), Failure>>, recovery: &Recovery) -> Failure {
+fn conclude_undo(mut failure: CommandError, undone: Option<Result<(), Failure>>, recovery: &Recovery) -> CommandError {
     match undone {
         Some(Ok(())) => {
             let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
@@ -265,8 +266,9 @@ fn conclude_undo(mut failure: Failure, undone: Option<Result<(), Failure>>, reco
         Some(Err(undo)) => {
             failure.hints.push(format!("the undo failed, too: {}", undo.message));
             failure.hints.extend(undo.problem.hints);
-            Failure { outcome: Outcome::Stuck, ..failure }
+            Failure { outcome: Outcome::Stuck, ..failure.without_code() }
                 .hint(format!("the old data is in place: {} tries again", runner!("rollback")))
+                .into()
         }
         None => failure.hint(format!("{} finishes the recovery, and {} undoes it", runner!("resume"), runner!("rollback"))),
     }

@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use runner_core::event::{Event, EventKind, EventSink};
+use serde::Serialize;
 
 /// Writes every event as one line of JSON, without omitting any, and flushes it.
 ///
@@ -14,9 +15,19 @@ pub struct Json {
     out: Mutex<Option<Box<dyn Write + Send>>>,
     cluster: Option<&'static str>,
     changed: AtomicBool,
+    failure: Arc<Mutex<Option<FailureFields>>>,
 }
 
-#[derive(serde::Serialize)]
+/// What the last event of a failed run has beyond [`EventKind::RunFinished`].
+#[derive(Clone, Debug, Serialize)]
+pub struct FailureFields {
+    /// The refusal's code, or else the outcome.
+    pub code: &'static str,
+    /// The suggested commands, each as its program and its arguments.
+    pub commands: Vec<Vec<String>>,
+}
+
+#[derive(Serialize)]
 struct Line {
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster: Option<&'static str>,
@@ -24,18 +35,32 @@ struct Line {
     event: Event,
     #[serde(skip_serializing_if = "Option::is_none")]
     changed: Option<bool>,
+    #[serde(flatten)]
+    failure: Option<FailureFields>,
 }
 
 impl Json {
     /// Writes to `out`.
     pub fn new(out: impl Write + Send + 'static) -> Self {
-        Self { out: Mutex::new(Some(Box::new(out))), cluster: None, changed: AtomicBool::new(false) }
+        Self {
+            out: Mutex::new(Some(Box::new(out))),
+            cluster: None,
+            changed: AtomicBool::new(false),
+            failure: Arc::default(),
+        }
     }
 
     /// Adds the field `cluster` to every event, if the process serves several.
     #[must_use]
     pub fn of_cluster(self, cluster: Option<&'static str>) -> Self {
         Self { cluster, ..self }
+    }
+
+    /// Adds what `failure` holds by then to the last event of a run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_failure(self, failure: Arc<Mutex<Option<FailureFields>>>) -> Self {
+        Self { failure, ..self }
     }
 
     /// Writes to the process's stdout.
@@ -57,7 +82,8 @@ impl EventSink for Json {
     fn emit(&self, event: Event) {
         let changed =
             matches!(event.kind, EventKind::RunFinished { .. }).then(|| self.changed.swap(false, Ordering::SeqCst));
-        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event, changed }) else { return };
+        let failure = changed.and_then(|_| self.failure.lock().unwrap_or_else(PoisonError::into_inner).take());
+        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event, changed, failure }) else { return };
         line.push(b'\n');
         let mut out = self.out.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(stream) = out.as_mut() {

@@ -3,12 +3,16 @@
 use std::env;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use console::Term;
 
 use runner_core::printed_command::render_plainly;
 
 use super::text::{sanitize, to_ascii};
+
+/// A process has one stdout, however many printers write to it.
+static HAS_PRINTED_DATA: AtomicBool = AtomicBool::new(false);
 
 /// The user's word on colour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -139,6 +143,7 @@ impl Printer {
 
     /// Writes data and a line break to stdout. A closed pipe is no error: its reader has seen enough.
     pub fn data(&self, text: &str) -> io::Result<()> {
+        HAS_PRINTED_DATA.store(true, Ordering::Relaxed);
         line(&mut io::stdout().lock(), text)
     }
 
@@ -161,6 +166,11 @@ impl Printer {
         let style = self.stderr.style;
         self.say(&format!("{} {}", style.yellow("warning:"), style.clean(message)));
     }
+}
+
+/// Whether any printer has written [data](Printer::data).
+pub fn has_printed_data() -> bool {
+    HAS_PRINTED_DATA.load(Ordering::Relaxed)
 }
 
 /// `error: …` with a `hint: …` line for each hint, without a line break at the end.

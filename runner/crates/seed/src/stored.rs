@@ -5,6 +5,7 @@
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
 use runner_core::diagnosis::{Ancestry, Origin};
+use runner_core::stored_key::{self, KeyError, LaterKey};
 
 use super::bolt::{Database, ReadAt};
 use super::contents::{Contents, ContentsError, entries, removed};
@@ -27,23 +28,29 @@ struct KeyValue {
     value: Vec<u8>,
 }
 
-/// Returns the recoveries that the data has gone through, the oldest first. Reads the whole file.
-pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<Origin>, ContentsError> {
+/// Returns the recoveries that the data has gone through, the oldest first, unless a later release has recorded one of them.
+/// Reads the whole file.
+pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, LaterKey>, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
     let mut origins = Vec::new();
     database.visit_values(&keys, &mut |value| {
         let pair = KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(Origin::KEY_PREFIX.as_bytes()));
-        origins.extend(pair.and_then(|pair| serde_json::from_slice::<Origin>(&pair.value).ok()));
+        match pair.map(|pair| stored_key::decode(&pair.key, &pair.value)) {
+            Some(Ok(origin)) => origins.push(Ok(origin)),
+            Some(Err(KeyError::Later(key))) => origins.push(Err(key)),
+            Some(Err(KeyError::Damaged)) | None => {}
+        }
     })?;
-    Ok(origins)
+    Ok(origins.into_iter().collect())
 }
 
-/// Returns the members and the recoveries that the data has seen. Reads the whole file.
-pub fn read_ancestry<F: ReadAt + ?Sized>(file: &F) -> Result<Ancestry, ContentsError> {
+/// Returns the members and the recoveries that the data has seen, unless a later release has recorded one of those. Reads the
+/// whole file.
+pub fn read_ancestry<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Ancestry, LaterKey>, ContentsError> {
     let members = Contents::read_members(file)?.into_iter().map(|member| member.id).collect();
     let removed = Vec::from_iter(removed(&Database::open_preallocated(file)?)?);
-    Ok(Ancestry::new(members, removed, read_origins(file)?))
+    Ok(read_origins(file)?.map(|origins| Ancestry::new(members, removed, origins)))
 }
 
 /// Returns the revision of the keys.

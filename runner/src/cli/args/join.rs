@@ -61,14 +61,14 @@ pub(crate) struct JoinArgs {
 
 pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
     if let Some(warning) = args.cluster.trust.plain().warning() {
-        context.printer.print_warning(warning);
+        context.print_warning(warning);
     }
 }
 
 /// Warns of a member that would not outlast a reboot, unless the operator has chosen that.
 pub(crate) fn warn_unsupervised(args: &JoinArgs, context: &Context) {
     if args.launcher.is_process_by_default(&context.defaults) {
-        context.printer.print_warning(
+        context.print_warning(
             "etcd will run as a plain process, so nothing restarts this voter after a reboot; give --launcher systemd or static-pod, or \
              --launcher process if that is meant",
         );
@@ -216,6 +216,7 @@ mod tests {
             defaults: Defaults::built_in(),
             commands: Default::default(),
             telemetry: Default::default(),
+            tally: Default::default(),
         };
         Line::parse_from(line).join.prepare(true, &context).await
     }

@@ -86,7 +86,7 @@ impl KubeadmArgs {
 
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
         for notice in documents.notices.iter().filter(|notice| !told.contains(notice)) {
-            context.printer.print_warning(&notice.to_string());
+            context.print_warning(&notice.to_string());
             notice.hints.iter().for_each(|hint| context.printer.say(&format!("hint: {hint}")));
         }
         told.clone_from(&documents.notices);

@@ -8,6 +8,8 @@ use clap::Subcommand;
 use runner_node::defaults::Defaults;
 use runner_node::member::tls::{Member, read_members};
 use runner_node::paths::absolute;
+use runner_tls::pki::due::{Action, Entry, Request, renew_if_due};
+use runner_tls::pki::renew::{NodeCertificate, list_certificates};
 use serde_json::{Value, json};
 
 use crate::cli::args::state::StateArgs;
@@ -16,8 +18,6 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
 use crate::launch::{MemberTls, blocking};
 use crate::pipeline::{Failure, Outcome};
-use crate::pki::due::{Action, Entry, Request, renew_if_due};
-use crate::pki::renew::{NodeCertificate, list_certificates};
 use crate::pki::{self, GivenFiles, Pki};
 
 #[derive(Debug, Subcommand)]

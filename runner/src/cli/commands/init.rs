@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::refusal::CommandError;
 use runner_node::setup::planned::RunLimits;
 use runner_node::workflows::init::{self, Founding};
 
@@ -34,10 +35,11 @@ pub(crate) struct Args {
     start_timeout: Duration,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     if args.launcher.kind(&context.defaults) == LauncherKind::External {
         return Err(Failure::bad_input("runner must start the first member of a cluster itself")
-            .hint("give --launcher process, static-pod or systemd"));
+            .hint("give --launcher process, static-pod or systemd")
+            .into());
     }
     let defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
     args.trust.check()?;

@@ -59,7 +59,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     let documents = read_documents(&args.join)?;
     let program = Program::ask(&args.kubeadm).await?;
     if program.is_untested() {
-        context.printer.print_warning(&format!(
+        context.print_warning(&format!(
             "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",
             program.version
         ));

@@ -1,6 +1,7 @@
 //! `runner leave`
 
 use async_trait::async_trait;
+use runner_core::refusal::CommandError;
 use runner_node::setup::trust::Trust;
 use runner_node::workflows::leave::{Departure, Leaving};
 
@@ -55,7 +56,7 @@ struct NamedCluster<'a> {
     context: &'a Context,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
     let folder = args.state.resolve(&context.defaults)?;
     let connection = |stored: Option<&Trust>| args.cluster.trust.merge(stored, &context.defaults);
     let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer, &connection, context).await? else {
@@ -92,7 +93,7 @@ impl Departure for NamedCluster<'_> {
         self.cluster.find().await.map(|()| self.cluster.endpoints.clone())
     }
 
-    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure> {
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, CommandError> {
         self.cluster.endpoints = endpoints;
         self.cluster.own_peer_urls = peer_urls.to_vec();
         remove::remove_member(&self.cluster, &id.to_string(), self.yes, self.context).await

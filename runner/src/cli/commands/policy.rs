@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use clap::Subcommand;
 use runner_core::change::ChangeKind;
+use runner_core::refusal::CommandError;
 use runner_core::requirement::PolicyId;
+use runner_host::{MISTAKE_CODE, Plugins, Role};
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
@@ -20,7 +22,6 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
-use crate::plugins::{MISTAKE_CODE, Plugins, Role};
 use crate::report::Buffer;
 use crate::supply::Store;
 use crate::terms::Word as _;
@@ -77,9 +78,9 @@ struct CheckedPlugin {
     notes: Vec<String>,
 }
 
-pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
+pub(crate) async fn run(command: Command, context: &Context) -> CommandResult<CommandError> {
     let shown = match command {
-        Command::Test(args) => return test::run(&args, context).await,
+        Command::Test(args) => return Ok(test::run(&args, context).await?),
         Command::Require(args) => return require::run(*args, context).await,
         Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
         Command::Check { file, store } => {

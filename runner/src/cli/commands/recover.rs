@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_core::refusal::CommandError;
 use runner_node::paths::absolute;
 use runner_node::workflows::recover::{self, Order};
 use runner_recovery::{GivenPrograms, Proposal, Request, Snapshot};
@@ -68,9 +69,9 @@ It refuses while a member that it can reach has a quorum, has newer data, or can
 would be lost, and asks. It keeps the old data, and ends with the steps that bring the other nodes \
 back. If it is killed, run it again.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     if args.snapshot.is_some() && args.bump_revision == 0 {
-        return Err(Failure::bad_input("--bump-revision must be at least 1 with --snapshot").hint("omit it"));
+        return Err(Failure::bad_input("--bump-revision must be at least 1 with --snapshot").hint("omit it").into());
     }
     let folder = args.state.resolve(&context.defaults)?;
     let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));

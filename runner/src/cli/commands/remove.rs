@@ -2,7 +2,8 @@
 
 use runner_core::change::ChangeKind;
 use runner_core::diagnosis::{Links, explain_refused_removal};
-use runner_core::workflow::{RemovalCondition, choose_removal_condition, plan_removal};
+use runner_core::refusal::CommandError;
+use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
 
 use super::plan::{is_listed, member};
 use crate::cli::args::cluster::ClusterArgs;
@@ -14,7 +15,7 @@ use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
 use crate::cluster::oracle::{Change, Situation};
-use crate::pipeline::{Failure, Outcome, observe_led, removable};
+use crate::pipeline::{Outcome, observe_led};
 use crate::report::plan;
 
 /// Arguments of `runner remove`.
@@ -50,7 +51,7 @@ To put another node in its place, use `runner replace`, which checks that node f
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
 Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
     args.cluster.use_own_member(&args.state, context).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.is_dry_run = args.dry_run;
@@ -72,18 +73,15 @@ pub(crate) async fn remove_member(
     who: &str,
     yes: bool,
     context: &Context,
-) -> Result<Outcome, Failure> {
+) -> Result<Outcome, CommandError> {
     let client = cluster.trust.cluster()?;
     let view = observe_led(&*client, &cluster.endpoints).await?;
     let seen = member(&view, who)?;
     let id = seen.member.id;
-    if let Err(refusal) = removable(&view, id) {
-        let failure = explain_refused_removal(&*client, &view, id, refusal).await;
-        return Err(context
-            .commands
-            .for_run(&cluster.endpoints, &cluster.trust)
-            .complete_problem(&failure)
-            .ends(failure.outcome));
+    if let Err(refusal) = check_removal(&view, id) {
+        let mut refusal = explain_refused_removal(&*client, &view, id, refusal).await;
+        context.commands.for_run(&cluster.endpoints, &cluster.trust).bind(&mut refusal);
+        return Err(refusal.into());
     }
     let forecast = Links::observe(&*client, &view).await.forecast(&Situation::of(&view), &Change::Remove(id));
     let label = seen.member.label();
@@ -105,5 +103,5 @@ pub(crate) async fn remove_member(
     }
 
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
-    cluster.remove(plan, || signals::listen_for_removal(printer), context).await
+    Ok(cluster.remove(plan, || signals::listen_for_removal(printer), context).await?)
 }

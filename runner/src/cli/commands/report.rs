@@ -6,13 +6,13 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use runner_node::paths::absolute;
+use runner_report::html::{PAGE_START, render_page};
 
 use super::runs::read_history;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::pipeline::Failure;
-use crate::report::html::{PAGE_START, render_page};
 
 /// Arguments of `runner report`.
 #[derive(Debug, clap::Args)]

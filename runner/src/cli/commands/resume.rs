@@ -1,5 +1,6 @@
 //! `runner resume` and `runner rollback`
 
+use runner_core::refusal::CommandError;
 use runner_node::workflows::recover;
 use runner_node::workflows::resume::{self, WhichRun};
 
@@ -38,7 +39,7 @@ impl Args {
     }
 }
 
-pub(crate) async fn resume(args: ResumeArgs, context: &Context) -> CommandResult {
+pub(crate) async fn resume(args: ResumeArgs, context: &Context) -> CommandResult<CommandError> {
     let which = args.which.resolve(context)?;
     match recover::find_unfinished(&which.folder, which.name.as_deref())? {
         Some(state) => print_ending(recover::resume(&state, context).await?, context),

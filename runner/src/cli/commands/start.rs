@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::refusal::CommandError;
 use runner_node::workflows::start::{self, StartOrder};
 
 use crate::cli::args::cluster::TrustArgs;
@@ -38,7 +39,7 @@ another member's node runs a different cluster.
 
 If a majority of the voters has lost its data for good, see `runner recover`.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     let folder = args.state.resolve(&context.defaults)?;
     let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
     let order = StartOrder {

@@ -1,5 +1,8 @@
 //! What every subcommand receives and returns.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
 use runner_node::defaults::Defaults;
 
 use super::exit_status::ExitStatus;
@@ -40,7 +43,25 @@ pub(crate) struct Context {
     pub(crate) defaults: Defaults,
     pub(crate) commands: PrintedCommands,
     pub(crate) telemetry: Telemetry,
+    pub(crate) tally: Arc<Tally>,
+}
+
+/// What a command has reported so far, within its runs and between them.
+#[derive(Default)]
+pub(crate) struct Tally {
+    /// The number of warnings that the next run has to count as its own.
+    pub(crate) early_warnings: AtomicUsize,
+    /// Whether the members or this node's etcd have changed.
+    pub(crate) is_changed: AtomicBool,
+}
+
+impl Context {
+    /// Prints a warning outside a run, with this invocation's flags in its commands. The summary of the next run counts it.
+    pub(crate) fn print_warning(&self, text: &str) {
+        self.tally.early_warnings.fetch_add(1, Ordering::Relaxed);
+        self.printer.print_warning(&self.commands.complete(text));
+    }
 }
 
 /// How a subcommand ended. A failure is printed once, at the end of the program.
-pub(crate) type CommandResult = Result<ExitStatus, Failure>;
+pub(crate) type CommandResult<E = Failure> = Result<ExitStatus, E>;

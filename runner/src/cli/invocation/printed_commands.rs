@@ -184,9 +184,13 @@ impl PrintedCommands {
         printed_command::render(text, |command| self.spell(command)).into_owned()
     }
 
+    /// Returns the supervisor's line of shell for a command that does not work on its nodes.
+    fn translate(&self, command: &PrintedCommand) -> Option<String> {
+        self.supervisor()?.translate(command.words.split(' ').next().unwrap_or_default())
+    }
+
     fn spell(&self, command: &PrintedCommand) -> String {
-        let subcommand = command.words.split(' ').next().unwrap_or_default();
-        match self.supervisor().and_then(|supervisor| supervisor.translate(subcommand)) {
+        match self.translate(command) {
             Some(line) => format!("`{line}`"),
             None => command.spell(&self.program, &self.choose_flags(command)),
         }
@@ -216,6 +220,36 @@ impl PrintedCommands {
             message: self.complete(&problem.message),
             hints: problem.hints.iter().map(|hint| self.complete(hint)).collect(),
         }
+    }
+
+    /// Gives the commands in a problem their flags, and leaves them marked as commands.
+    pub(crate) fn bind(&self, problem: &mut Problem) {
+        let bind = |command: &PrintedCommand| {
+            let mut bound = command.clone().elsewhere();
+            bound.words.push_str(&self.choose_flags(command));
+            bound.to_string()
+        };
+        for text in problem.hints.iter_mut().chain([&mut problem.message]) {
+            *text = printed_command::render(text, bind).into_owned();
+        }
+    }
+
+    /// Returns each command that a message and its hints suggest, as its program and its arguments.
+    pub(crate) fn list_suggested(&self, message: &str, hints: &[String]) -> Vec<Vec<String>> {
+        let texts = [message].into_iter().chain(hints.iter().map(String::as_str));
+        let mut suggested = Vec::new();
+        for command in texts.flat_map(printed_command::list_commands).filter(|command| command.is_suggested) {
+            let lines = match self.translate(&command) {
+                Some(line) => line.split(" && ").map(str::to_owned).collect(),
+                None => vec![self.spell(&command.bare())],
+            };
+            for arguments in lines.iter().filter_map(|line| shell_words::split(line).ok()) {
+                if !suggested.contains(&arguments) {
+                    suggested.push(arguments);
+                }
+            }
+        }
+        suggested
     }
 
     /// Puts the completion in front of a reader of events, or of the notifiers.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use runner_core::summary::RunSummary;
 
+use super::failure::FailureObserver;
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::invocation::printed_commands::PrintedCommands;
 use crate::event::{Event, EventKind, EventSink};
@@ -35,16 +36,17 @@ pub(crate) struct Readers {
 impl Readers {
     /// Creates the readers that the command line asks for.
     pub(crate) fn new(context: &Context, commands: &PrintedCommands) -> Self {
+        let observer = FailureObserver::new(commands.clone(), Arc::clone(&context.tally));
         let background = Arc::new(match context.global.output {
-            Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
+            Output::Json => Background::spawn(observer.attach(Json::stdout().of_cluster(context.printer.cluster))),
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());
         let mut sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
         sink.0.extend(context.telemetry.create_sinks(&context.defaults.distribution, context.printer));
-        let sink = commands.before(Arc::new(sink));
-        let sink =
-            Arc::new(StartFirst { readers: sink, early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) });
+        let readers = Arc::new(Fanout(vec![Arc::new(observer), commands.before(Arc::new(sink))]));
+        let warnings = AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed));
+        let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings });
         Self { sink, record, background }
     }
 
@@ -63,6 +65,7 @@ impl Readers {
 /// Reports the success of a command that needed no run. In JSON it ends like one.
 pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, context: &Context) {
     context.printer.say(&context.printer.stderr.style.clean(&message));
+    context.tally.is_changed.fetch_or(is_changed, Ordering::Relaxed);
     if context.global.output == Output::Json {
         let json = Json::stdout();
         if is_changed {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::refusal::CommandError;
 use runner_core::text::quote_for_shell;
 use runner_node::member::known::read_config;
 use runner_node::setup::launcher::ChosenLauncher;
@@ -17,7 +18,10 @@ use crate::pipeline::Failure;
 const KUBEADM_ADMIN_CONFIG: &str = "/etc/kubernetes/admin.conf";
 
 /// Prints the outcome of a recovery that has got so far, and returns the command's result.
-pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, context: &Context) -> CommandResult {
+pub(crate) fn print_ending(
+    Ending { recovery, is_changed, ended }: Ending,
+    context: &Context,
+) -> CommandResult<CommandError> {
     if !is_changed && recovery.request.snapshot.is_some() {
         context.printer.print_warning(
             "nothing was restored now, as this snapshot has been restored before; to give up the writes since then, copy the file \
@@ -28,7 +32,10 @@ pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, conte
         print_outcome(&recovery, is_changed, context)?;
     }
     let commands = context.commands.for_run(&recovery.plan.client_urls, &read_config(&recovery.setup)?.trust);
-    ended.map(|()| ExitStatus::Success).map_err(|failure| commands.complete_problem(&failure).ends(failure.outcome))
+    ended.map(|()| ExitStatus::Success).map_err(|mut error| {
+        commands.bind(&mut error);
+        error
+    })
 }
 
 /// Prints how a recovery has ended, and what is left to do.

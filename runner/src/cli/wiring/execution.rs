@@ -7,6 +7,7 @@ use std::time::Duration;
 use runner_node::host::OpenRun;
 use runner_node::policy::builtins;
 use runner_node::setup::run_config::RunConfig;
+use runner_report::history::EARLIER_PART_SUFFIX;
 
 use crate::cli::invocation::context::Context;
 use crate::cli::print::output::Readers;
@@ -15,7 +16,6 @@ use crate::launch::blocking;
 use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
-use crate::report::history::EARLIER_PART_SUFFIX;
 use crate::report::{Fanout, Printer};
 
 /// How long a slow disk may delay the end of the command.

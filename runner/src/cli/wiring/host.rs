@@ -25,7 +25,7 @@ impl Host for Context {
     }
 
     fn warn(&self, text: &str) {
-        self.printer.print_warning(text);
+        self.print_warning(text);
     }
 
     fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use runner_core::diagnosis::{CertificateFile, Known};
 use runner_node::setup::trust::Trust;
+use runner_tls::pki::renew::advise_renewal;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
@@ -12,7 +13,6 @@ use crate::cluster::etcd::EtcdCluster;
 use crate::kubernetes::KubernetesSettings;
 use crate::pipeline::{Failure, Outcome};
 use crate::pki;
-use crate::pki::renew::advise_renewal;
 
 /// A client, and where to ask with it.
 #[derive(Clone)]

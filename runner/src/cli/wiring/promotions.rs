@@ -94,7 +94,7 @@ impl PromotionArgs {
         let run_config = run_config(defaults, trust.clone(), launcher, chosen, kubernetes.clone());
         let run_config = RunConfig { kubernetes: None, ..run_config };
         if self.cluster.own.as_ref().is_some_and(|own| own.has_policy) && !run_config.has_policy() {
-            context.printer.print_warning("this node's member joined under a policy, which applies here only with --policy");
+            context.print_warning("this node's member joined under a policy, which applies here only with --policy");
         }
         let state = self.state.resolve(defaults)?.promotions(None);
         let (cluster, endpoints) = (self.cluster.clone(), Vec::new());

@@ -25,7 +25,8 @@ pub(crate) struct RequirementStatus {
 impl RequirementStatus {
     pub(crate) fn judge(requirement: Requirement, store: &StoreArgs, defaults: &Defaults) -> Self {
         let objection = match find_own_source(store, defaults).read(defaults) {
-            Ok(own) => requirement.find_objection(&own.applied).map(|problem| problem.message),
+            Ok(own) => requirement.find_objection(&own.applied).map(|refusal| refusal.message.clone()),
+            Err(_) if let Some(key) = &requirement.later_key => Some(key.to_string()),
             Err(failure) => {
                 Some(format!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
             }
@@ -37,6 +38,9 @@ impl RequirementStatus {
         let Requirement { set_at, set_by, .. } = &self.requirement;
         let mut lines = match &self.objection {
             None => vec![format!("the cluster requires {}, and this node has it", self.requirement)],
+            Some(objection) if self.requirement.later_key.is_some() => {
+                vec![objection.clone(), "changes from this node are refused until then".to_owned()]
+            }
             Some(objection) => {
                 vec![objection.clone(), "changes from this node are refused unless --policy names it".to_owned()]
             }

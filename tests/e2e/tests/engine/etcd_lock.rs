@@ -52,6 +52,17 @@ async fn runs_queue_in_the_order_of_their_coming() {
     }
 }
 
+#[tokio::test]
+async fn the_key_of_a_later_release_holds_the_lock_and_is_not_read() {
+    let cluster = RealCluster::start(1, &newest(), Tls::Off).await;
+    let at = cluster.members[0].client_url.clone();
+    let later = r#"{"version":2,"run":"other","node":"cp-9","since":"2026-01-02T03:04:05Z","lease":"1"}"#;
+    cluster.client().await.put("/runner.dev/join-lock/later", later, None).await.unwrap();
+
+    let queue = lock(&apart(), "a").try_acquire(&at).await.unwrap().expect("the later run holds it");
+    assert!(queue.run == "later" && queue.node.contains("upgrade"), "{queue:?}");
+}
+
 fn prefix() -> etcd_client::GetOptions {
     etcd_client::GetOptions::new().with_prefix()
 }

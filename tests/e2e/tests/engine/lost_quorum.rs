@@ -2,6 +2,7 @@
 
 mod clients;
 mod copies;
+mod later_keys;
 mod left_behind;
 mod required_policy;
 mod rival_histories;
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use etcd_client::GetOptions;
+use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{
     Finished, Load, Node, SOON, Scratch, Spawned, Stage, Tls, etcd_versions, eventually, find_etcdutl, newest, of_minor,
@@ -35,8 +37,16 @@ async fn recover(node: &Node, arguments: &[&str]) -> Finished {
     run(node.command("recover"), arguments).await
 }
 
+/// Asserts that `leave` keeps the data. After a kill, it depends on the moment whether the database or only the log has a write.
 #[track_caller]
-fn assert_refused(run: Finished, code: i32, words: &str) {
+fn expect_writes_kept(run: Finished) -> Finished {
+    let is_sure = run.stderr.contains(Code::WritesWouldBeLost.name());
+    run.expect_refusal(if is_sure { Code::WritesWouldBeLost } else { Code::WritesMayBeLost })
+}
+
+/// For the failures that are no refusals, and so have no code of their own.
+#[track_caller]
+fn assert_ends(run: Finished, code: i32, words: &str) {
     let run = run.expect_code(code);
     assert!(run.stderr.contains(words), "{}", run.stderr);
 }
@@ -45,6 +55,11 @@ fn assert_refused(run: Finished, code: i32, words: &str) {
 fn find_printed<'a>(run: &'a Finished, start: &str) -> Vec<&'a str> {
     let command = run.stderr.split('`').find_map(|text| text.strip_prefix(start));
     command.unwrap_or_else(|| panic!("no `{start}` in {}", run.stderr)).split_whitespace().collect()
+}
+
+/// Returns the name that a refused `start` offers for `--ignore-member`. It is the last word.
+fn find_ignorable_name(refusal: &str) -> &str {
+    refusal.split_whitespace().last().unwrap()
 }
 
 /// Returns the keys and values that the node's member has, which needs no quorum, and its revision.
@@ -114,7 +129,7 @@ async fn two_of_three_are_destroyed_under_writes_and_the_printed_steps_bring_bac
     for node in [&b, &survivor] {
         run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
-    assert_refused(recover(&survivor, &["--yes"]).await, 10, "has a quorum");
+    recover(&survivor, &["--yes"]).await.expect_refusal(Code::ClusterHasQuorum);
 
     let load = Load::start_with_timeout(survivor.client().await, Load::MAX_WRITE_TIME);
     eventually("some writes", SOON, async || (read_all(&survivor).await.0.len() > 20).then_some(()).ok_or("too few")).await;
@@ -133,7 +148,7 @@ async fn two_of_three_are_destroyed_under_writes_and_the_printed_steps_bring_bac
     })
     .await;
     let etcd_before = running_on(&survivor.data_dir);
-    assert_refused(recover(&survivor, &[]).await, 2, "cannot come back with their old data");
+    assert_ends(recover(&survivor, &[]).await, 2, "cannot come back with their old data");
     assert_eq!(running_on(&survivor.data_dir), etcd_before);
 
     let recovered = recover(&survivor, &["--yes"]).await.expect_code(0);
@@ -142,9 +157,9 @@ async fn two_of_three_are_destroyed_under_writes_and_the_printed_steps_bring_bac
     assert_eq!([&runs[1]["operation"], &runs[1]["outcome"]], ["recover", "recovered"], "{runs}");
     let page = run(survivor.command("report"), &["--to=-"]).await.expect_code(0).stdout;
     assert!(page.contains("from its own data") && page.contains(&a.peer_url()), "{page}");
-    assert_refused(run(b.command("start"), &[]).await, 10, "was recovered without this member");
+    run(b.command("start"), &[]).await.expect_refusal(Code::RecoveredWithoutMember);
     // A second recovery on an old node would be a second cluster.
-    assert_refused(recover(&b, &["--yes"]).await, 10, "runner leave --after-recovery");
+    assert!(recover(&b, &["--yes"]).await.expect_refusal(Code::OtherClusterHasQuorum).suggests("leave --after-recovery"));
     // It may have heard of a commit that the survivor has not.
     let leave = [find_printed(&recovered, "runner leave "), vec!["--ignore-newer"]].concat();
     run(b.command("leave"), &leave).await.expect_code(0);
@@ -171,7 +186,7 @@ async fn killed_at_each_step_it_ends_when_run_again_and_the_old_data_is_whole() 
         let killed = kill_recovery_at(node, step).await;
 
         if next == "rollback" && !killed.stderr.contains("check:") {
-            assert_refused(run(node.command("start"), &[]).await, 2, "a recovery of new is unfinished");
+            assert_ends(run(node.command("start"), &[]).await, 2, "a recovery of new is unfinished");
             run(node.command("rollback"), &[]).await.expect_code(0);
             assert_same_files(&template.join("data"), &node.data_dir);
         }
@@ -199,7 +214,7 @@ async fn a_recovery_that_has_moved_nothing_checks_and_prepares_again() {
     let peer_address = stage.cluster.members[0].peer_url.replace("http://", "");
     eventually("the old voter", SOON, async || tokio::net::TcpStream::connect(&peer_address).await).await;
     let refused = run(stage.node.command("resume"), &[]).await.expect_code(10);
-    assert!(refused.stderr.contains("undone: new has its old data") && !refused.stderr.contains("stop:"), "{refused:?}");
+    assert!(!refused.stderr.contains("stop:") && !stage.node.data_dir.join("member.copy").exists(), "{refused:?}");
     assert_members(&stage.node, 2).await;
 
     stage.cluster.kill(0);
@@ -246,9 +261,9 @@ async fn it_refuses_while_a_majority_is_left_and_names_a_survivor_with_newer_dat
     eventually("a write", SOON, async || stage.cluster.client_of(0).await.put("later", "x", None).await).await;
 
     stage.cluster.kill(2);
-    assert_refused(recover(&stage.node, &["--yes"]).await, 10, "` starts this node's member");
+    assert!(recover(&stage.node, &["--yes"]).await.expect_refusal(Code::MajorityLeft).suggests("start"));
     stage.cluster.kill(1);
-    assert_refused(recover(&stage.node, &["--yes"]).await, 10, "m1 has newer data");
+    recover(&stage.node, &["--yes"]).await.expect_refusal(Code::NewerDataElsewhere);
     recover(&stage.node, &["--yes", "--ignore-newer"]).await.expect_code(0);
     assert_members(&stage.node, 1).await;
 }
@@ -271,7 +286,7 @@ async fn of_two_recovered_nodes_one_leaves_only_when_that_is_said() {
     started.expect_code(0);
     assert_members(&b, 1).await;
 
-    assert_refused(run(a.command("leave"), &["--endpoints", &b.client_url()]).await, 10, "two clusters");
+    run(a.command("leave"), &["--endpoints", &b.client_url()]).await.expect_refusal(Code::MemberListsDiffer);
     run(a.command("leave"), &["--endpoints", &b.client_url(), "--after-recovery"]).await.expect_code(0);
     assert_eq!(running_on(&a.data_dir), []);
 }
@@ -292,16 +307,16 @@ async fn a_snapshot_is_restored_with_a_higher_revision_by_runner_or_by_hand() {
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&damaged, &bytes).unwrap();
     let etcd_before = running_on(&node.data_dir);
-    assert_refused(restore(&damaged).await, 2, "does not end with the checksum");
+    assert_ends(restore(&damaged).await, 2, "does not end with the checksum");
     assert_eq!(running_on(&node.data_dir), etcd_before);
     let broken = stage.cluster.scratch.write("etcdutl", "#!/bin/sh\necho --bump-revision; exit 1\n");
     fs::set_permissions(&broken, fs::Permissions::from_mode(0o755)).unwrap();
     let broken = broken.display().to_string();
     let failing = recover(node, &["--yes", "--ignore-newer", "--etcdutl", &broken, "--snapshot", &snapshot]).await;
-    assert_refused(failing, 15, "undone: new has its old data, and is started again");
+    assert_ends(failing, 15, "undone: new has its old data, and is started again");
     assert_eq!(running_on(&node.data_dir).len(), 1);
     fs::write(&damaged, &bytes[..bytes.len() / 2]).unwrap();
-    assert_refused(restore(&damaged).await, 2, "cannot use");
+    assert_ends(restore(&damaged).await, 2, "cannot use");
 
     restore(&snapshot).await.expect_code(0);
     assert_members(node, 1).await;
@@ -309,7 +324,7 @@ async fn a_snapshot_is_restored_with_a_higher_revision_by_runner_or_by_hand() {
     assert_eq!(restored, keys);
     assert!(bumped >= revision + 1_000_000_000, "{revision} to {bumped}");
 
-    assert_refused(restore(&snapshot).await, 0, "recovered already");
+    assert_ends(restore(&snapshot).await, 0, "recovered already");
     fs::rename(&snapshot, &damaged).unwrap();
     run(node.command("snapshot"), &[&snapshot]).await.expect_code(0);
     let other_file = restore(&snapshot).await.expect_code(0);
@@ -322,7 +337,7 @@ async fn a_snapshot_is_restored_with_a_higher_revision_by_runner_or_by_hand() {
     by_hand.args(["snapshot", "restore", &snapshot, "--name=new", "--data-dir"]).arg(&node.data_dir);
     let cluster = format!("--initial-cluster=new={}", node.peer_url());
     run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
-    let refused = run(node.command("start"), &[]).await.expect_code(10);
+    let refused = run(node.command("start"), &[]).await.expect_refusal(Code::DataOfAnotherMember);
     let mut pasted = Command::new(runner_bin());
     pasted.arg("start");
     run(pasted, &find_printed(&refused, "runner start ")).await.expect_code(0);

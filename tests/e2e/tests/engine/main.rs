@@ -7,6 +7,7 @@ mod demo;
 mod etcd_adapter;
 mod etcd_lock;
 mod external;
+mod failures;
 mod hangup;
 mod harness;
 mod history;

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use runner_core::refusal::Code;
 use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, guest, minors_of_tier, newest};
 
 fn remove(node: &Node, cluster: &RealCluster, member: &str, yes: bool) -> Command {
@@ -31,8 +32,10 @@ async fn a_lost_voter_is_replaced() {
         assert_eq!(names(&stage.cluster, 0).await, ["m1", "m2", "m3"]);
 
         // One of the two that are left must stay: the cluster would stop.
-        let refused = Spawned::start(remove(&stage.node, &stage.cluster, "m2", true)).finish(SOON).await.expect_code(10);
-        assert!(refused.stderr.contains("etcd would refuse to remove m2"), "{}", refused.stderr);
+        let refused = Spawned::start(remove(&stage.node, &stage.cluster, "m2", true))
+            .finish(SOON)
+            .await
+            .expect_refusal(Code::RemovalRefusedByEtcd);
         assert_eq!(names(&stage.cluster, 0).await, ["m1", "m2", "m3"], "{}", refused.stderr);
 
         Spawned::start(remove(&stage.node, &stage.cluster, "m3", true)).finish(SOON).await.expect_code(0);
@@ -99,7 +102,7 @@ async fn a_removal_is_a_run_with_a_backup_notifiers_and_a_record() {
         command.args(["--output", "json", "--plugins"]).arg(&file);
         Spawned::start(command).finish(SOON).await
     };
-    assert!(removed().await.expect_code(10).stdout.contains("create the folder above"));
+    assert!(removed().await.expect_refusal(Code::BackupFailed).stdout.contains("create the folder above"));
     assert_eq!(names(&stage.cluster, 0).await.len(), 2);
 
     std::fs::create_dir(stage.cluster.scratch.join("disk")).expect("there is room");

@@ -3,6 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
+use runner_core::refusal::Code;
 use runner_harness::running::end;
 use runner_harness::{
     Finished, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, eventually, find_etcdutl, free_port, newest,
@@ -123,11 +124,9 @@ async fn wrong_urls_are_not_taken_for_a_lost_quorum() {
 
     let planned = run(build_command(&cluster, "plan", &[&first]), &[]).await.expect_code(0);
     assert!(!planned.stdout.contains("no quorum now"), "{planned:?}");
-    let refused = run(build_command(&cluster, "remove", &[&first]), &["m2", "--yes"]).await.expect_code(10).stderr;
-    assert!(
-        refused.contains("m3 takes part in it, but does not answer") && !refused.contains("etcd would refuse"),
-        "{refused}"
-    );
+    let refused = run(build_command(&cluster, "remove", &[&first]), &["m2", "--yes", "--output=json"]).await;
+    let commands = &refused.expect_refusal(Code::VotersOutOfReach).events()[0]["commands"];
+    assert_eq!([&commands[0][0], &commands[0][4]], ["etcdctl", &format!("--endpoints={first}")], "{commands}");
 
     let id = u64::from_str_radix(get_member(&shown, "m1")["id"].as_str().unwrap(), 16).unwrap();
     let mut client = cluster.client_of(0).await;
@@ -175,8 +174,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
         assert!(get_step(&shown, 0).contains(&leave), "{shown:#}");
     }
 
-    let refused = start(&b).await.expect_code(10);
-    assert!(refused.stderr.contains("was recovered without this member"), "{refused:?}");
+    let refused = start(&b).await.expect_refusal(Code::RecoveredWithoutMember);
     assert!(refused.stderr.contains(leave.trim_end_matches(" on")), "{refused:?}");
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
     start(&b).await.expect_code(0);

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use runner_core::refusal::Code;
 use runner_harness::{
     Finished, Node, RealCluster, SOON, Scratch, Spawned, Stage, Tls, eventually, newest, processes_of, running_on,
 };
@@ -114,10 +115,8 @@ async fn a_member_whose_place_was_given_away_is_not_started() {
         client.member_add([stage.node.peer_url()], Some(learner.clone())).await.map(drop).map_err(|e| e.to_string())
     })
     .await;
-    let refused = finished(stage.node.command("start"), &[]).await.expect_code(10);
-    assert!(refused.stderr.contains("now has new's peer URL: not started"), "{}", refused.stderr);
-    let refused = finished(stage.node.init(), &[]).await.expect_code(10);
-    assert!(refused.stderr.contains("now has new's peer URL: not started"), "{}", refused.stderr);
+    finished(stage.node.command("start"), &[]).await.expect_refusal(Code::MemberReplaced);
+    finished(stage.node.init(), &[]).await.expect_refusal(Code::MemberReplaced);
     assert_eq!(processes_of(&stage.node.data_dir), Vec::<String>::new());
 }
 

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::Write;
 
 use etcd_client::GetOptions;
+use runner_core::refusal::Code;
 use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
 use rustix::process::Signal;
 
@@ -99,11 +100,11 @@ async fn a_node_with_a_damaged_database_restores_no_snapshot_beside_the_others()
     let manifest = damaged.read(MANIFEST);
 
     let (etcd, etcdutl) = (newest().path.display().to_string(), find_etcdutl().display().to_string());
-    let advised = damaged.runner(&["recover", "--yes"]).await.expect_code(10);
+    let advised = damaged.runner(&["recover", "--yes"]).await.expect_refusal(Code::SurvivorDataUnusable);
     assert!(advised.stderr.contains("--snapshot FILE"), "{}", advised.stderr);
     let restore = ["recover", "--yes", "--snapshot", SNAPSHOT, "--etcd", &etcd, "--etcdutl", &etcdutl];
-    let refused = damaged.runner(&restore).await.expect_code(10);
-    assert!(refused.stderr.contains("has a quorum") && refused.stderr.contains("replace"), "{}", refused.stderr);
+    let refused = damaged.runner(&restore).await.expect_refusal(Code::ClusterHasQuorum);
+    assert!(refused.suggests("replace"), "{}", refused.stderr);
     assert_eq!(damaged.read(MANIFEST), manifest);
     assert_eq!(plane.members(0).await.len(), 3);
 }
@@ -117,8 +118,8 @@ async fn the_only_node_goes_back_to_a_snapshot_as_runner_says() {
     node.runner(&["snapshot", SNAPSHOT]).await.expect_code(0);
     node.kubectl(&["create", "configmap", "mistake"]).await;
 
-    let refused = node.runner(&["recover", "--yes", "--snapshot", SNAPSHOT]).await.expect_code(10);
-    assert!(refused.stderr.contains("add --ignore-newer") && refused.stderr.contains("--etcdutl"), "{}", refused.stderr);
+    let refused = node.runner(&["recover", "--yes", "--snapshot", SNAPSHOT]).await.expect_refusal(Code::NewerDataElsewhere);
+    assert!(refused.stderr.contains("--ignore-newer") && refused.stderr.contains("--etcdutl"), "{}", refused.stderr);
     // The tests' image has no etcdutl.
     let etcdutl = format!("--etcdutl={}", find_etcdutl().display());
     let recovered =

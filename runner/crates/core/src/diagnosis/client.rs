@@ -3,7 +3,19 @@
 use async_trait::async_trait;
 
 use super::Origin;
-use crate::cluster::{Alarm, Cluster, Result};
+use crate::cluster::{Alarm, Cluster, ClusterError, Result};
+use crate::stored_key::LaterKey;
+
+/// Why a cluster's records of recoveries cannot be used.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum OriginsError {
+    /// A later release has written one of them.
+    #[error(transparent)]
+    Later(LaterKey),
+    /// The cluster does not tell them, or one of them is damaged.
+    #[error(transparent)]
+    Unreadable(#[from] ClusterError),
+}
 
 /// A client that can also compare members' data, and finish a recovery.
 #[async_trait]
@@ -18,7 +30,7 @@ pub trait RecoveryClient: Cluster {
     async fn is_recovering(&self, peer_url: &str, waits: bool) -> bool;
 
     /// Returns the recoveries that the cluster's data has gone through, the oldest first.
-    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>>;
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>, OriginsError>;
 
     /// Stores a recovery's origin in the cluster, unless it is there already.
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()>;

@@ -7,8 +7,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fact, RecoveryClient};
+use super::{Fact, OriginsError, RecoveryClient};
 use crate::cluster::MemberId;
+use crate::stored_key::LaterKey;
 
 /// How far a member's data reaches, as far as that is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,6 +72,8 @@ pub struct Comparison {
     pub is_successor: bool,
     /// Whether the cluster records a recovery that the member's data has not come through.
     pub has_other_origin: Fact,
+    /// A record of the cluster that only a later release can read.
+    pub later_key: Option<LaterKey>,
     /// Both sides in words.
     pub description: String,
 }
@@ -121,7 +124,7 @@ impl Holdings {
         let revision = cluster.read_revision(endpoint).await;
         let (origins, read_error) = match cluster.read_origins(endpoint).await {
             Ok(origins) => (origins, None),
-            Err(error) => (Vec::new(), Some(error.message)),
+            Err(error) => (Vec::new(), Some(error)),
         };
         let list = cluster.member_list(endpoint).await.unwrap_or_default();
         let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
@@ -144,12 +147,16 @@ impl Holdings {
             describe(revision, cluster.count_keys(endpoint).await)
         );
         let has_more = own.has_more_than(revision, &members, &origins);
-        let has_other_origin = match (read_error, self.find_other_origin(&origins), &self.ancestry) {
+        let has_other_origin = match (&read_error, self.find_other_origin(&origins), &self.ancestry) {
             (None, None, _) => Fact::No,
             (None, Some(_), Some(_)) => Fact::Yes,
             _ => Fact::Unknown,
         };
-        Comparison { has_more, is_successor: found.is_some(), has_other_origin, description }
+        let later_key = match read_error {
+            Some(OriginsError::Later(key)) => Some(key),
+            Some(OriginsError::Unreadable(_)) | None => None,
+        };
+        Comparison { has_more, is_successor: found.is_some(), has_other_origin, later_key, description }
     }
 
     fn list_inherited_origins(&self) -> impl Iterator<Item = &Origin> {

@@ -6,9 +6,11 @@ use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
-use crate::pipeline::{Failure, surely_takes_part};
-use crate::terms::{Outcome, Severity};
-use crate::{etcdctl, runner};
+use crate::pipeline::removal::refusals::refuse_out_of_reach;
+use crate::pipeline::surely_takes_part;
+use crate::refusal::Refusal;
+use crate::runner;
+use crate::terms::Severity;
 
 /// A member that is not healthy.
 pub(super) struct Fault {
@@ -42,7 +44,7 @@ pub async fn find_out_of_reach(cluster: &dyn Cluster, view: &View) -> Vec<Member
 }
 
 /// Returns the refusal of a removal with its true cause, if it takes voters for down that only this machine cannot reach.
-pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving: MemberId, refusal: Failure) -> Failure {
+pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving: MemberId, refusal: Refusal) -> Refusal {
     let mut unreached = find_out_of_reach(cluster, view).await;
     unreached.retain(|id| *id != leaving);
     let staying = || view.voters().filter(|seen| seen.member.id != leaving);
@@ -51,15 +53,7 @@ pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving
         return refusal;
     }
     let names = list_names(unreached.iter().filter_map(|id| view.get(*id)).map(|seen| &seen.member));
-    let text = format!(
-        "runner cannot prove that the cluster works afterwards: {names} takes part in it, but does not answer this machine"
-    );
-    Failure::new(Outcome::CheckRefused, text)
-        .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
-        .hint(format!(
-            "only if you accept a removal without the proof and the policy: {}",
-            etcdctl!("member remove {leaving}").bare()
-        ))
+    refuse_out_of_reach(&names, leaving)
 }
 
 /// Whether a member that does not answer takes part in the cluster, or `None` if nobody tells.

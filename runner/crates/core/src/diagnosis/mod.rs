@@ -12,7 +12,7 @@ use crate::pipeline::{Finding, checks};
 use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
-pub use client::RecoveryClient;
+pub use client::{OriginsError, RecoveryClient};
 pub use fact::Fact;
 pub use history::{Ancestry, Comparison, Holdings, Origin, Position};
 pub use links::Links;

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::{OptionFuture, join};
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, Origin, RecoveryClient, list_names};
+use super::{Cause, Fact, Known, Origin, OriginsError, RecoveryClient, list_names};
 use crate::cluster::split::Reference;
-use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, View};
+use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
 use crate::runner;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
@@ -139,7 +139,7 @@ async fn find_second_clusters<'a>(
         let is_second = match &witness.status {
             _ if !witness.is_related_to(&reference.list) => {
                 let is_common = match survey.find_refusal(witness) {
-                    Some(error) => Err(error.clone()),
+                    Some(error) => Err(error.clone().into()),
                     None if witness.has_quorum => have_common_origin(cluster, witness, reference).await,
                     None => Ok(false),
                 };
@@ -178,7 +178,7 @@ async fn find_second_clusters<'a>(
 
 /// Whether one cluster was recovered from the other, or both from a third. A recovery gives new ids, so only its record
 /// shows that. One cluster's records can prove a common origin, but a `false` needs those of both clusters.
-async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> Result<bool, ClusterError> {
+async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> Result<bool, OriginsError> {
     let (origins, other_origins) = join(cluster.read_origins(&one.url), cluster.read_origins(&other.endpoint)).await;
     let ids = collect_ids(&one.list, origins.as_deref().unwrap_or_default());
     let other_ids = collect_ids(&other.list, other_origins.as_deref().unwrap_or_default());
@@ -273,12 +273,16 @@ async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other
         .then(second.describe_choice(&first))
 }
 
-fn explain_unknown_origin(url: &str, error: &ClusterError) -> Cause {
+fn explain_unknown_origin(url: &str, error: &OriginsError) -> Cause {
     let message = format!(
         "another cluster answers at {url}, and runner cannot tell whether a recovery has split it from this one: {error}"
     );
-    Cause::new(Severity::Warning, "origin-unknown", message)
-        .then("check that no client, such as an API server, has endpoints of both clusters")
+    let cause = Cause::new(Severity::Warning, "origin-unknown", message)
+        .then("check that no client, such as an API server, has endpoints of both clusters");
+    if matches!(error, OriginsError::Later(_)) {
+        return cause.then("upgrade runner on this node, and run the same command again");
+    }
+    cause
         .then(format!(
             "let this user read the keys below {} in both clusters, and move only other programs' keys away from there; \
              then run the same command again",

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::adoption::Adoption;
 use super::backoff::observed;
+use super::findings;
 use super::plan::workflow::{RemovalCondition, Role, Workflow};
 use super::run::Run;
 use super::seed::choice::sources;
@@ -14,7 +15,8 @@ use super::{Failure, Source};
 use crate::cluster::View;
 use crate::event::{Event, EventKind};
 use crate::human;
-use crate::terms::{Outcome, Step};
+use crate::refusal::{Code, Refusal};
+use crate::terms::Step;
 
 /// The time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -44,15 +46,16 @@ async fn has_nothing_to_change(run: &Run, view: &View) -> Result<bool, Failure> 
 }
 
 /// Checks whether the backup can be made, if there is to be one and this run has not made it yet.
-pub(super) async fn preflight(run: &Run, view: &View) -> Result<(), Failure> {
-    let Some(backups) = run.services.backups.as_ref().filter(|_| is_due(run) && run.backed_up.is_none()) else {
+pub(super) async fn preflight(run: &mut Run, view: &View) -> Result<(), Failure> {
+    let Some(backups) = run.services.backups.clone().filter(|_| is_due(run) && run.backed_up.is_none()) else {
         return Ok(());
     };
     if has_nothing_to_change(run, view).await? {
         return Ok(());
     }
-    let ready = run.unless_interrupted(backups.preflight(view.cluster_id, &source(run, view)?)).await?;
-    ready.map_err(|problem| problem.ends(Outcome::CheckRefused))
+    let source = source(run, view)?;
+    let ready = run.unless_interrupted(backups.preflight(view.cluster_id, &source)).await?;
+    ready.map_err(|problem| refuse(run, problem))
 }
 
 /// Makes another backup if a wait has made this run's last one too old.
@@ -64,9 +67,13 @@ pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
     Ok(())
 }
 
-fn source(run: &Run, view: &View) -> Result<Source, Failure> {
+fn refuse(run: &mut Run, problem: crate::Problem) -> Failure {
+    findings::report(run, Refusal::new(Code::BackupFailed, problem))
+}
+
+fn source(run: &mut Run, view: &View) -> Result<Source, Failure> {
     let best = backup_source(&run.staying(view));
-    best.ok_or_else(|| Failure::new(Outcome::CheckRefused, "no voter is healthy, so the database cannot be backed up"))
+    best.ok_or_else(|| refuse(run, "no voter is healthy, so the database cannot be backed up".into()))
 }
 
 /// Returns the voter whose database is best saved, or `None` if none is healthy. One with an alarm is the last choice: its data
@@ -95,7 +102,7 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
     let made = run.unless_interrupted(backups.make(view.cluster_id, &source, &tell)).await?;
     let made = made.map_err(|problem| {
         let message = format!("the policy asks for a backup before the members change: {}", problem.message);
-        crate::Problem { message, ..problem }.ends(Outcome::CheckRefused)
+        refuse(run, crate::Problem { message, ..problem })
     })?;
     (run.backed_up, run.checks.owes_backup) = (Some(Instant::now()), false);
     let (size, file) = (human::bytes(made.bytes), made.file.display());

@@ -6,10 +6,11 @@ use tokio::time::Instant;
 
 use super::monitor::Answers;
 use super::run::Run;
-use super::{Answer, Finding};
+use super::{Answer, Failure, Finding};
 use crate::clock;
 use crate::cluster::View;
 use crate::decision::{Ruling, describe_finding};
+use crate::refusal::CommandError;
 use crate::terms::{Mode, Severity};
 
 /// The number of findings of each kind.
@@ -46,6 +47,18 @@ pub(super) fn warn(run: &mut Run, code: &str, message: &str) {
     let (code, message) = (code.to_owned(), message.to_owned());
     let finding = Finding { severity: Severity::Warning, code, message, remedy: None, member: None };
     run.emit(describe_finding("runner", &finding, None, false));
+}
+
+/// Reports a refusal as a finding, which carries its code. Returns the failure that ends the step.
+pub(super) fn report(run: &mut Run, error: impl Into<CommandError>) -> Failure {
+    let error = error.into();
+    if let CommandError::Refused(refusal) = &error {
+        let (code, message) = (refusal.code().name().to_owned(), refusal.message.clone());
+        let finding =
+            Finding { severity: Severity::Error, code, message, remedy: refusal.hints.first().cloned(), member: None };
+        run.emit(describe_finding("runner", &finding, None, false));
+    }
+    error.without_code()
 }
 
 /// Reports findings of runner itself, and counts them.

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
+use crate::refusal::{Code, CommandError, Refusal};
 use crate::runner;
 use crate::terms::Outcome;
 
@@ -45,6 +46,17 @@ pub async fn read_membership(
     given: &[String],
     known: &[String],
 ) -> Result<Membership, Failure> {
+    check_membership(cluster, member, is_founder, given, known).await.map_err(CommandError::without_code)
+}
+
+/// Does the same as [`read_membership`], and refuses with a code.
+pub async fn check_membership(
+    cluster: &dyn Cluster,
+    member: Identity,
+    is_founder: bool,
+    given: &[String],
+    known: &[String],
+) -> Result<Membership, CommandError> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
     let endpoints: Vec<&String> = given.iter().chain(known.iter().filter(|url| !given.contains(url))).collect();
     let is_sufficient = |url: &String| given.is_empty() || given.contains(url);
@@ -55,32 +67,25 @@ pub async fn read_membership(
         for (&url, answer) in endpoints.iter().zip(answers) {
             match answer {
                 Ok(list) if list.cluster_id == member.cluster_id => lists.push((url.clone(), list)),
-                Ok(list) if given.contains(url) => {
-                    let text = format!(
-                        "{url} belongs to cluster {:x}, but this node's member to cluster {:x}",
-                        list.cluster_id, member.cluster_id
-                    );
-                    return Err(Failure::new(Outcome::CheckRefused, text)
-                        .hint("correct --endpoints; if that cluster was recovered from this one, add --after-recovery"));
-                }
+                Ok(list) if given.contains(url) => return Err(refuse_other_cluster(url, list.cluster_id, member).into()),
                 Err(error) if is_sufficient(url) => errors.push(error),
                 Ok(_) | Err(_) => {}
             }
         }
         if lists.iter().any(|(url, _)| is_sufficient(url)) {
-            return reconcile(lists, member, is_founder);
+            return Ok(reconcile(lists, member, is_founder)?);
         }
 
         let may_pass = |error: &ClusterError| error.class() != Class::Fatal && error.reason != Reason::Unreachable;
         if !errors.iter().any(may_pass) || Instant::now() >= deadline {
-            return Err(explain_silence(&errors));
+            return Err(explain_silence(&errors).into());
         }
         sleep(RETRY_DELAY).await;
     }
 }
 
 /// Combines the endpoints' lists, of which there is at least one.
-fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: bool) -> Result<Membership, Failure> {
+fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: bool) -> Result<Membership, Refusal> {
     let id = member.member_id;
     // A founder that was started without its data is the only member of a second cluster.
     let is_refounded = |list: &MemberList| is_founder && list.members.iter().all(|other| other.id == id);
@@ -90,15 +95,21 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     let find = |is_listed: bool| lists.iter().find(|(_, list)| list.get(id).is_some() == is_listed);
     if let (Some((with, _)), Some((without, _))) = (find(true), find(false)) {
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
-        return Err(Failure::new(Outcome::CheckRefused, text)
+        return Err(Refusal::new(Code::MemberListsDiffer, text)
             .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first")
             .hint(format!(
                 "if {} has made one of them, give that one alone as --endpoints, with --after-recovery",
-                runner!("recover")
+                runner!("recover").mentioned()
             )));
     }
     let (endpoints, mut lists): (Vec<_>, Vec<_>) = lists.into_iter().unzip();
     Ok(Membership { list: lists.swap_remove(0), endpoints })
+}
+
+fn refuse_other_cluster(url: &str, cluster_id: u64, member: Identity) -> Refusal {
+    let text = format!("{url} belongs to cluster {cluster_id:x}, but this node's member to cluster {:x}", member.cluster_id);
+    Refusal::new(Code::EndpointOfOtherCluster, text)
+        .hint("correct --endpoints; if that cluster was recovered from this one, add --after-recovery")
 }
 
 fn explain_silence(errors: &[ClusterError]) -> Failure {
@@ -132,8 +143,21 @@ mod tests {
     fn a_second_cluster_on_another_node_does_not_prove_a_removal() {
         for real in [&[1, 2][..], &[1]] {
             let lists = vec![answer("second", &[9]), answer("real", real)];
-            assert_eq!(reconcile(lists, OURS, false).unwrap_err().outcome, Outcome::CheckRefused);
+            assert_eq!(reconcile(lists, OURS, false).unwrap_err().code(), Code::MemberListsDiffer);
         }
+    }
+
+    #[test]
+    fn the_words_are_pinned() {
+        let differing = reconcile(vec![answer("a", &[9]), answer("b", &[1, 2])], OURS, false).unwrap_err();
+        insta::assert_snapshot!(format!("{differing}\n\n{}", refuse_other_cluster("a", 8, OURS)), @r"
+        b lists member 1 and a does not: they may be two clusters with one id [member-lists-differ]
+        hint: compare `etcdctl member list` at both; if a removed member runs again, stop it for good first
+        hint: if `runner recover` has made one of them, give that one alone as --endpoints, with --after-recovery
+
+        a belongs to cluster 8, but this node's member to cluster 7 [endpoint-of-other-cluster]
+        hint: correct --endpoints; if that cluster was recovered from this one, add --after-recovery
+        ");
     }
 
     #[test]

@@ -40,7 +40,9 @@ pub mod adoption;
 pub mod checks;
 
 pub(crate) mod absent;
+pub(crate) mod leave;
 pub(crate) mod plan;
+pub(crate) mod removal;
 pub(crate) mod replacement;
 
 mod backoff;
@@ -53,7 +55,6 @@ pub(crate) mod forced;
 mod forecast;
 mod gate;
 mod journal;
-mod leave;
 mod liveness;
 mod monitor;
 mod notices;
@@ -64,7 +65,6 @@ pub(crate) mod ports;
 mod proof;
 mod quiet;
 mod redundant;
-mod removal;
 mod run;
 mod seed;
 mod start;

@@ -13,8 +13,11 @@ use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
+use crate::refusal::{CommandError, Refusal};
 use crate::runner;
 use crate::terms::Outcome;
+
+pub(crate) mod refusals;
 
 /// How long to try. etcd itself gives up a proposal after 7 s, unless its election timeout is longer.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -112,30 +115,29 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
 ///
 /// Fails if etcd would refuse it, or if the rest of the cluster would have no quorum.
 pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
+    check_removal(view, id).map_err(Refusal::without_code)
+}
+
+/// Does the same as [`removable`], and refuses with a code.
+pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Refusal> {
     let forecast = Forecast::of(&Situation::of(view), &Change::Remove(id));
-    let refused = |text: String| Failure::new(Outcome::CheckRefused, text);
     let others = || view.voters().filter(|other| other.member.id != id);
     let would_stop = others().filter(|other| other.healthy()).count() < quorum(others().count());
     // etcd may still count a voter that answers, so the refusal is then runner's own.
     let misleads_etcd = others().any(|other| !other.healthy() && other.status.is_ok());
     if would_stop && (forecast.accepted() || misleads_etcd) {
         let unwell = others().filter(|other| !other.healthy());
-        let faults: String = unwell.map(|other| format!("; {}: {}", other.member.label(), other.describe_fault())).collect();
-        let text = format!("the cluster would stop: the other voters that work are no quorum without this member{faults}");
-        return Err(refused(text).hint("bring the other voters back first; or remove one that is permanently lost"));
+        return Err(refusals::refuse_stop(unwell.map(|other| (other.member.label(), other.describe_fault()))));
     }
     if !forecast.accepted() {
-        let mut failure = refused(format!("etcd would refuse to {}: {}", forecast.change, forecast.why));
-        failure.hints.extend(forecast.fix);
-        return Err(failure);
+        return Err(refusals::refuse_as_etcd(&forecast.change, &forecast.why, forecast.fix.clone()));
     }
     let is_sound = |voter: &&MemberView| voter.healthy() && !view.is_corrupt(voter.member.id);
     if view.voters().filter(is_sound).any(|voter| voter.member.id == id)
         && others().filter(is_sound).count() < quorum(others().count())
         && let Some(corrupt) = others().find(|other| view.is_corrupt(other.member.id))
     {
-        let text = format!("the quorum would depend on {}, which has a CORRUPT alarm", corrupt.member.label());
-        return Err(refused(text).hint("remove that member first; if etcd blames the wrong one, disarm the alarm first"));
+        return Err(refusals::refuse_corrupt_quorum(&corrupt.member.label()));
     }
     Ok(forecast)
 }
@@ -156,7 +158,9 @@ pub async fn remove(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional).await
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional)
+        .await
+        .map_err(CommandError::without_code)
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
@@ -172,7 +176,9 @@ pub async fn remove_absent(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional).await
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional)
+        .await
+        .map_err(CommandError::without_code)
 }
 
 /// Takes the lock, and removes the member.
@@ -182,7 +188,7 @@ pub(super) async fn locked(
     endpoints: &[String],
     removal: Removal<'_>,
     decision: &mut dyn Decision,
-) -> Result<(), Failure> {
+) -> Result<(), CommandError> {
     let Removal { chosen, cancel, .. } = removal;
     let view = observe_led(cluster, endpoints).await?;
     let mut leader = leader(&view)?;
@@ -208,12 +214,9 @@ pub(super) async fn locked(
         Err(error) if matches!(error.reason, Reason::NoSpace | Reason::Corrupt) => {
             under_lock(cluster, None, &view, removal, decision, &mut requested).await
         }
-        Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted()),
-        Ok(Some(queue)) => {
-            Err(Failure::new(Outcome::CheckRefused, format!("{} holds the join lock (run {})", queue.node, queue.run))
-                .hint("wait until that run has ended, or end it with Ctrl-C"))
-        }
-        Err(error) => Err(Failure::cluster("cannot take the join lock", &error)),
+        Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted().into()),
+        Ok(Some(queue)) => Err(refusals::refuse_held_lock(&queue.node, &queue.run).into()),
+        Err(error) => Err(Failure::cluster("cannot take the join lock", &error).into()),
     };
     // If this fails, the lease expires by itself soon after the command has ended.
     let mut answers = true;
@@ -231,7 +234,8 @@ pub(super) async fn locked(
     if requested && !answers && chosen.voter() {
         let text = format!("the removal of {} was requested, and the cluster has stopped answering", chosen.label());
         return Err(Failure::new(Outcome::Stuck, text)
-            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status"))));
+            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status")))
+            .into());
     }
     ended.map_err(|mut failure| {
         if requested {
@@ -259,10 +263,9 @@ pub(super) async fn under_lock(
     removal: Removal<'_>,
     decision: &mut dyn Decision,
     requested: &mut bool,
-) -> Result<(), Failure> {
+) -> Result<(), CommandError> {
     let Removal { chosen, condition, cancel } = removal;
     let (label, began, mut answered) = (chosen.label(), Instant::now(), false);
-    let refused = |text: String| Failure::new(Outcome::CheckRefused, text);
     let endpoints = other_endpoints(before, chosen.id);
     let change = VoterChange {
         leaves: Some(chosen.id),
@@ -282,47 +285,44 @@ pub(super) async fn under_lock(
         }
         let Some(now) = view.get(chosen.id) else {
             let gone = Failure::new(Outcome::Overtaken, format!("{label} was removed by somebody else"));
-            return if *requested { Ok(()) } else { Err(gone) };
+            return if *requested { Ok(()) } else { Err(gone.into()) };
         };
         let of = |member: &Member| (member.learner, member.started(), member.peer_urls.clone());
         if of(&now.member) != of(chosen) {
-            let text =
-                format!("{label} has changed since it was chosen: it has got a vote or other peer URLs, or was started");
-            return Err(refused(text).hint(format!("look at {} and choose again", runner!("status"))));
+            return Err(refusals::refuse_changed_member(&label).into());
         }
         if let Some(gone) = before.voters().find(|voter| chosen.voter() && view.get(voter.member.id).is_none()) {
-            let text = format!("{label} stays, because somebody else has removed {} meanwhile", gone.member.label());
-            return Err(refused(text).hint(format!("look at {} and choose again", runner!("status"))));
+            return Err(refusals::refuse_changed_voters(&label, &gone.member.label()).into());
         }
         let leader = leader(&view)?;
         match &condition {
             While::Down { successor: None } if now.member.voter() && takes_part(cluster, &view, now).await => {
-                return Err(refused(format!("{label} answers again")).hint("keep it; or run the command again"));
+                return Err(refusals::refuse_answering(&label).into());
             }
             While::Down { successor: Some(_) } if surely_takes_part(cluster, &view, now).await? => {
-                return Err(refused(format!("{label} answers again, and stays")));
+                return Err(refusals::refuse_replaced_answering(&label).into());
             }
             While::Absent if !matches!(is_absent(cluster, &leader, &view.list(), &now.member).await, Ok(true)) => {
-                return Err(refused(format!("somebody may have started {label} meanwhile")));
+                return Err(refusals::refuse_started(&label).into());
             }
             While::Chosen | While::Down { .. } | While::Absent => {}
         }
         let looked = Moment::present();
-        removable(&view, chosen.id)?;
+        check_removal(&view, chosen.id)?;
         let held = match lock {
             Some(lock) => lock.held(&leader).await,
             None => Ok(true),
         };
         let is_interrupted = || cancel.is_cancelled() && !*requested;
         let proof = match held {
-            _ if is_interrupted() => return Err(Failure::interrupted()),
-            Ok(false) => return Err(refused("the join lock was lost".to_owned()).hint("run the command again")),
+            _ if is_interrupted() => return Err(Failure::interrupted().into()),
+            Ok(false) => return Err(refusals::refuse_lost_lock().into()),
             Ok(true) if chosen.voter() => prove(cluster, &view, change).await,
             Ok(true) => Ok(Proof::Given { leader, unproved: Vec::new() }),
             Err(error) => Err(error),
         };
         let problem = match proof {
-            _ if is_interrupted() => return Err(Failure::interrupted()),
+            _ if is_interrupted() => return Err(Failure::interrupted().into()),
             Ok(Proof::Given { .. }) if condition != While::Chosen && looked.elapsed() > FRESH => {
                 "the last look at it was too long ago".to_owned()
             }
@@ -334,20 +334,17 @@ pub(super) async fn under_lock(
                     Ok(()) if !std::mem::replace(&mut answered, true) => continue,
                     Ok(()) => "it is still in the member list".to_owned(),
                     Err(error) if error.class() == Class::Fatal && error.reason != Reason::MemberNotFound => {
-                        return Err(Failure::cluster("cannot remove the member", &error));
+                        return Err(Failure::cluster("cannot remove the member", &error).into());
                     }
                     Err(error) => error.to_string(),
                 }
             }
             Ok(Proof::Missing { reason } | Proof::OneWay { reason }) => reason,
-            Ok(Proof::Refused { reason }) => {
-                return Err(refused(format!("the cluster would stop or lose a voter: {reason}"))
-                    .hint("make sure that the other voters are healthy and reach each other at their peer URLs"));
-            }
+            Ok(Proof::Refused { reason }) => return Err(refusals::refuse_unproved(&reason).into()),
             Err(error) => error.to_string(),
         };
         if began.elapsed() >= PATIENCE {
-            return Err(Failure::new(Outcome::TimedOut, format!("{label} could not be removed: {problem}")));
+            return Err(Failure::new(Outcome::TimedOut, format!("{label} could not be removed: {problem}")).into());
         }
         sleep(PAUSE).await;
     }

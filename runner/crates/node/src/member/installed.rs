@@ -66,5 +66,5 @@ pub(crate) fn warn_uncorrected(installation: &Installation, mut problem: Problem
         problem.message,
         problem.hints.join("; ")
     );
-    host.warn(&host.complete(&text));
+    host.warn(&text);
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use runner_core::close::record_founding;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal};
+use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_recovery::LocalMember;
@@ -163,11 +164,12 @@ pub(crate) fn record_member(
 }
 
 /// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
-pub(crate) fn adopt_restored(state: &MemberState, host: &dyn Host) -> Result<(), Failure> {
+pub(crate) fn adopt_restored(state: &MemberState, host: &dyn Host) -> Result<(), CommandError> {
     let held = state.member_journal()?;
     if held.journal.state().unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon"))));
+            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon")))
+            .into());
     }
     let (planned, config, remembered) = read_installed(state)?
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
@@ -179,7 +181,7 @@ pub(crate) fn adopt_restored(state: &MemberState, host: &dyn Host) -> Result<(),
 
     drop(held);
     known.plan.endpoints.extend(known.remembered.into_iter().flat_map(|member| member.client_urls));
-    record_member(state, &known.plan, &known.setup, identity, members)
+    Ok(record_member(state, &known.plan, &known.setup, identity, members)?)
 }
 
 /// Returns the member that runner starts, with the members that it has seen, or `None` if runner starts none.

@@ -1,7 +1,8 @@
 //! Checks, with what this node's files say, that the start of its member makes no second cluster.
 
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, Running};
+use runner_core::pipeline::{DataDir, Identity, JoinPlan, JournalState, Launcher, Running};
+use runner_core::refusal::Refusal;
 use runner_core::runner;
 use runner_recovery::{Neighbourhood, Recovery};
 
@@ -19,7 +20,7 @@ pub(crate) struct Restart<'a> {
 
 impl Restart<'_> {
     /// Refuses a start beside another cluster, or returns warnings. The members in `ignored` are not asked.
-    pub(crate) async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
         if self.launcher.running().await == Running::Yes {
             return Ok(Vec::new());
         }
@@ -38,7 +39,7 @@ impl Restart<'_> {
         self.ask_neighbours(ignored).await.is_err()
     }
 
-    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
+    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
         let Self { launcher, cluster, plan, state, folder } = *self;
         // The start itself refuses data that is unreadable, missing or another member's.
         let Ok(DataDir::Member { cluster_id, member_id }) = launcher.data_dir().await else { return Ok(Vec::new()) };

@@ -14,6 +14,7 @@ use runner_core::pipeline::{
     Started,
 };
 use runner_core::plain_record::PlainRecord;
+use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
@@ -63,7 +64,7 @@ pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), F
 }
 
 /// Founds the cluster, or starts its member again. Returns whether the member was started.
-pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
+pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, CommandError> {
     let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout } = founding;
     let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
     // etcd derives the ids from the token and the peer URLs. With the ids of an earlier cluster on this node, that
@@ -82,7 +83,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     }
     if let DataDir::Incomplete { what, owner } = &before {
         let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
-        return Err(Failure::bad_input(blocker.message).hint(blocker.remedy));
+        return Err(Failure::bad_input(blocker.message).hint(blocker.remedy).into());
     }
     if let Some(installation) = installation.as_ref().filter(|_| !has_data) {
         refuse_second_founding(installation, known.as_ref(), &state)?;
@@ -94,9 +95,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         }
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
-        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
-            "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
-        )));
+        return Err(Failure::bad_input(format!("{path} holds {what}"))
+            .hint(format!(
+                "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+            ))
+            .into());
     }
     launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
     if known.is_none() && installation.as_ref().and_then(Installation::own_path).is_none() {
@@ -106,13 +109,14 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         let text = format!("{} holds a member's data, and its cluster would not trust a new CA", launcher.data_dir_name());
         return Err(Failure::bad_input(text)
             .hint("start that member as you did before, or give the --pki-dir with its cluster's CA")
-            .hint("for a new cluster, give another --data-dir"));
+            .hint("for a new cluster, give another --data-dir")
+            .into());
     }
     if !has_data {
         for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
             let remedy = finding.remedy.unwrap_or_default();
             if finding.severity == Severity::Error {
-                return Err(Failure::bad_input(finding.message).hint(remedy));
+                return Err(Failure::bad_input(finding.message).hint(remedy).into());
             }
             host.warn(&format!("{}; {remedy}", finding.message));
         }
@@ -169,7 +173,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 runs_on(&planned.name, failure)
             } else {
                 undo(launcher, &before, failure).await
-            });
+            }
+            .into());
         }
         record.begin_step("remember", "writing the member's journal");
         let list = cluster.member_list(&client).await;
@@ -183,7 +188,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         if let Err(failure) = known {
             let start = runner!("start");
             let text = format!("{start} cannot start this member until the same command has run again: {}", failure.message);
-            host.warn(&host.complete(&text));
+            host.warn(&text);
         }
 
         // After the journal, so that any later command finishes this if `init` is killed here.
@@ -192,9 +197,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             let forbidden = installation.forbid_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
-                None => return Err(unfinished(Failure::interrupted())),
+                None => return Err(unfinished(Failure::interrupted()).into()),
                 Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
-                    return Err(unfinished(problem.ends(Outcome::Stuck)));
+                    return Err(unfinished(problem.ends(Outcome::Stuck)).into());
                 }
                 Some(Err(problem)) => warn_uncorrected(installation, problem, host),
                 Some(Ok(_)) => {}
@@ -205,7 +210,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
         Ok(started == Started::Now)
     };
-    let ended = found.await;
+    let ended: Result<bool, CommandError> = found.await;
     // With data, this was only a start.
     if !has_data && state.create().is_ok() {
         match &ended {
@@ -213,7 +218,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 record.finish(Outcome::Joined.name(), 0, Problem::new(format!("{} has founded a cluster", planned.name)))
             }
             Err(failure) => {
-                record.finish(failure.outcome.name(), failure.outcome.exit_status(), complete_problem(failure, host))
+                record.finish(failure.outcome().name(), failure.outcome().exit_status(), complete_problem(failure, host))
             }
         }
         keep_record(&state, &record, host);

@@ -39,7 +39,7 @@ pub(crate) async fn execute_run(
         let restart =
             Restart { launcher: &*launcher, cluster: &*cluster, plan: &plan, state: journal.state(), folder: state };
         let checked = restart.check_neighbours(&[]).await;
-        for warning in checked.map_err(|refusal| Failure { outcome: Outcome::Stuck, ..refusal })? {
+        for warning in checked.map_err(|refusal| Failure { outcome: Outcome::Stuck, ..refusal.without_code() })? {
             host.warn(&warning);
         }
     }

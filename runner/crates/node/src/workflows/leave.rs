@@ -2,9 +2,11 @@
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record, read_membership};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
+use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
+use runner_core::workflow::check_membership;
 use runner_launch::recovery::set_manifest_aside;
 use runner_launch::{Installation, PodRestart};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
@@ -49,7 +51,7 @@ pub trait Departure {
     async fn find(&mut self) -> Result<Vec<String>, Failure>;
 
     /// Removes the member at these peer URLs as `runner remove` does.
-    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure>;
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, CommandError>;
 
     /// Reports that the member needs no removal.
     fn report_gone(&self, message: String);
@@ -104,7 +106,12 @@ impl Leaving {
     }
 
     /// Removes the member, and then cleans up this node. Returns [`Outcome::Removed`] if both are done.
-    pub async fn run(self, cluster: &mut dyn Departure, after_recovery: bool, host: &dyn Host) -> Result<Outcome, Failure> {
+    pub async fn run(
+        self,
+        cluster: &mut dyn Departure,
+        after_recovery: bool,
+        host: &dyn Host,
+    ) -> Result<Outcome, CommandError> {
         let Self { state, mut held, member, mut sketch } = self;
         let journal = sketch.as_mut().map_or(&mut held.journal, |(_, journal)| journal);
         if member.config.has_policy() && !cluster.has_policy() && !after_recovery {
@@ -124,7 +131,9 @@ impl Leaving {
             held = state.member_journal()?;
         }
         let left = match removed {
-            Ok(Outcome::Removed) => member.uninstall(&state, host).await.map(|()| Outcome::Removed),
+            Ok(Outcome::Removed) => {
+                member.uninstall(&state, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
+            }
             other => other,
         };
         if left != Ok(Outcome::Removed) {
@@ -174,7 +183,7 @@ fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<Membe
         return Err(Failure::bad_input(text)
             .hint(format!(
                 "if it has, give the --state-dir that it used; if {} was killed, repeat that first",
-                runner!("init")
+                runner!("init").mentioned()
             ))
             .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
             .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")));
@@ -219,7 +228,7 @@ impl OwnMember {
         cluster: &mut dyn Departure,
         journal: &Journal,
         host: &dyn Host,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<Outcome, CommandError> {
         let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
         // A refused run may have been given another cluster's endpoints.
         let member = FormerMember { plan: &RunConfig::of_journal(journal)?.0, ..self.describe_as_former(journal) };
@@ -232,7 +241,12 @@ impl OwnMember {
     }
 
     /// Removes the member if it is listed. Returns [`Outcome::Removed`] if it is known to be gone.
-    async fn remove(&self, cluster: &mut dyn Departure, journal: &mut Journal, host: &dyn Host) -> Result<Outcome, Failure> {
+    async fn remove(
+        &self,
+        cluster: &mut dyn Departure,
+        journal: &mut Journal,
+        host: &dyn Host,
+    ) -> Result<Outcome, CommandError> {
         let id = self.identity.member_id;
         let has_data = match &self.installation {
             Some(installation) => installation.check_owner(&self.identity).await.map_err(refuse_other_member)?,
@@ -243,8 +257,7 @@ impl OwnMember {
             && !has_data
             && self.installation.as_ref().and_then(Installation::own_path).is_none()
         {
-            let text = format!("member {} ({}) now has this node's peer URL", other.label(), other.id);
-            return Err(refuse_other_member(text.into()));
+            return Err(refuse_successor(other).into());
         }
 
         let is_listed = list.get(id).is_some();
@@ -272,12 +285,12 @@ impl OwnMember {
     }
 
     /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.
-    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, Failure> {
+    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, CommandError> {
         let given =
             if cluster.has_endpoints() || cluster.requires_kubernetes() { cluster.find().await? } else { Vec::new() };
         let client = cluster.trust().cluster()?;
         let known = self.known_endpoints(journal);
-        let read = async |given: &[String]| read_membership(&*client, self.identity, self.is_founder, given, &known).await;
+        let read = async |given: &[String]| check_membership(&*client, self.identity, self.is_founder, given, &known).await;
 
         let mut found = read(&given).await;
         if found.is_err()
@@ -288,7 +301,7 @@ impl OwnMember {
         }
         found.map_err(|mut failure| {
             failure.message.push_str("; the member may still have a vote, so runner did not stop it");
-            if failure.outcome == Outcome::Unreachable {
+            if failure.outcome() == Outcome::Unreachable {
                 failure.hints.push(format!("only if the whole cluster is gone for good, {MANUAL_STEPS}"));
             }
             failure
@@ -349,11 +362,28 @@ impl OwnMember {
     }
 }
 
-fn refuse_other_member(problem: Problem) -> Failure {
-    problem
-        .hint(format!(
-            "runner takes away only the member that it has set up; {} shows the cluster's members",
-            runner!("status")
-        ))
-        .ends(Outcome::CheckRefused)
+fn refuse_successor(other: &Member) -> Refusal {
+    refuse_other_member(format!("member {} ({}) now has this node's peer URL", other.label(), other.id).into())
+}
+
+fn refuse_other_member(problem: Problem) -> Refusal {
+    Refusal::new(Code::NotOwnMember, problem).hint(format!(
+        "runner takes away only the member that it has set up; {} shows the cluster's members",
+        runner!("status")
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_words_are_pinned() {
+        let (id, name) = (MemberId(0xa1), "m1".to_owned());
+        let other = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
+        insta::assert_snapshot!(refuse_successor(&other), @r"
+        member m1 (a1) now has this node's peer URL [not-own-member]
+        hint: runner takes away only the member that it has set up; `runner status` shows the cluster's members
+        ");
+    }
 }

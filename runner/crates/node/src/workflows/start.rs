@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
+use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_launch::PodRestart;
@@ -33,7 +35,7 @@ pub struct StartOrder<'a> {
 }
 
 /// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
-pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), Failure> {
+pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), CommandError> {
     let name = match choose_source(folder, order.name.clone(), host.defaults()).await? {
         Source::Files(found) => return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?)),
         Source::Journal(name) => folder.the_member(name)?,
@@ -54,7 +56,7 @@ async fn start_found(
     folder: &StateDir,
     order: &StartOrder<'_>,
     host: &dyn Host,
-) -> Result<bool, Failure> {
+) -> Result<bool, CommandError> {
     let known = KnownMember::adopt(found, Action::Start, order.connection, host)?;
     folder.member(&known.plan.name).refuse_during_recovery()?;
     let Some(identity) = found.read_identity() else {
@@ -69,12 +71,13 @@ async fn start_found(
                 "if the data is lost for good, run {} on another member's node, and add this node again",
                 runner!("remove MEMBER").elsewhere()
             ))
-            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
+            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE")))
+            .into());
     };
     start(&known.sketch_journal(identity)?, folder, order, host).await
 }
 
-async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, Failure> {
+async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, CommandError> {
     let (plan, run_config) = RunConfig::of_journal(journal)?;
     let name = &plan.name;
     let cluster = run_config.cluster_without_quorum()?;
@@ -105,12 +108,14 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
         Err(failure) if failure.outcome == Outcome::TimedOut => {
             host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
-        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
+        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure.into()),
         Err(failure) => {
-            return Err(failure.hint(format!(
-                "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
-                runner!("leave")
-            )));
+            return Err(failure
+                .hint(format!(
+                    "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
+                    runner!("leave")
+                ))
+                .into());
         }
     }
     if restart.has_rival(&order.ignored_members).await {
@@ -123,12 +128,15 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
-pub(crate) async fn from_data(restart: &Restart<'_>, ignored_members: &[String], host: &dyn Host) -> Result<bool, Failure> {
+pub(crate) async fn from_data(
+    restart: &Restart<'_>,
+    ignored_members: &[String],
+    host: &dyn Host,
+) -> Result<bool, CommandError> {
     let Restart { launcher, cluster, plan, state, .. } = *restart;
     let (path, name) = (launcher.data_dir_name(), &plan.name);
     let warnings = restart.check_neighbours(ignored_members).await?;
 
-    let refused = |message: String, hint: &str| Err(Failure::new(Outcome::CheckRefused, message).hint(hint));
     match start_from_data(launcher, cluster, plan, state).await? {
         FromData::Started => {
             for warning in warnings {
@@ -137,47 +145,66 @@ pub(crate) async fn from_data(restart: &Restart<'_>, ignored_members: &[String],
             Ok(true)
         }
         FromData::Runs => Ok(false),
-        FromData::NoData(DataDir::Unknown) => {
-            Err(Failure::bad_input("runner does not start this member: its launcher is external")
-                .hint("start it as you did before"))
+        FromData::NoData(found) => Err(explain_missing_data(&found, &path, name, state.unfinished()).into()),
+        FromData::Others(theirs) => Err(refuse_other_data(&path, name, theirs.member_id).into()),
+        FromData::Replaced(other) => Err(refuse_replaced(name, &other).into()),
+    }
+}
+
+fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: bool) -> Failure {
+    match found {
+        DataDir::Unknown => Failure::bad_input("runner does not start this member: its launcher is external")
+            .hint("start it as you did before"),
+        DataDir::Incomplete { what, .. } => {
+            Failure::bad_input(format!("{path} holds {what}: {name} must not start without the rest"))
+                .hint("if a disk of this node is not mounted, mount it, and run the same command again")
         }
-        FromData::NoData(DataDir::Incomplete { what, .. }) => {
-            Err(Failure::bad_input(format!("{path} holds {what}: {name} must not start without the rest"))
-                .hint("if a disk of this node is not mounted, mount it, and run the same command again"))
-        }
-        FromData::NoData(_) if state.unfinished() => {
-            Err(Failure::bad_input(format!("there is no member's data in {path}, and the join of {name} is unfinished"))
+        _ if is_joining => {
+            Failure::bad_input(format!("there is no member's data in {path}, and the join of {name} is unfinished"))
                 .hint("if a disk of this node is not mounted, mount it first")
-                .hint(format!("{} continues the join, {} undoes it", runner!("resume"), runner!("rollback"))))
+                .hint(format!("{} continues the join, {} undoes it", runner!("resume"), runner!("rollback")))
         }
-        FromData::NoData(_) => {
-            let text = format!("there is no member's data in {path}: runner cannot start a member from it");
-            Err(Failure::bad_input(text)
-                .hint(format!("{} shows whether the cluster still counts this member", runner!("status")))
-                .hint(format!(
-                    "if a disk is not mounted, mount it; if the data is lost for good, run {}, and join again",
-                    runner!("leave")
-                ))
-                .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))))
-        }
-        FromData::Others(theirs) => {
-            let text = format!("{path} holds the data of member {}, not of {name}: not started", theirs.member_id);
-            Err(Failure::new(Outcome::CheckRefused, text)
-                .hint(format!("if you have restored a snapshot there, run {}", runner!("start --restored")))
-                .hint(format!(
-                    "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
-                    runner!("rollback")
-                )))
-        }
-        FromData::Replaced(other) => {
-            let text = format!("member {} ({}) now has {name}'s peer URL: not started", other.label(), other.id);
-            refused(
-                text,
-                &format!(
-                    "that member has replaced the one in this data directory; {} shows where it runs",
-                    runner!("status")
-                ),
-            )
-        }
+        _ => Failure::bad_input(format!("there is no member's data in {path}: runner cannot start a member from it"))
+            .hint(format!("{} shows whether the cluster still counts this member", runner!("status")))
+            .hint(format!(
+                "if a disk is not mounted, mount it; if the data is lost for good, run {}, and join again",
+                runner!("leave")
+            ))
+            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))),
+    }
+}
+
+fn refuse_other_data(path: &str, name: &str, owner: MemberId) -> Refusal {
+    Refusal::new(Code::DataOfAnotherMember, format!("{path} holds the data of member {owner}, not of {name}: not started"))
+        .hint(format!("if you have restored a snapshot there, run {}", runner!("start --restored")))
+        .hint(format!(
+            "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
+            runner!("rollback")
+        ))
+}
+
+fn refuse_replaced(name: &str, successor: &Member) -> Refusal {
+    let text = format!("member {} ({}) now has {name}'s peer URL: not started", successor.label(), successor.id);
+    Refusal::new(Code::MemberReplaced, text)
+        .hint(format!("that member has replaced the one in this data directory; {} shows where it runs", runner!("status")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_words_are_pinned() {
+        let (id, name) = (MemberId(0xa1), "m1".to_owned());
+        let successor = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
+        let refusals = [refuse_other_data("/data", "m0", id), refuse_replaced("m0", &successor)];
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        /data holds the data of member a1, not of m0: not started [data-of-another-member]
+        hint: if you have restored a snapshot there, run `runner start --restored`
+        hint: otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run
+
+        member m1 (a1) now has m0's peer URL: not started [member-replaced]
+        hint: that member has replaced the one in this data directory; `runner status` shows where it runs
+        ");
     }
 }

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use runner_core::cluster::{
     Alarm, Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
-use runner_core::diagnosis::{Origin, RecoveryClient};
+use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
 use tokio::time::sleep;
 
 use super::world::{Data, Process, State, World};
@@ -172,8 +172,8 @@ impl RecoveryClient for Client {
         }
     }
 
-    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>> {
-        self.read(endpoint, true, |data| data.origins.clone()).await
+    async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>, OriginsError> {
+        Ok(self.read(endpoint, true, |data| data.origins.clone()).await?)
     }
 
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {

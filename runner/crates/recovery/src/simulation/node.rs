@@ -9,6 +9,7 @@ use runner_core::Problem;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::Origin;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
+use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -18,6 +19,9 @@ use crate::node::{GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
 
 const ACTION_TIME: Duration = Duration::from_millis(100);
+
+/// The message of a planned failure, which does not come again.
+pub(super) const HICCUP: &str = "the disk has hiccuped";
 
 pub(super) struct SimulatedNode {
     pub(super) world: World,
@@ -42,7 +46,7 @@ impl SimulatedNode {
             let number = state.actions;
             state.actions += 1;
             match state.fault {
-                Some(Fault::Fail(at)) if at == number => return Err("the disk has hiccuped".into()),
+                Some(Fault::Fail(at)) if at == number => return Err(HICCUP.into()),
                 Some(Fault::KillBefore(at)) if at == number => {}
                 Some(Fault::KillAfter(at)) if at == number => drop(action(&mut state)),
                 _ => return Ok(action(&mut state)),
@@ -89,8 +93,8 @@ impl Node for SimulatedNode {
         Ok(data)
     }
 
-    fn read_origins(&self, _: &Snapshot) -> Result<Vec<Origin>, Problem> {
-        Ok(self.world.lock().snapshot.iter().flat_map(|data| data.origins.clone()).collect())
+    fn read_origins(&self, _: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
+        Ok(Ok(self.world.lock().snapshot.iter().flat_map(|data| data.origins.clone()).collect()))
     }
 
     fn find_last_write(&self) -> u64 {

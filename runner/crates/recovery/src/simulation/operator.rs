@@ -1,15 +1,18 @@
 //! An operator who does what runner prints. Where a hint has a condition, the operator looks whether it holds.
+//!
+//! The operator goes by codes, commands, flags and the names of members, and never by the words around them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::MemberList;
-use runner_core::diagnosis::{Holdings, Known, diagnose};
-use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Timeouts};
+use runner_core::diagnosis::{Diagnosis, Holdings, Known, diagnose};
+use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Outcome, Timeouts};
+use runner_core::refusal::{Code, CommandError};
 use tokio::sync::Notify;
 
 use super::client::Client;
-use super::node::SimulatedNode;
+use super::node::{HICCUP, SimulatedNode};
 use super::world::{Process, World, make_member};
 use crate::{Clues, GivenPrograms, Host, LocalMember, Proposal, Recovery, RecoveryJournal, Request, Snapshot};
 
@@ -40,9 +43,26 @@ impl Host for Unheard {
     }
 }
 
-/// Returns the number after these words.
-fn find_number(text: &str, words: &str) -> Option<u64> {
-    text.split_once(words)?.1.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+/// Returns the words after `runner` of each command in a text.
+fn list_commands(text: &str) -> impl Iterator<Item = &str> {
+    text.split('`').filter_map(|piece| piece.strip_prefix("runner "))
+}
+
+/// Returns the hosts whose members a text names.
+fn list_hosts(text: &str) -> impl Iterator<Item = usize> {
+    text.split([' ', ',', ':']).filter_map(|word| word.strip_prefix('m')?.parse().ok())
+}
+
+/// Returns the hosts that are named in the hints with this command.
+fn list_hosts_for<'a>(command: &str, hints: impl IntoIterator<Item = &'a String>) -> Vec<usize> {
+    let with_command = hints.into_iter().filter(|hint| list_commands(hint).any(|words| words == command));
+    with_command.flat_map(|hint| list_hosts(hint)).collect()
+}
+
+/// Returns the hosts for which the hints offer `--ignore-member`.
+fn list_ignorable(hints: &[String]) -> Vec<usize> {
+    let values = hints.iter().flat_map(|hint| hint.split("--ignore-member ").skip(1));
+    values.filter_map(|rest| list_hosts(rest.split(' ').next()?).next()).collect()
 }
 
 fn make_request(snapshot: Option<&str>) -> Request {
@@ -70,7 +90,9 @@ impl Operator {
     }
 
     pub(super) async fn find_named_survivor(&self) -> Option<usize> {
-        find_number(&self.ask_status(self.host).await, "`runner recover` on the node of m").map(|host| host as usize)
+        let diagnosis = self.ask_status(self.host).await?;
+        let steps = diagnosis.causes.iter().flat_map(|cause| &cause.next_steps);
+        list_hosts_for("recover", steps).into_iter().find(|_| diagnosis.newest.is_some())
     }
 
     /// Runs commands until runner leaves nothing to do. Fails if a refusal has no way on, or leads in a circle.
@@ -87,14 +109,14 @@ impl Operator {
                 }
             };
             let Err(failure) = ended else { return Ok(()) };
-            let text = format!("{}; {}", failure.message, failure.hints.join("; "));
+            let text = format!("{}; {}", failure.write_headline(), failure.hints.join("; "));
             self.world.lock().story.push(format!("  m{}: {text}", self.host));
             let refusal = (self.host, self.request.clone(), text.clone());
             if refused.contains(&refusal) {
                 return Err("the hints lead in a circle".to_owned());
             }
             refused.push(refusal);
-            if !self.follow(&text).await? {
+            if !self.follow(&failure).await? {
                 return Ok(());
             }
         }
@@ -102,51 +124,73 @@ impl Operator {
     }
 
     /// Returns whether there is a further `runner recover` to run.
-    async fn follow(&mut self, text: &str) -> Result<bool, String> {
-        let says = |words: &str| text.contains(words);
-        let ignorable: Vec<_> =
-            text.split("--ignore-member m").skip(1).filter_map(|rest| find_number(&format!("m{rest}"), "m")).collect();
-        let is_any_working = ignorable.iter().any(|host| self.world.lock().find_cluster(*host as usize).is_some());
-        if says("the disk has hiccuped") || says("`runner resume`") {
-            return Ok(true);
-        } else if says("has a quorum") || says("a recovery is under way") || says("another runner process") || is_any_working
-        {
+    async fn follow(&mut self, error: &CommandError) -> Result<bool, String> {
+        let no_way_on = || "a refusal has no way on".to_owned();
+        let commands: Vec<_> = error.hints.iter().flat_map(|hint| list_commands(hint)).collect();
+        let CommandError::Refused(refusal) = error else {
+            return match error.outcome() {
+                _ if error.message.contains(HICCUP) || commands.contains(&"resume") => Ok(true),
+                Outcome::BadInput if RecoveryJournal::lock(&self.world.make_state_folder(self.host)).is_err() => Ok(false),
+                _ => self.restore_as_suggested(&commands).map(|()| true).ok_or_else(no_way_on),
+            };
+        };
+        let ignorable = list_ignorable(&error.hints);
+        if ignorable.iter().any(|host| self.world.lock().find_cluster(*host).is_some()) {
             return Ok(false);
-        } else if says("`runner start` starts this node's member") {
-            self.world.lock().start(self.host);
-            return Ok(false);
-        } else if says("which is a quorum") || says("leave the cluster as it is") {
+        }
+
+        let other_survivor = list_hosts_for("recover", &error.hints).first().copied();
+        match refusal.code() {
+            Code::ClusterHasQuorum | Code::OtherClusterHasQuorum | Code::SnapshotSourceWorks | Code::RecoveryUnderWay => {
+                return Ok(false);
+            }
             // Members that are a quorum find each other at once here.
-            return Ok(false);
-        } else if let Some(host) = find_number(text, "run `runner recover` on the node of m") {
-            (self.host, self.request) = (host as usize, make_request(None));
-        } else if says("run `runner recover` without --snapshot") {
-            self.request.snapshot = None;
-        } else if says("`runner recover --snapshot FILE`") {
-            self.request = make_request(Some("/backup.db"));
-        } else if let Some(host) = find_number(text, "run `runner recover --snapshot /m") {
-            self.request.snapshot = make_request(Some(&format!("/m{host}/db"))).snapshot;
-        } else if says("add --survivor NAME") {
-            self.choose_survivor(text).await?;
-        } else if !ignorable.is_empty() {
-            self.request.ignored_members.extend(ignorable.iter().map(|host| format!("m{host}")));
-        } else {
-            return Err("a refusal has no way on".to_owned());
+            Code::MajorityLeft => {
+                if commands.contains(&"start") {
+                    self.world.lock().start(self.host);
+                }
+                return Ok(false);
+            }
+            Code::NewerDataElsewhere | Code::SnapshotLacksWrites | Code::SurvivorHasPrecedence => match other_survivor {
+                Some(host) => (self.host, self.request) = (host, make_request(None)),
+                None if commands.contains(&"recover") => self.request.snapshot = None,
+                None if commands.contains(&"snapshot") => return Ok(false),
+                None => return Err(no_way_on()),
+            },
+            Code::SurvivorIsCorrupt | Code::SurvivorIsLearner | Code::SurvivorDataUnusable | Code::SurvivorNotInItsData => {
+                self.restore_as_suggested(&commands).ok_or_else(no_way_on)?;
+            }
+            Code::DataNotComparable => self.choose_survivor(list_hosts_for("status", &error.hints)).await?,
+            Code::MemberUnaskable if !ignorable.is_empty() => {
+                self.request.ignored_members.extend(ignorable.iter().map(|host| format!("m{host}")));
+            }
+            _ => return Err(no_way_on()),
         }
         Ok(true)
     }
 
-    async fn choose_survivor(&mut self, text: &str) -> Result<(), String> {
-        let (before, _) = text.split_once(" may have more").unwrap();
-        let (ours, names) = before.rsplit_once(", and ").unwrap();
-        let mut best =
-            (find_number(ours, "has data up to revision ").ok_or("this node's revision is not shown")?, self.host);
-        for host in names.split(", ").map(|name| find_number(name, "m").unwrap() as usize) {
-            let status = self.ask_status(host).await;
+    fn restore_as_suggested(&mut self, commands: &[&str]) -> Option<()> {
+        match commands.iter().find_map(|words| words.strip_prefix("recover --snapshot "))? {
+            "FILE" => self.request = make_request(Some("/backup.db")),
+            path => self.request.snapshot = make_request(Some(path)).snapshot,
+        }
+        Some(())
+    }
+
+    /// Compares the revisions that runner shows on this host and on the `others`.
+    async fn choose_survivor(&mut self, others: Vec<usize>) -> Result<(), String> {
+        let own = match (&self.request.snapshot, self.world.lock()) {
+            (Some(snapshot), state) if snapshot.path.ends_with("backup.db") => state.snapshot.clone(),
+            (_, state) => state.hosts[self.host].data.clone(),
+        };
+        let mut best = (own.ok_or("there is no data to compare")?.revision, self.host);
+        for host in others {
+            let Some(data) = self.world.lock().hosts[host].data.clone() else { continue };
+            let causes = self.ask_status(host).await.into_iter().flat_map(|diagnosis| diagnosis.causes);
+            let mut texts = causes.flat_map(|cause| [cause.message].into_iter().chain(cause.next_steps));
             // A recovery may have begun or ended meanwhile, which the next command tells.
-            let revision = find_number(&status, "this node has data up to revision ").unwrap_or(0);
-            if revision > best.0 {
-                best = (revision, host);
+            if data.revision > best.0 && texts.any(|text| text.contains(&data.position().to_string())) {
+                best = (data.revision, host);
             }
         }
         if best.1 != self.host {
@@ -156,8 +200,8 @@ impl Operator {
         Ok(())
     }
 
-    async fn ask_status(&self, host: usize) -> String {
-        let Some(data) = self.world.lock().hosts[host].data.clone() else { return String::new() };
+    async fn ask_status(&self, host: usize) -> Option<Diagnosis> {
+        let data = self.world.lock().hosts[host].data.clone()?;
         let is_serving = self.world.lock().hosts[host].process == Process::Serving;
         let known = Known {
             endpoints: if is_serving { make_member(host, 0, false).client_urls } else { Vec::new() },
@@ -167,14 +211,18 @@ impl Operator {
             ..Known::default()
         };
         let diagnosis = diagnose(&Client { world: self.world.clone(), host }, &known).await;
-        let lines: Vec<_> =
-            diagnosis.causes.into_iter().flat_map(|cause| [vec![cause.message], cause.next_steps].concat()).collect();
+        let lines: Vec<_> = diagnosis
+            .causes
+            .iter()
+            .flat_map(|cause| [&cause.message].into_iter().chain(&cause.next_steps))
+            .cloned()
+            .collect();
         self.world.lock().story.push(format!("m{host}: status: {}", lines.join("; ")));
-        lines.join("; ")
+        Some(diagnosis)
     }
 
     /// Does what `runner recover --yes` does.
-    async fn recover(&self, kill: &Arc<Notify>) -> Result<(), Failure> {
+    async fn recover(&self, kill: &Arc<Notify>) -> Result<(), CommandError> {
         let (world, host) = (&self.world, self.host);
         let number = {
             let mut state = world.lock();
@@ -214,7 +262,7 @@ impl Operator {
     }
 }
 
-fn make_plan(host: usize, number: usize) -> JoinPlan {
+pub(crate) fn make_plan(host: usize, number: usize) -> JoinPlan {
     let member = make_member(host, 0, false);
     let plan = serde_json::json!({
         "run": format!("run-{number:03}"), "name": member.name, "peerUrls": member.peer_urls, "clientUrls": member.client_urls,

@@ -134,7 +134,7 @@ pub(super) struct World {
     folder: Arc<TempDir>,
 }
 
-pub(super) fn make_member(host: usize, id: u64, learner: bool) -> Member {
+pub(crate) fn make_member(host: usize, id: u64, learner: bool) -> Member {
     let urls = |port: u16| vec![format!("http://m{host}:{port}")];
     Member { id: MemberId(id), name: format!("m{host}"), peer_urls: urls(2380), client_urls: urls(2379), learner }
 }

@@ -23,7 +23,7 @@ const MIN_SIMILARITY: f64 = 0.75;
 /// Arguments of `runner explain`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A finding's code, such as quorum-at-risk, or an exit status, such as 16 [default: list all]
+    /// The code of a finding or a refusal, such as quorum-at-risk, or an exit status, such as 16 [default: list all]
     code: Option<String>,
 }
 

@@ -3,6 +3,8 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use runner_core::refusal::Code;
+
 use super::*;
 
 const PAGE: &str = "docs/reference/troubleshooting.md";
@@ -11,7 +13,7 @@ const PAGE_HEAD: &str = "\
 
 Start with `runner status`. It needs no quorum, and prints the next step for each problem.
 
-A run prints the code of each finding in square brackets, such as `[quorum-at-risk]`. This page explains the codes and the exit
+runner prints the code of each finding and each refusal in square brackets, such as `[quorum-at-risk]`. This page explains the codes and the exit
 statuses. The installed program has the same texts:
 
 ```sh
@@ -28,7 +30,7 @@ const SKIPPED_PATHS: [&str; 4] = ["tests", "simulat", "fixture.rs", "devkit"];
 const SIGNS_OF_FINDINGS: [&str; 6] = ["Finding", "Cause::", "Blocker", "warn(", "warn_once(", "fn code("];
 /// The strings in those files that are no codes, such as flags and steps.
 const OTHER_WORDS: &str = "auto-restart config-file content-type corrupt-check dry-run forbid-bootstrap if-present ignore-newer is \
-    log-outputs override-policy password-file pki-dir rolled-back start-member state-dir";
+    kubeadm-join log-outputs override-policy password-file pki-dir rolled-back start-member state-dir";
 /// What stands before a code of one word.
 const CODE_OPENINGS: [&str; 4] = ["code:", "Severity::Info,", "Severity::Warning,", "Severity::Error,"];
 
@@ -76,12 +78,33 @@ fn every_code_has_an_explanation_and_none_is_left_over() {
     let explained: BTreeSet<&str> = all.iter().map(|entry| entry.code.as_str()).collect();
     assert_eq!(explained.len(), all.len(), "a code has two entries");
 
-    let used: BTreeSet<&str> = sources.iter().flat_map(|source| find_codes(source)).collect();
+    let of_refusals = Code::ALL.iter().map(|code| code.name());
+    let used: BTreeSet<&str> = sources.iter().flat_map(|source| find_codes(source)).chain(of_refusals).collect();
     let missing: Vec<_> = used.difference(&explained).collect();
     assert!(missing.is_empty(), "add these to codes.toml, or to OTHER_WORDS if they are no codes: {missing:?}");
     // The rule engines have their own names as default codes.
     let unused: Vec<_> = explained.difference(&used).filter(|code| code.parse::<u8>().is_err()).collect();
     assert_eq!(unused, [&"cel", &"rego"]);
+}
+
+/// A `Failure` is released with open fields, so only this keeps a guard from making a refusal without the type that demands a code.
+#[test]
+fn the_code_of_recover_start_and_leave_refuses_only_with_a_refusal() {
+    let of_core = [
+        "diagnosis",
+        "pipeline/backup.rs",
+        "pipeline/leave.rs",
+        "pipeline/removal.rs",
+        "pipeline/removal",
+        "pipeline/start.rs",
+    ];
+    let of_steps = ["backup", "discover", "policy", "remove"].map(|step| format!("pipeline/steps/{step}.rs"));
+    let of_core =
+        of_core.map(str::to_owned).into_iter().chain(of_steps).map(|path| format!("runner/crates/core/src/{path}"));
+    let of_commands = ["leave", "recover", "remove", "start"].map(|name| format!("runner/src/cli/commands/{name}.rs"));
+    for path in of_core.chain(of_commands).chain(["node", "recovery"].map(|name| format!("runner/crates/{name}/src"))) {
+        assert!(read_sources(&path).iter().all(|source| !source.contains("CheckRefused")), "{path}: use Refusal::new");
+    }
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
+use runner_core::refusal::CommandError;
 use runner_core::requirement::{PolicyId, Requirement};
+use runner_etcd::StoredRequirement;
 use serde_json::json;
 
 use crate::cli::args::cluster::ClusterArgs;
@@ -13,7 +15,12 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::requirement_status::RequirementStatus;
 use crate::cluster::etcd::EtcdCluster;
+use crate::cluster::{Cluster as _, ClusterError};
 use crate::pipeline::{Failure, Outcome, observe_led};
+
+/// How often the key is read and written while others change it, too, as a playbook does from all of its nodes. An attempt fails
+/// only because another node's has succeeded, so this many nodes all get their turn.
+const MAX_ATTEMPTS: usize = 100;
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
@@ -42,7 +49,7 @@ To roll out a new policy:
 
 etcd gets only the policy's name and digest. This guards against mistakes, and not against etcdctl or an older runner.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     let defaults = &context.defaults;
     let mut policies = Vec::new();
     for file in args.files {
@@ -58,10 +65,11 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let view = observe_led(client, &inquiry.known.endpoints).await?;
     let endpoint = view.membership_endpoint().map_err(|error| Failure::cluster("cannot read the cluster", &error))?;
     let (requirement, is_changed) = if args.lift {
+        read_for_change(client, endpoint).await?;
         let deleted = client.delete_requirement(endpoint).await;
         (None, deleted.map_err(|error| Failure::cluster("cannot lift the requirement", &error))?)
     } else if policies.is_empty() {
-        (read(client, endpoint).await?.map(|(requirement, _)| requirement), false)
+        (client.read_requirement(endpoint).await.map_err(|error| explain_unreadable(&error))?, false)
     } else {
         store(client, endpoint, policies, args.add, context).await?
     };
@@ -72,11 +80,17 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     Ok(ExitStatus::Success)
 }
 
-async fn read(client: &EtcdCluster, endpoint: &str) -> Result<Option<(Requirement, i64)>, Failure> {
-    client
-        .read_versioned_requirement(endpoint)
-        .await
-        .map_err(|error| Failure::cluster("cannot read the requirement", &error))
+fn explain_unreadable(error: &ClusterError) -> Failure {
+    Failure::cluster("cannot read the requirement", error)
+}
+
+/// Refuses if a later release has written the key.
+async fn read_for_change(client: &EtcdCluster, endpoint: &str) -> Result<StoredRequirement, CommandError> {
+    let stored = client.read_stored_requirement(endpoint).await.map_err(|error| explain_unreadable(&error))?;
+    match &stored.requirement {
+        Ok(Some(Requirement { later_key: Some(key), .. })) => Err(key.refuse().into()),
+        _ => Ok(stored),
+    }
 }
 
 /// Returns the requirement afterwards, and whether it has changed.
@@ -86,33 +100,29 @@ async fn store(
     policies: Vec<PolicyId>,
     adds: bool,
     context: &Context,
-) -> Result<(Option<Requirement>, bool), Failure> {
-    let before = match read(client, endpoint).await {
-        Err(_) if !adds => None,
-        before => before?,
-    };
-    let kept = before.iter().filter(|_| adds).flat_map(|(requirement, _)| requirement.policies.clone());
-    let after = Requirement::new(kept.chain(policies));
-    let revision = adds.then(|| before.as_ref().map_or(0, |(_, revision)| *revision));
-    let accepted = before.iter().flat_map(|(requirement, _)| &requirement.policies);
-    let dropped: Vec<_> = accepted.filter(|policy| !after.policies.contains(policy)).map(ToString::to_string).collect();
-    if let Some((unchanged, _)) = before.filter(|(before, _)| before.policies == after.policies) {
-        return Ok((Some(unchanged), false));
-    }
+) -> Result<(Option<Requirement>, bool), CommandError> {
+    for _ in 0..MAX_ATTEMPTS {
+        let stored = read_for_change(client, endpoint).await?;
+        let before = match stored.requirement {
+            Err(_) if !adds => None,
+            before => before.map_err(|error| explain_unreadable(&error))?,
+        };
+        let accepted = || before.iter().flat_map(|requirement| &requirement.policies);
+        let after = Requirement::new(accepted().filter(|_| adds).chain(&policies).cloned());
+        if accepted().eq(&after.policies) {
+            return Ok((before, false));
+        }
 
-    let written = client.write_requirement(endpoint, &after, revision).await;
-    match written.map_err(|error| Failure::cluster("cannot store the requirement", &error))? {
-        true => {
-            for policy in dropped {
+        let written = client.write_requirement(endpoint, &after, stored.revision).await;
+        if written.map_err(|error| Failure::cluster("cannot store the requirement", &error))? {
+            for policy in accepted().filter(|policy| !after.policies.contains(policy)) {
                 context.printer.print_warning(&format!(
                     "the cluster no longer accepts the policy {policy}; if that was not meant, require it again on a node that has it"
                 ));
             }
-            Ok((Some(after), true))
-        }
-        false => {
-            Err(Failure::new(Outcome::Overtaken, "somebody else has just changed the requirement")
-                .hint("run the command again"))
+            return Ok((Some(after), true));
         }
     }
+    let overtaken = Failure::new(Outcome::Overtaken, "somebody else has just changed the requirement");
+    Err(overtaken.hint("run the command again").into())
 }

@@ -2,6 +2,7 @@
 
 use runner_core::diagnosis::{Diagnosis, diagnose};
 use runner_node::state::unfinished::Run;
+use runner_report::{Stream, status};
 use serde_json::{Value, json};
 
 use crate::cli::args::store::StoreArgs;
@@ -13,7 +14,6 @@ use crate::clock;
 use crate::cluster::Cluster as _;
 use crate::kubernetes::{self, Api, Joins};
 use crate::pipeline::{Failure, Outcome};
-use crate::report::{Stream, status};
 
 pub(super) struct Reading {
     pub(super) diagnosis: Diagnosis,

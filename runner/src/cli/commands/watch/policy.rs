@@ -90,7 +90,7 @@ impl WatchedPolicy {
 
     /// Returns why this requirement refuses the watcher's changes.
     pub(super) fn find_objection(&self, requirement: &Requirement) -> Option<Problem> {
-        requirement.find_objection(self.current().0.policies())
+        requirement.find_objection(self.current().0.policies()).map(|refusal| refusal.without_code().problem)
     }
 
     async fn read(&self, before: &Promotions, has_failed: bool, context: &Context) -> Result<(), Failure> {

@@ -66,7 +66,8 @@ fn list_commands(source: &str) -> Vec<PrintedCommand> {
                 depth == 0
             });
             let command = PrintedCommand::new(program, fill(words));
-            commands.push(if after.unwrap().1.starts_with(".elsewhere()") { command.elsewhere() } else { command });
+            let has_no_flags = [".elsewhere()", ".mentioned()"].iter().any(|call| after.unwrap().1.starts_with(call));
+            commands.push(if has_no_flags { command.elsewhere() } else { command });
         }
     }
     commands

@@ -4,13 +4,14 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use etcd_client::{AlarmType, GetOptions};
+use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{CHEAP_LOGIN_FLAG, Node, SOON, Scratch, Stage, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 use serde_json::Value;
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
-use super::{assert_refused, read_all, recover, run};
+use super::{assert_ends, expect_writes_kept, read_all, recover, run};
 
 fn etcdutl_flag() -> String {
     format!("--etcdutl={}", find_etcdutl().display())
@@ -35,13 +36,13 @@ async fn a_lost_members_alarm_is_disarmed_and_an_own_one_is_reported() {
         assert!(recovered.stderr.contains(words), "{}", recovered.stderr);
     }
     run(node.command("start"), &[]).await.expect_code(0);
-    assert_refused(recover(node, &["--yes"]).await, 16, "refuses writes");
+    assert_ends(recover(node, &["--yes"]).await, 16, "refuses writes");
 
     let mut client = node.client().await;
     let mut options = etcd_client::AlarmOptions::new();
     options.with_member(client.status().await.unwrap().header().unwrap().member_id());
     client.alarm(etcd_client::AlarmAction::Deactivate, AlarmType::Nospace, Some(options)).await.unwrap();
-    assert_refused(recover(node, &["--yes"]).await, 0, "recovered already");
+    assert_ends(recover(node, &["--yes"]).await, 0, "recovered already");
     client.put("written", "x", None).await.unwrap();
 }
 
@@ -67,7 +68,7 @@ async fn revisions_do_not_go_back_and_the_writes_that_were_left_behind_are_not_e
     assert_eq!(steps, ["stop", "copy", "found", "bump", "check", "exchange", "start", "verify"]);
 
     let leave = ["--after-recovery", "--endpoints", &a.client_url()];
-    assert_refused(run(b.command("leave"), &leave).await, 10, "writes that the other cluster lacks");
+    expect_writes_kept(run(b.command("leave"), &leave).await);
     assert!(b.data_dir.join("member").exists());
     // The database has the last writes only once etcd has replayed its log.
     end(&a.data_dir, Signal::TERM).await.unwrap();
@@ -98,8 +99,8 @@ async fn an_empty_cluster_on_an_old_node_does_not_count_as_the_recovered_one() {
     run(a.init(), &[]).await.expect_code(0);
 
     let leave = run(b.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await;
-    assert_refused(leave, 10, "b has writes that the other cluster lacks");
-    assert_refused(recover(&b, &["--yes"]).await, 10, "if this node's data is the one that counts, stop etcd");
+    leave.expect_refusal(Code::WritesWouldBeLost);
+    recover(&b, &["--yes"]).await.expect_refusal(Code::OtherClusterHasQuorum);
     kill(&a).await;
     recover(&b, &["--yes"]).await.expect_code(0);
     assert_eq!(read_all(&b).await.0, keys);
@@ -123,9 +124,9 @@ async fn a_missing_or_wrong_login_is_found_before_the_exchange() {
     };
 
     let etcd_before = running_on(&node.data_dir);
-    assert_refused(recover(node, &["--yes", "--start-timeout=5s"]).await, 2, "etcd asks for a login");
+    assert_ends(recover(node, &["--yes", "--start-timeout=5s"]).await, 2, "etcd asks for a login");
     assert_eq!(running_on(&node.data_dir), etcd_before);
-    assert_refused(log_in("wrong").await, 2, "undone: new has its old data");
+    assert_ends(log_in("wrong").await, 2, "undone: new has its old data");
     log_in("right").await.expect_code(0);
 }
 
@@ -138,9 +139,10 @@ async fn the_only_voter_goes_back_to_a_snapshot_with_one_more_flag() {
     let snapshot = save_snapshot(&scratch, &node, "snapshot.db").await;
     write_keys(&node, "mistake", 1).await;
 
-    let refused =
-        recover(&node, &["--yes", "--snapshot", &snapshot, "--etcd=/absent", "--etcdutl=/absent"]).await.expect_code(10);
-    for flag in ["add --ignore-newer", "as --etcd:", "as --etcdutl"] {
+    let refused = recover(&node, &["--yes", "--snapshot", &snapshot, "--etcd=/absent", "--etcdutl=/absent"])
+        .await
+        .expect_refusal(Code::NewerDataElsewhere);
+    for flag in ["--ignore-newer", "--etcd:", "--etcdutl"] {
         assert!(refused.stderr.contains(flag), "{}", refused.stderr);
     }
     restore(&node, &snapshot, &["--ignore-newer"]).await.expect_code(0);
@@ -184,7 +186,7 @@ async fn entries_that_etcd_discards_are_reported() {
     // The leader logs this write before it notices that it has lost its quorum.
     client.put("not-committed", "x", None).await.unwrap_err();
 
-    assert_refused(recover(&stage.node, &["--yes"]).await, 0, "etcd has discarded the last 1 entries");
+    assert_ends(recover(&stage.node, &["--yes"]).await, 0, "etcd has discarded the last 1 entries");
 }
 
 #[tokio::test]

@@ -2,11 +2,12 @@
 
 use std::fs;
 
+use runner_core::refusal::Code;
 use runner_harness::{Node, Scratch, Tls, etcd_versions, newest};
 use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
-use super::{recover, run};
+use super::{find_ignorable_name, recover, run};
 use crate::printed_commands::paste;
 
 fn describe_kubeadm_steps(node: &Node) -> String {
@@ -23,9 +24,7 @@ async fn no_step_of_a_copy_stops_its_source() {
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     kill(&c).await;
 
-    let refusal = restore(&copy, &snapshot, &[]).await.expect_code(10).stderr;
-    assert!(refusal.contains("has a quorum"), "{refusal}");
-    assert!(refusal.contains("separate copy") && !refusal.contains("stop etcd"), "{refusal}");
+    restore(&copy, &snapshot, &[]).await.expect_refusal(Code::SnapshotSourceWorks);
     let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
     assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
     assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
@@ -50,8 +49,9 @@ async fn a_copy_with_another_ca_is_told_a_way_on() {
     }
     let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
 
-    let refusal = restore(&copy, &snapshot, &[]).await.expect_code(10).stderr;
-    assert!(refusal.contains("separate copy"), "{refusal}");
+    let refusal = restore(&copy, &snapshot, &[]).await.expect_refusal(Code::MemberUnaskable).stderr;
+    // The flag stands in the hint for a lost member, and in that for a copy.
+    assert_eq!(refusal.matches("--ignore-member source").count(), 2, "{refusal}");
     restore(&copy, &snapshot, &["--ignore-member=source"]).await.expect_code(0);
     run(copy.command("status"), &["--check"]).await.expect_code(0);
 }
@@ -93,7 +93,7 @@ async fn one_working_member_with_its_old_id_does_not_hide_the_old_majority() {
     }
     wait_for_advice(&new, "[second-cluster]").await;
     kill(&new).await;
-    run(new.command("start"), &[]).await.expect_code(10);
+    run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns);
 }
 
 #[tokio::test]
@@ -142,7 +142,7 @@ async fn all_voters_of_a_silent_source_are_named_after_a_caution() {
         run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
     }
     write_keys(&b, "back", 1).await;
-    run(new.command("start"), &["--ignore-member=a"]).await.expect_code(10);
+    run(new.command("start"), &["--ignore-member=a"]).await.expect_refusal(Code::OldClusterRuns);
     run(new.command("start"), &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0);
 }
 
@@ -155,21 +155,18 @@ async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 
-    let refusal = restore(&new, &snapshot, &[]).await.expect_code(10).stderr;
+    let refusal = restore(&new, &snapshot, &[]).await.expect_refusal(Code::OtherClusterHasQuorum);
     restore(&new, &snapshot, &["--ignore-member=a"]).await.expect_code(0);
     run(new.command("status"), &["--check"]).await.expect_code(5);
-    assert!(refusal.contains("a new snapshot") && refusal.contains("join again"), "{refusal}");
+    assert!(refusal.suggests("leave --after-recovery"), "{refusal:?}");
 
     kill(&new).await;
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    let (first_hint, _) = refusal.split_once("if that cluster's data counts").unwrap();
-    assert!(first_hint.contains("stop neither") && !refusal.contains("--ignore-member"), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns);
+    assert!(!refusal.suggests("start --ignore-member"), "{refusal:?}");
     run(new.command("start"), &["--ignore-member=a"]).await.expect_code(0);
 
     let flags = ["--after-recovery", "--yes", "--endpoints", &new.client_url()];
-    let refusal = run(a.command("leave"), &flags).await.expect_code(10).stderr;
-    assert!(refusal.contains("recovered separately") && refusal.contains("on every node"), "{refusal}");
-    assert!(refusal.contains("move their data aside"), "{refusal}");
+    run(a.command("leave"), &flags).await.expect_refusal(Code::ClusterIsSibling);
 }
 
 #[tokio::test]
@@ -191,8 +188,8 @@ async fn a_dropped_member_is_not_called_by_the_name_of_its_successor() {
 
     run(b.init(), &[]).await.expect_code(0);
     kill(&copy).await;
-    let refusal = run(copy.command("start"), &[]).await.expect_code(10).stderr;
-    let name = refusal.split_once("where NAME is ").expect(&refusal).1.trim();
+    let refusal = run(copy.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns).stderr;
+    let name = find_ignorable_name(&refusal);
     run(copy.command("start"), &["--ignore-member", name]).await.expect_code(0);
 }
 
@@ -214,6 +211,6 @@ async fn the_printed_status_finds_an_old_cluster_that_was_given_as_endpoints() {
     paste(&with_variable, "ETCDCTL_ENDPOINTS").await.expect_code(5);
 
     kill(&new).await;
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    assert!(!refusal.contains("--ignore-member"), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns);
+    assert!(!refusal.suggests("start --ignore-member"), "{refusal:?}");
 }

@@ -1,9 +1,10 @@
 //! After a restore on a new node, another cluster answers at the addresses that were left behind.
 
+use runner_core::refusal::Code;
 use runner_harness::{Node, Scratch, Tls, etcd_versions, free_port, newest};
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
-use super::{recover, run};
+use super::{find_ignorable_name, recover, run};
 use crate::printed_commands::paste;
 
 /// The database of this etcd has no name for a member that has joined.
@@ -23,8 +24,8 @@ async fn a_recovered_survivor_without_a_name_is_not_taken_for_a_stranger() {
     kill(&new).await;
     recover(&b, &["--yes"]).await.expect_code(0);
 
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    assert!(refusal.contains("runs another cluster") && !refusal.contains("--ignore-member"), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    assert!(!refusal.suggests("start --ignore-member"), "{refusal:?}");
 }
 
 #[tokio::test]
@@ -48,8 +49,8 @@ async fn a_start_asks_old_members_that_only_the_endpoints_named() {
     }
     write_keys(&b, "back", 1).await;
 
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    assert!(refusal.contains(&format!("runs again at {}", b.client_url())), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns).stderr;
+    assert!(refusal.contains(&b.client_url()), "{refusal}");
     run(new.command("start"), &["--ignore-member=b"]).await.expect_code(0);
 }
 
@@ -68,22 +69,20 @@ async fn an_old_cluster_with_unreachable_peer_ports_prevents_a_start() {
     kill(&new).await;
     run(old.command("start"), &[]).await.expect_code(0);
 
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    assert!(refusal.contains(&format!("runs again at {}", old.client_url())), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns).stderr;
+    assert!(refusal.contains(&old.client_url()), "{refusal}");
 }
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn leave_warns_that_a_cluster_of_unknown_origin_may_be_unrelated() {
+async fn leave_refuses_for_a_cluster_of_unknown_origin() {
     let scratch = Scratch::new();
     let [own] = found(&scratch, ["own"]).await;
     let [stranger] = found(&scratch, ["stranger"]).await;
     write_keys(&stranger, "/runner.dev/recoveries/", 1).await;
 
     let flags = ["--after-recovery", "--yes", "--endpoints", &stranger.client_url()];
-    let refusal = run(own.command("leave"), &flags).await.expect_code(10).stderr;
-    let (first_hint, _) = refusal.split_once("if another program has put keys").expect(&refusal);
-    assert!(first_hint.contains("may be unrelated"), "{refusal}");
+    run(own.command("leave"), &flags).await.expect_refusal(Code::OriginUnreadable);
 }
 
 #[tokio::test]
@@ -106,9 +105,8 @@ async fn an_old_cluster_with_only_new_ids_is_not_passed_over() {
     assert!(status.contains(&format!("another cluster works at {}", b.client_url())), "{status}");
 
     kill(&new).await;
-    let refusal = run(new.command("start"), &[]).await.expect_code(10).stderr;
-    let (cautions, _) = refusal.split_once("--ignore-member").expect(&refusal);
-    assert!(cautions.contains("start no other member") && cautions.contains("cannot rule out"), "{refusal}");
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    assert!(refusal.suggests("start --ignore-member"), "{refusal:?}");
 }
 
 #[tokio::test]
@@ -126,9 +124,9 @@ async fn the_hints_lead_past_two_unrelated_clusters() {
     restore(&new, &snapshot, &["--ignore-member=b", "--ignore-member=c"]).await.expect_code(0);
     kill(&new).await;
 
-    let mut said = run(new.command("start"), &[]).await.expect_code(10).stderr;
+    let mut said = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns).stderr;
     for code in [10, 0] {
-        let name = said.split_once("where NAME is ").expect(&said).1.trim();
+        let name = find_ignorable_name(&said);
         said = paste(&said.replace("NAME", name), "runner start").await.expect_code(code).stderr;
     }
 }
@@ -152,6 +150,5 @@ async fn leave_says_that_this_node_is_the_successor() {
     run(old.command("start"), &[]).await.expect_code(0);
 
     let flags = ["--after-recovery", "--yes", "--endpoints", &old.client_url()];
-    let refusal = run(new.command("leave"), &flags).await.expect_code(10).stderr;
-    assert!(refusal.contains("this node's cluster was recovered from"), "{refusal}");
+    run(new.command("leave"), &flags).await.expect_refusal(Code::ClusterIsAncestor);
 }

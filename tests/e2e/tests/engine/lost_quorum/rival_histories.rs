@@ -3,12 +3,13 @@
 use std::fs;
 use std::process::Command;
 
+use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, eventually, find_etcdutl, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
-use super::{assert_refused, recover, run};
+use super::{expect_writes_kept, recover, run};
 
 /// Returns a recovered node, and an old one that has acknowledged a write which the first lacks.
 async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
@@ -43,7 +44,7 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &a.peer_url()]).await.expect_code(0);
     run(a.command("start"), &["--restored"]).await.expect_code(0);
 
-    assert_refused(run(b.command("start"), &[]).await, 10, "works without this member");
+    run(b.command("start"), &[]).await.expect_refusal(Code::ClusterWithoutMember);
 
     let etcd = Pid::from_raw(running_on(&a.data_dir)[0].0.try_into().unwrap()).unwrap();
     kill_process(etcd, Signal::STOP).unwrap();
@@ -62,7 +63,7 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
 async fn a_plain_leave_keeps_a_write_that_only_the_log_has() {
     let scratch = Scratch::new();
     let [_a, b] = recover_behind(&scratch, "--bump-revision=0").await;
-    assert_refused(run(b.command("leave"), &[]).await, 10, "writes that the other cluster lacks");
+    expect_writes_kept(run(b.command("leave"), &[]).await);
     run(b.command("leave"), &["--ignore-newer"]).await.expect_code(0);
 }
 
@@ -74,9 +75,9 @@ async fn a_bumped_snapshot_hides_no_write_and_two_recovered_clusters_are_seen() 
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     kill(&a).await;
 
-    assert_refused(restore(&b, &snapshot, &[]).await, 10, "b has writes that the snapshot lacks");
+    restore(&b, &snapshot, &[]).await.expect_refusal(Code::SnapshotLacksWrites);
     restore(&b, &snapshot, &["--ignore-newer"]).await.expect_code(0);
-    assert_refused(run(a.command("start"), &[]).await, 10, "was recovered without this member");
+    run(a.command("start"), &[]).await.expect_refusal(Code::RecoveredWithoutMember);
     run(a.command("start"), &["--ignore-member=b"]).await.expect_code(0);
     for node in [&a, &b] {
         eventually("the second cluster", SOON, async || {
@@ -96,7 +97,7 @@ async fn another_clusters_snapshot_with_a_higher_revision_needs_a_flag() {
     write_keys(&other, "other", 10).await;
     let snapshot = save_snapshot(&scratch, &other, "snapshot.db").await;
     kill(&other).await;
-    assert_refused(restore(&own, &snapshot, &[]).await, 10, "which may be another cluster's");
+    restore(&own, &snapshot, &[]).await.expect_refusal(Code::NewerDataElsewhere);
 }
 
 #[tokio::test]
@@ -123,7 +124,7 @@ async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
     kill(&late).await;
     recover(&stale, &["--yes", "--bump-revision=0"]).await.expect_code(0);
     write_keys(&stale, "recovered", 20).await;
-    assert_refused(run(late.command("leave"), &[]).await, 10, "only if these writes count more");
+    assert!(expect_writes_kept(run(late.command("leave"), &[]).await).suggests("start"));
 }
 
 #[tokio::test]

@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
-use super::{assert_refused, find_printed, recover, run};
+use super::{expect_writes_kept, find_printed, recover, run};
 
 async fn stop(node: &Node) {
     end(&node.data_dir, Signal::TERM).await.unwrap();
@@ -24,9 +25,9 @@ async fn require_login(node: &Node) {
     auth.auth_enable().await.unwrap();
 }
 
-async fn assert_not_started(node: &Node) {
-    let refused = run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(10).stderr;
-    assert!(refused.contains("was not started") && !refused.contains("--ignore-member"), "{refused}");
+async fn assert_not_started(node: &Node, code: Code) {
+    let refused = run(node.command("start"), &["--start-timeout=1s"]).await.expect_refusal(code);
+    assert!(!refused.suggests("start --ignore-member"), "{refused:?}");
     assert_eq!(running_on(&node.data_dir), []);
 }
 
@@ -42,8 +43,8 @@ async fn a_database_without_client_urls_hides_no_recovery() {
     stop(&a).await;
     recover_with_new_ids(&b).await;
 
-    assert_not_started(&a).await;
-    assert_refused(recover(&a, &["--yes"]).await, 10, &format!("({}) has a quorum", b.client_url()));
+    assert_not_started(&a, Code::RecoveredWithoutMember).await;
+    recover(&a, &["--yes"]).await.expect_refusal(Code::OtherClusterHasQuorum);
 
     // Nothing can stop a second recovery while the first cluster is down.
     stop(&b).await;
@@ -95,9 +96,9 @@ async fn a_recovered_cluster_is_seen_without_its_quorum_and_without_a_journal() 
     run(c.join(&[b.client_url()]), &["--seed=never"]).await.expect_code(0);
     kill(&c).await;
 
-    assert_not_started(&a).await;
+    assert_not_started(&a, Code::OtherClusterRuns).await;
     fs::remove_dir_all(&a.state_dir).unwrap();
-    assert_refused(run(a.init(), &[]).await, 10, "was not started");
+    run(a.init(), &[]).await.expect_refusal(Code::OtherClusterRuns);
 }
 
 #[tokio::test]
@@ -109,7 +110,7 @@ async fn a_recovered_cluster_is_seen_without_a_login() {
     recover_with_new_ids(&a).await;
     require_login(&a).await;
 
-    assert_not_started(&b).await;
+    assert_not_started(&b, Code::OtherClusterRuns).await;
 }
 
 #[tokio::test]
@@ -123,7 +124,7 @@ async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
     stop(&b).await;
     restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 
-    assert_not_started(&b).await;
+    assert_not_started(&b, Code::OtherClusterRuns).await;
 }
 
 #[tokio::test]
@@ -140,7 +141,7 @@ async fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_major
     stop(&a).await;
     run(c.command("start"), &[]).await.expect_code(0);
 
-    assert_not_started(&a).await;
+    assert_not_started(&a, Code::OldClusterRuns).await;
 
     // Members that start at the same moment pass the first check, too.
     run(a.command("start"), &["--ignore-member=b", "--ignore-member=c"]).await.expect_code(0);
@@ -194,11 +195,10 @@ async fn no_hint_stops_a_cluster_that_has_only_removed_most_of_its_old_voters() 
     run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
     run(b.command("leave"), &["--yes"]).await.expect_code(0);
 
-    let started = run(c.command("start"), &[]).await.expect_code(10);
-    let left = run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(10);
-    for text in [&started.stderr, &left.stderr] {
-        assert!(text.contains("removed or replaced") && !text.contains("stop etcd"), "{text}");
-    }
+    let started = run(c.command("start"), &[]).await.expect_refusal(Code::ClusterWithoutMember);
+    let left = run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await;
+    // Only the hint that ends the other cluster has this command.
+    assert!(!left.expect_refusal(Code::WritesMayBeLost).suggests("start"));
     run(c.stateless("leave"), &find_printed(&started, "runner leave ")).await.expect_code(0);
 }
 
@@ -212,10 +212,10 @@ async fn a_cluster_that_is_founded_on_the_wiped_first_node_is_not_taken_for_the_
     fs::remove_dir_all(&a.state_dir).unwrap();
     run(a.init(), &[]).await.expect_code(0);
 
-    assert_refused(run(b.command("start"), &["--start-timeout=1s"]).await, 10, "the node of a runs another cluster");
+    run(b.command("start"), &["--start-timeout=1s"]).await.expect_refusal(Code::OtherClusterRuns);
     write_keys(&a, "new", 20).await;
     let left = run(b.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await;
-    assert_refused(left, 10, "only if these writes count more");
+    assert!(expect_writes_kept(left).suggests("start"));
 }
 
 #[tokio::test]
@@ -237,5 +237,5 @@ async fn a_repeated_init_sees_a_recovered_cluster_whose_peers_have_their_own_ca(
     stop(&a).await;
     recover_with_new_ids(&b).await;
 
-    assert_refused(run(a.init(), &[&flags[..], &["--start-timeout=1s"]].concat()).await, 10, "was not started");
+    run(a.init(), &[&flags[..], &["--start-timeout=1s"]].concat()).await.expect_refusal(Code::RecoveredWithoutMember);
 }

@@ -3,11 +3,12 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
+use runner_core::refusal::Code;
 use runner_harness::running::end;
 use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
-use super::{assert_members, assert_refused, read_all, recover, run};
+use super::{assert_members, read_all, recover, run};
 
 /// Founds a cluster on the first node, and joins the others.
 pub(super) async fn found<const COUNT: usize>(scratch: &Scratch, names: [&str; COUNT]) -> [Node; COUNT] {
@@ -69,9 +70,9 @@ async fn a_founder_without_its_disk_asks_the_members_in_the_snapshot() {
     fs::remove_dir_all(&a.data_dir).unwrap();
     write_keys(&b, "later", 1).await;
 
-    assert_refused(restore(&a, &snapshot, &[]).await, 10, "has a quorum");
+    restore(&a, &snapshot, &[]).await.expect_refusal(Code::ClusterHasQuorum);
     let every_flag = ["--ignore-newer", "--survivor=a", "--ignore-member=b", "--ignore-member=c"];
-    assert_refused(restore(&a, &snapshot, &every_flag).await, 10, "has a quorum");
+    restore(&a, &snapshot, &every_flag).await.expect_refusal(Code::ClusterHasQuorum);
     assert!(!a.data_dir.join("member").exists());
 
     kill(&b).await;
@@ -93,7 +94,7 @@ async fn after_a_power_cut_the_operator_compares_the_survivors_and_names_one() {
     for node in [&stage.node, &behind] {
         run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
     }
-    assert_refused(recover(&behind, &["--yes"]).await, 10, "new may have more");
+    recover(&behind, &["--yes"]).await.expect_refusal(Code::DataNotComparable);
     let mut revisions = Vec::new();
     for node in [&behind, &stage.node] {
         let advice = wait_for_advice(node, "this node has data up to revision ").await;
@@ -102,7 +103,7 @@ async fn after_a_power_cut_the_operator_compares_the_survivors_and_names_one() {
     }
     assert!(revisions[0] + 30 <= revisions[1], "{revisions:?}");
 
-    assert_refused(recover(&behind, &["--yes", "--survivor=new"]).await, 10, "this node's member is second");
+    recover(&behind, &["--yes", "--survivor=new"]).await.expect_refusal(Code::SurvivorIsElsewhere);
     recover(&stage.node, &["--yes", "--survivor=new"]).await.expect_code(0);
     assert_eq!(read_all(&stage.node).await.0, keys);
 }
@@ -125,7 +126,8 @@ async fn survivors_with_the_same_data_name_the_same_one_and_only_that_one_recove
     assert_eq!(named[0], named[1]);
 
     let (winner, loser) = if named[0] == "new" { (&stage.node, &second) } else { (&second, &stage.node) };
-    assert_refused(recover(loser, &["--yes"]).await, 10, &format!("on the node of {}", winner.name));
+    let refused = recover(loser, &["--yes"]).await.expect_refusal(Code::SurvivorHasPrecedence);
+    assert!(refused.stderr.contains(&winner.client_url()), "{refused:?}");
     let (won, lost) = tokio::join!(recover(winner, &["--yes"]), recover(loser, &["--yes"]));
     won.expect_code(0);
     lost.expect_code(10);
@@ -150,7 +152,7 @@ async fn a_recovery_in_progress_is_seen_from_another_node() {
     let first = Spawned::start(command);
     eventually("the restore", SOON, async || first.stderr().contains("copy:").then_some(()).ok_or("not yet")).await;
 
-    assert_refused(restore(&b, &snapshot, &["--ignore-newer"]).await, 10, "a recovery is under way on the node of a");
+    restore(&b, &snapshot, &["--ignore-newer"]).await.expect_refusal(Code::RecoveryUnderWay);
     fs::write(gate, "").unwrap();
     first.finish(SOON).await.expect_code(0);
     assert_members(&a, 1).await;
@@ -187,8 +189,8 @@ async fn a_snapshot_from_after_a_restore_is_newer_than_a_longer_log_from_before(
     let second = save_snapshot(&scratch, &a, "second.db").await;
     end(&a.data_dir, Signal::TERM).await.unwrap();
 
-    let refused = restore(&a, &first, &[]).await;
-    assert_refused(refused, 10, &format!("a has newer data: up to revision {revision} "));
+    let refused = restore(&a, &first, &[]).await.expect_refusal(Code::NewerDataElsewhere);
+    assert!(refused.stderr.contains(&format!("revision {revision} ")), "{refused:?}");
     restore(&b, &second, &[]).await.expect_code(0);
     assert_eq!(read_all(&b).await.0, keys);
 }
@@ -216,6 +218,7 @@ async fn a_frozen_member_refuses_until_it_is_named() {
     stage.cluster.pause(0);
     stage.cluster.kill(1);
     stage.cluster.kill(2);
-    assert_refused(recover(&stage.node, &["--yes", "--ignore-newer"]).await, 10, "add --ignore-member m1");
+    let refused = recover(&stage.node, &["--yes", "--ignore-newer"]).await.expect_refusal(Code::MemberUnaskable);
+    assert!(refused.stderr.contains("--ignore-member m1"), "{refused:?}");
     recover(&stage.node, &["--yes", "--ignore-member=m1"]).await.expect_code(0);
 }

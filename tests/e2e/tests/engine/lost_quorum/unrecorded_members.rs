@@ -3,12 +3,13 @@
 use std::fs;
 
 use etcd_client::{DeleteOptions, GetOptions};
+use runner_core::refusal::Code;
 use runner_harness::running::end;
 use runner_harness::{Finished, Node, Scratch, Tls, find_etcdutl, newest};
 use rustix::process::Signal;
 
 use super::survivors::{found, kill, write_keys};
-use super::{assert_refused, recover, run};
+use super::{recover, run};
 
 const KEEP_IDS: &str = "--bump-revision=0";
 const RECORDS_PREFIX: &str = "/runner.dev/recoveries/";
@@ -45,7 +46,7 @@ async fn recover_after_missed_replacements(scratch: &Scratch, flag: &str) -> [No
 async fn a_missed_member_recognises_the_recovered_cluster() {
     let scratch = Scratch::new();
     let [recovered, missed] = recover_after_missed_replacements(&scratch, &format_etcdutl_flag()).await;
-    assert_refused(leave_after_recovery(&missed, &recovered, &[]).await, 10, "f has writes that the other cluster lacks");
+    leave_after_recovery(&missed, &recovered, &[]).await.expect_refusal(Code::WritesWouldBeLost);
     leave_after_recovery(&missed, &recovered, &["--ignore-newer"]).await.expect_code(0);
 }
 
@@ -55,7 +56,7 @@ async fn a_plain_leave_keeps_the_writes_of_a_missed_member() {
     let scratch = Scratch::new();
     let [recovered, missed] = recover_after_missed_replacements(&scratch, KEEP_IDS).await;
     let left = run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await;
-    assert_refused(left, 10, "f has writes that the other cluster lacks");
+    left.expect_refusal(Code::WritesWouldBeLost);
 }
 
 #[tokio::test]
@@ -66,9 +67,12 @@ async fn unreadable_records_do_not_rule_out_a_recovery() {
     let mut client = recovered.client().await;
     let records = client.get(RECORDS_PREFIX, Some(GetOptions::new().with_prefix())).await.unwrap();
     let (key, record) = (records.kvs()[0].key_str().unwrap(), records.kvs()[0].value());
-    let assert_data_stays = async |cause: &str| {
-        assert_refused(run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await, 10, cause);
-        assert_refused(leave_after_recovery(&missed, &recovered, &[]).await, 10, cause);
+    let assert_data_stays = async |named: &str| {
+        let plain = run(missed.command("leave"), &["--endpoints", &recovered.client_url()]).await;
+        let after_recovery = leave_after_recovery(&missed, &recovered, &[]).await;
+        for refused in [plain.expect_refusal(Code::WritesMayBeLost), after_recovery.expect_refusal(Code::OriginUnreadable)] {
+            assert!(refused.stderr.contains(named), "{refused:?}");
+        }
         assert!(missed.data_dir.join("member").exists());
     };
 
@@ -76,14 +80,14 @@ async fn unreadable_records_do_not_rule_out_a_recovery() {
     assert_data_stays(key).await;
 
     client.put(key, vec![b' '; 1 << 20], None).await.unwrap();
-    assert_data_stays("more than 1000 keys or 1 MiB").await;
+    assert_data_stays("1 MiB").await;
 
     // These keys are sorted before the record.
     client.put(key, record, None).await.unwrap();
     for number in 0..1000 {
         client.put(format!("{RECORDS_PREFIX}-{number}"), "", None).await.unwrap();
     }
-    assert_data_stays("more than 1000 keys or 1 MiB").await;
+    assert_data_stays("1 MiB").await;
 
     run(missed.command("leave"), &["--endpoints", &recovered.client_url(), "--ignore-newer"]).await.expect_code(0);
 }
@@ -133,7 +137,8 @@ async fn a_removed_member_with_a_damaged_database_is_not_told_to_stop_the_only_c
 
     fs::write(scratch.join("damaged"), vec![1; 65_536]).unwrap();
     fs::rename(scratch.join("damaged"), later.data_dir.join("member/snap/db")).unwrap();
-    assert_refused(run(later.command("leave"), &[]).await, 10, "only removed or replaced has no such writes");
+    // Only the hint that ends the other cluster has this command.
+    assert!(!run(later.command("leave"), &[]).await.expect_refusal(Code::WritesMayBeLost).suggests("start"));
 }
 
 #[tokio::test]
@@ -148,5 +153,5 @@ async fn a_log_without_its_database_may_have_writes() {
     recover(&a, &["--yes", KEEP_IDS]).await.expect_code(0);
 
     fs::remove_file(b.data_dir.join("member/snap/db")).unwrap();
-    assert_refused(leave_after_recovery(&b, &a, &[]).await, 10, "b may have writes that the other cluster lacks");
+    leave_after_recovery(&b, &a, &[]).await.expect_refusal(Code::WritesMayBeLost);
 }

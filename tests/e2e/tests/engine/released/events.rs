@@ -4,7 +4,7 @@
 //! their types. Wording, and how often a run waits or reports progress, are not part of it.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 
 use runner_harness::{Finished, SOON};
 use serde_json::{Value, json};
@@ -88,8 +88,14 @@ fn snapshot(run: &Finished) -> Value {
     json!({ "sequence": sequence, "fields": fields })
 }
 
-/// Runs every operation, and returns its snapshot. The unfinished runs are those of this release.
-pub(super) async fn take_snapshots(release: &Path) -> Vec<(&'static str, Value)> {
+fn list_recorded_releases() -> Vec<PathBuf> {
+    releases().into_iter().filter(|release| release.join("events").exists()).collect()
+}
+
+/// Runs every operation, and returns its snapshot.
+pub(super) async fn take_snapshots() -> Vec<(&'static str, Value)> {
+    // What is resumed or undone depends on the journal, so every release is given the same one.
+    let release = list_recorded_releases().remove(0);
     let site = Site::start("process").await;
     let mut runs = vec![
         ("check", site.run("check", &[]).await),
@@ -118,8 +124,8 @@ pub(super) async fn take_snapshots(release: &Path) -> Vec<(&'static str, Value)>
 
 #[tokio::test]
 async fn each_operation_keeps_its_events() {
-    let recorded: Vec<_> = releases().into_iter().filter(|release| release.join("events").exists()).collect();
-    for (name, today) in take_snapshots(&recorded[0]).await {
+    let recorded = list_recorded_releases();
+    for (name, today) in take_snapshots().await {
         let files = recorded.iter().map(|release| release.join(format!("events/{name}.json")));
         let files: Vec<_> = files.filter(|file| file.exists()).collect();
         assert!(!files.is_empty(), "no release has {name}");

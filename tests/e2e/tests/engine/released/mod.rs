@@ -3,8 +3,15 @@
 mod events;
 mod files;
 mod journals;
+mod keys;
+mod other_tools;
 mod record;
 mod records;
 mod recoveries;
 mod schemas;
 mod site;
+
+/// Fails unless the published schema describes this event and all of its fields.
+pub(super) fn assert_is_event(event: &serde_json::Value) {
+    schemas::EVENT.assert_accepts(event);
+}

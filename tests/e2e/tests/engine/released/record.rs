@@ -8,6 +8,8 @@ use runner_harness::{Registry, SOON, Tls, eventually, repository};
 
 use super::events::take_snapshots;
 use super::files::run_in;
+use super::keys::{read_digests, write_keys};
+use super::other_tools::{LAUNCHERS, recover_other_tools_member};
 use super::records::make_changes;
 use super::recoveries::{STATE_FOLDER, find_journal, lose_quorum, read_json, save_snapshot};
 use super::site::{Site, SiteValues, copy_into, list, read, write_private};
@@ -117,7 +119,7 @@ async fn copies_and_replacements() {
 #[ignore = "tests/released/record.sh"]
 async fn events() {
     let folder = release_folder();
-    for (name, snapshot) in take_snapshots(&folder).await {
+    for (name, snapshot) in take_snapshots().await {
         write_private(&folder.join(format!("events/{name}.json")), format!("{snapshot:#}\n"));
     }
 }
@@ -186,4 +188,26 @@ async fn recoveries() {
     let folder = save_recovery(&site, "recovered", "recovered").await;
     save_old_data_path(&site, &folder);
     write_private(&folder.join("output.json"), recovered.stdout);
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn keys() {
+    let folder = release_folder();
+    write_private(&folder.join("digests.json"), format!("{:#}\n", serde_json::json!(read_digests(&folder).await)));
+    write_private(&folder.join("keys.json"), format!("{:#}\n", serde_json::json!(write_keys(&folder).await)));
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn other_tools() {
+    for launcher in LAUNCHERS {
+        let (site, folder) =
+            (recover_other_tools_member(launcher).await, release_folder().join("other-tools").join(launcher));
+        copy_into(&site.path(STATE_FOLDER).join("journal"), &folder);
+        write_private(&folder.join("recovery.json"), read(&find_journal(&site)));
+        write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(site.values().await)));
+        let record = site.stage.node.records().into_iter().find(|record| record["operation"] == "recover").unwrap();
+        write_private(&release_folder().join(format!("runs/recover-{launcher}/record.json")), format!("{record:#}\n"));
+    }
 }

@@ -94,7 +94,7 @@ async fn assert_recovered(site: &Site, journal: &Path) {
     assert_eq!(site.stage.node.client().await.member_list().await.unwrap().members().len(), 1);
 }
 
-fn assert_contains(whole: &Value, part: &Value, path: &str) {
+pub(super) fn assert_contains(whole: &Value, part: &Value, path: &str) {
     match part {
         Value::Object(entries) => {
             entries.iter().for_each(|(key, value)| assert_contains(&whole[key], value, &format!("{path}.{key}")));

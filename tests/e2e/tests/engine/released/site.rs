@@ -83,6 +83,19 @@ impl Site {
         site
     }
 
+    /// Starts a site whose only member looks like another tool's: its unit or manifest has no mark, and there is no journal.
+    pub(super) async fn of_other_tool(launcher: &'static str) -> Self {
+        let site = Self::init(launcher).await;
+        let file = &site.launcher_files()[0];
+        write_private(&site.path("draft"), read(file).split_once('\n').unwrap().1);
+        fs::rename(site.path("draft"), file).unwrap();
+        site.systemd.systemctl(&["daemon-reload"]);
+        fs::remove_dir_all(site.path("state/new")).unwrap();
+        let head = "apiVersion = \"runner.dev/v1alpha1\"\nname = \"test\"";
+        write_private(&site.path("profile.toml"), format!("{head}\n[paths]\nmanifests = {:?}\n", site.path("manifests")));
+        site
+    }
+
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.stage.cluster.scratch.join("new").join(name)
     }
@@ -110,6 +123,7 @@ impl Site {
         }
         command.args(args).arg("--output=json").env("RUNNER_CACHE_DIR", self.path("cache"));
         command.env("RUNNER_PLUGIN_DIR", self.stage.cluster.scratch.join("store"));
+        command.envs(Some(self.path("profile.toml")).filter(|file| file.exists()).map(|file| ("RUNNER_PROFILE", file)));
         self.systemd.serve(&mut command);
         Spawned::start(command)
     }
@@ -220,7 +234,7 @@ pub(super) fn relocate(file: &Path, values: &SiteValues) -> String {
     values.iter().fold(marked, |text, (key, new)| text.replace(&format!("<{key}>"), new))
 }
 
-fn renew_checksum(line: &str) -> String {
+pub(super) fn renew_checksum(line: &str) -> String {
     let (_, json) = line.split_once(' ').unwrap();
     let mut checksum = flate2::Crc::new();
     checksum.update(json.as_bytes());

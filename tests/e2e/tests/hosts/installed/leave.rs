@@ -1,5 +1,6 @@
 //! `runner leave`
 
+use runner_core::refusal::Code;
 use runner_harness::{SOON, Scratch, Spawned, Stage, Tls, assert_serves, at_once, eventually, newest, of_minor};
 
 use super::machine::{Kind, Machine, assert_says, run};
@@ -10,7 +11,7 @@ fn the_leader_leaves_and_joins_again() {
         let scratch = Scratch::new();
         let first = Machine::found(&scratch, &newest(), kind).await;
         let running = first.pids();
-        run(first.leave(), 10).await;
+        run(first.leave(), 10).await.expect_refusal(Code::RemovalRefusedByEtcd);
         let second = first.add(&scratch, "second", Kind::Process).await;
         assert_says(&run(first.command("leave", &["--kubernetes=off"]), 2).await, "--yes");
         assert_eq!(first.pids(), running);
@@ -52,7 +53,7 @@ async fn a_second_cluster_that_an_old_manifest_has_founded_is_taken_away() {
     first.reboot_with_empty_disk().await;
     first.wait_for_successor(&[]).await;
 
-    assert_says(&run(second.leave(), 10).await, "two clusters");
+    run(second.leave(), 10).await.expect_refusal(Code::MemberListsDiffer);
     let mut leave = first.leave();
     leave.args(["--endpoints", &second.node.client_url()]);
     run(leave, 0).await;

@@ -3,6 +3,7 @@
 use std::fs;
 use std::os::unix::fs::FileExt as _;
 
+use runner_core::refusal::Code;
 use runner_harness::{
     Family, Network, Node, Scratch, Tls, assert_serves, at_once, find_etcdutl, in_a_network_of_its_own, newest,
 };
@@ -63,7 +64,7 @@ async fn a_pod_with_a_damaged_database_asks_the_members_in_its_manifest() {
         damaged.command("recover", &["--yes", "--ignore-newer", "--snapshot", &snapshot, "--start-timeout=5s"]);
     command.arg("--profile").arg(scratch.write("profile.toml", profile)).arg("--pki-dir").arg(&damaged.node.pki_dir);
     command.arg("--etcd").arg(&damaged.node.binary.path).arg("--etcdutl").arg(find_etcdutl());
-    assert_says(&run(command, 10).await, "has a quorum");
+    run(command, 10).await.expect_refusal(Code::ClusterHasQuorum);
     assert_eq!(second.member_count().await, 3);
 }
 

@@ -1,6 +1,7 @@
 //! A cluster that requires its policy.
 
 use etcd_client::AlarmType;
+use runner_core::refusal::Code;
 use runner_harness::{Stage, Tls, newest};
 use serde_json::Value;
 
@@ -61,6 +62,30 @@ async fn a_requirement_locks_nobody_out() {
     assert_says(&removed, "policy-required");
     run(&stage, None, &["policy", "require", "--lift"]).await.expect_code(0);
     assert_says(&run(&stage, None, &["policy", "require"]).await.expect_code(0), r#""requirement": null"#);
+}
+
+#[tokio::test]
+async fn a_requirement_of_a_later_release_is_not_met_and_not_rewritten() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let policy = write_policy(&stage.cluster.scratch, "prod", SUMMARY);
+    let (_learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    run(&stage, None, &["policy", "require", show(&policy)]).await.expect_code(0);
+    let mut client = stage.cluster.client().await;
+    let key = "/runner.dev/required-policy";
+    let mut later: Value = serde_json::from_slice(client.get(key, None).await.unwrap().kvs()[0].value()).unwrap();
+    assert_eq!(std::mem::replace(&mut later["version"], 2.into()), 1);
+    let revision = client.put(key, later.to_string(), None).await.unwrap().header().unwrap().revision();
+
+    run(&stage, Some(&policy), &["remove", &id, "--yes"]).await.expect_refusal(Code::UpgradeNeeded);
+    for change in [&[show(&policy)][..], &["--add", show(&policy)], &["--lift"]] {
+        run(&stage, None, &[&["policy", "require"], change].concat()).await.expect_refusal(Code::UpgradeNeeded);
+    }
+    let status: Value = serde_json::from_str(&run(&stage, Some(&policy), &["status"]).await.expect_code(0).stdout).unwrap();
+    assert_eq!(status["policyRequirement"]["isMet"], false, "{status:#}");
+
+    let removed = run(&stage, Some(&policy), &["remove", &id, "--yes", "--override-policy", "INC-1"]).await.expect_code(0);
+    assert!(removed.events_of("finding").iter().any(|finding| finding["code"] == "upgrade-needed"), "{removed:?}");
+    assert_eq!(client.get(key, None).await.unwrap().kvs()[0].mod_revision(), revision);
 }
 
 #[tokio::test]

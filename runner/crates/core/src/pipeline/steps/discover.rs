@@ -8,6 +8,7 @@ use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding};
+use crate::refusal::{Code, Refusal};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Finds the cluster. Changes nothing, so there is nothing to undo.
@@ -27,8 +28,11 @@ impl Action for Discover {
                 Ok(view) => break view,
                 Err(error) => {
                     let two_clusters = error.reason == Reason::ClusterIdMismatch && run.cluster.is_none();
-                    let outcome = if two_clusters { Outcome::CheckRefused } else { Outcome::Unreachable };
-                    let failure = Failure { outcome, ..Failure::cluster("cannot read the cluster", &error) };
+                    let problem = Failure::cluster("cannot read the cluster", &error).problem;
+                    if two_clusters {
+                        return Err(findings::report(run, Refusal::new(Code::EndpointsOfTwoClusters, problem)));
+                    }
+                    let failure = problem.ends(Outcome::Unreachable);
                     if error.class() == Class::Fatal {
                         return Err(failure);
                     }

@@ -13,14 +13,15 @@ use crate::change::InitiatorKind;
 use crate::cluster::{Reason, View};
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::describe::{describe_change, publish};
-use crate::pipeline::findings::{self, Counts};
+use crate::pipeline::findings;
 use crate::pipeline::ports::backups::chain_backups;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Failure, Finding, backup};
+use crate::pipeline::{Failure, backup};
+use crate::refusal::{Code, CommandError, Refusal};
 use crate::requirement::Requirement;
 use crate::summary::PolicySummary;
-use crate::terms::{Outcome, Severity, Step};
+use crate::terms::Step;
 
 /// How long the health checks' answers count as fresh.
 const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
@@ -68,16 +69,19 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     }
     let is_amended = match reload(run).await {
         Ok(is_amended) => is_amended,
-        Err(problem) => refuse(run, "policy-unusable", problem).map(|()| false)?,
+        Err(problem) => refuse(run, Refusal::new(Code::PolicyUnusable, problem)).map(|()| false)?,
     };
 
     let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
     let objection = match read_requirement(run, view).await {
         Ok(requirement) => requirement.and_then(|requirement| requirement.find_objection(&applied)),
-        Err(failure) if failure.outcome == Outcome::CheckRefused || is_overridden(run) => Some(failure.problem),
-        Err(failure) => return Err(failure),
+        Err(CommandError::Refused(refusal)) => Some(refusal),
+        Err(CommandError::Failed(failure)) if is_overridden(run) => {
+            Some(Refusal::new(Code::PolicyRequired, failure.problem))
+        }
+        Err(CommandError::Failed(failure)) => return Err(failure),
     };
-    objection.map_or(Ok(()), |problem| refuse(run, "policy-required", problem))?;
+    objection.map_or(Ok(()), |refusal| refuse(run, refusal))?;
     Ok(is_amended)
 }
 
@@ -117,7 +121,7 @@ async fn reload(run: &mut Run) -> Result<bool, Problem> {
     Ok(amendment.is_some())
 }
 
-async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requirement>, Failure> {
+async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requirement>, CommandError> {
     let doing = "cannot read which policy the cluster requires";
     let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
     let mut endpoints = view.endpoints();
@@ -126,7 +130,7 @@ async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requireme
         match run.services.cluster.read_requirement(&endpoint).await {
             Ok(requirement) => return Ok(requirement),
             Err(error) if matches!(error.reason, Reason::Other | Reason::PermissionDenied) => {
-                return Err(Failure::new(Outcome::CheckRefused, format!("{doing}: {error}")));
+                return Err(Refusal::new(Code::PolicyRequired, format!("{doing}: {error}")).into());
             }
             Err(error) => backoff.wait_out(run, doing, &error).await?,
         }
@@ -145,20 +149,18 @@ fn warn_once(run: &mut Run, code: &'static str, message: &str) {
 }
 
 /// Reports the problem, and fails unless the operator overrides the policy.
-fn refuse(run: &mut Run, code: &'static str, mut problem: Problem) -> Result<(), Failure> {
+fn refuse(run: &mut Run, refusal: Refusal) -> Result<(), Failure> {
     if is_overridden(run) {
-        warn_once(run, code, &problem.message);
+        warn_once(run, refusal.code().name(), &refusal.message);
         return Ok(());
     }
     run.checks.is_unadmitted = true;
 
-    let (message, remedy) = (problem.message.clone(), problem.hints.first().cloned());
-    let finding = Finding { severity: Severity::Error, code: code.to_owned(), message, remedy, member: None };
-    findings::tell_all(run, &[finding], &mut Counts::default());
+    let mut failure = findings::report(run, refusal);
     if run.workflow.initiator_kind() == InitiatorKind::Operator {
-        problem.hints.push("in an emergency, give the reason with --override-policy".to_owned());
+        failure.hints.push("in an emergency, give the reason with --override-policy".to_owned());
     }
-    Err(problem.ends(Outcome::CheckRefused))
+    Err(failure)
 }
 
 #[async_trait]

@@ -9,11 +9,11 @@ use crate::pipeline::backoff::observed;
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::RemovalCondition;
-use crate::pipeline::removal::{Removal, While, locked};
+use crate::pipeline::removal::{Removal, While, check_removal, locked};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Interrupt, Services, backup, notices, removable};
+use crate::pipeline::{Failure, Interrupt, Services, backup, notices};
 use crate::runner;
 use crate::terms::{Outcome, Step};
 
@@ -46,7 +46,7 @@ impl Action for CheckRemoval<'_> {
         findings::tell_all(run, &find_untested(&view, None), &mut Counts::default());
         // During an election nobody can tell. The removal itself waits for the leader, and looks again.
         if view.leader_view().is_some() {
-            removable(&view, member.id)?;
+            check_removal(&view, member.id).map_err(|refusal| findings::report(run, refusal))?;
         }
 
         backup::preflight(run, &view).await?;
@@ -84,6 +84,6 @@ impl Action for Remove<'_> {
             let text = format!("interrupted; the member may have been removed: look at {}", runner!("status"));
             return Err(Failure::new(Outcome::Interrupted, text));
         };
-        ended.map(|()| format!("member {}", member.id))
+        ended.map(|()| format!("member {}", member.id)).map_err(|error| findings::report(run, error))
     }
 }

@@ -195,7 +195,8 @@ async fn remove_member(run: &mut Run, old: &Member, condition: While) -> Result<
     let ended = under_lock(&*cluster, Some(&*lock), &view, removal, run, &mut requested).await;
     run.view = None;
     match ended {
-        Err(mut failure) if failure.outcome != Outcome::Overtaken => {
+        Err(error) if error.outcome() != Outcome::Overtaken => {
+            let mut failure = crate::pipeline::findings::report(run, error);
             if requested {
                 failure.message.push_str("; its removal was requested, and may still take effect");
             }

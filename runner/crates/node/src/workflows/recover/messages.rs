@@ -6,6 +6,7 @@ use runner_core::Problem;
 use runner_core::cluster::MemberList;
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::plain_record::PlainRecord;
+use runner_core::refusal::CommandError;
 use runner_recovery::{Phase, Recovery};
 
 use crate::host::Host;
@@ -27,15 +28,15 @@ impl<'a> Messages<'a> {
     }
 
     /// Writes the run's record, and sends its spans. Neither changes the exit status.
-    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), Failure>) {
+    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), CommandError>) {
         let outcome = match (recovery.phase, ended) {
             (Phase::RolledBack, _) => "rolled-back",
             (Phase::Recovered, _) | (_, Ok(())) => "recovered",
-            (_, Err(failure)) => failure.outcome.name(),
+            (_, Err(failure)) => failure.outcome().name(),
         };
         let (exit_status, problem) = match ended {
             Ok(()) => (0, Problem::new(format!("the recovery of {} is over: {outcome}", recovery.plan.name))),
-            Err(failure) => (failure.outcome.exit_status(), complete_problem(failure, self.host)),
+            Err(failure) => (failure.outcome().exit_status(), complete_problem(failure, self.host)),
         };
         let mut record = self.lock_record();
         record.finish(outcome, exit_status, problem);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::pipeline::Failure;
+use runner_core::refusal::CommandError;
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
 use self::messages::Messages;
@@ -36,11 +37,11 @@ pub struct Ending {
     pub recovery: Recovery,
     /// False if it had been finished before.
     pub is_changed: bool,
-    pub ended: Result<(), Failure>,
+    pub ended: Result<(), CommandError>,
 }
 
 /// Begins a recovery, or goes on with the unfinished one.
-pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, Failure> {
+pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, CommandError> {
     let snapshot = args.request.snapshot.clone();
     let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
     if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
@@ -48,10 +49,10 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
         if recovery.request.snapshot != snapshot {
             let mut failure = recovery.refuse_other_command();
             failure.message.push_str(", and it began with other data");
-            return Err(failure);
+            return Err(failure.into());
         }
         use_connection(&mut recovery.setup, args.connection)?;
-        return continue_recovery(&state, &journal, recovery, timeout, host).await;
+        return Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?);
     }
 
     let known = KnownMember::find(folder, args.name.clone(), args.connection, host).await?;
@@ -61,7 +62,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let local = connect(&known.plan, &known.setup)?;
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, snapshot.as_ref()).await? {
         let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
-        return Ok(Ending { recovery: done, is_changed: false, ended: settled });
+        return Ok(Ending { recovery: done, is_changed: false, ended: settled.map_err(CommandError::from) });
     }
 
     let urls = args.request.endpoints.iter().filter(|url| !url.trim().is_empty());
@@ -72,7 +73,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     (args.confirm)(&proposal)?;
     let recovery = proposal.accept(&local, &journal, known.setup).await?;
     drop(no_join_meanwhile);
-    continue_recovery(&state, &journal, recovery, timeout, host).await
+    Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?)
 }
 
 /// Returns the folder of the member whose recovery is unfinished, if there is one.
@@ -98,7 +99,7 @@ pub async fn roll_back(state: &MemberState, host: &dyn Host) -> Result<Recovery,
     let local = connect(&recovery.plan, &recovery.setup)?;
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::roll_back(&local, &journal, &mut recovery).await;
-    messages.write_record(&recovery, &ended);
+    messages.write_record(&recovery, &ended.clone().map_err(CommandError::from));
     ended.map(|()| recovery)
 }
 

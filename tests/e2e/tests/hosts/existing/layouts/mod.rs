@@ -282,7 +282,7 @@ async fn survive_a_bad_day(layout: Layout) {
     let printed = recovered.split('`').find_map(|part| part.strip_prefix("runner leave ")).unwrap();
     second.kubelet.come_back();
     let mut left = second.run(&format!("leave {printed}")).await;
-    if left.stderr.contains("add --ignore-newer") {
+    if left.stderr.contains("--ignore-newer") {
         left = second.run(&format!("leave {printed} --ignore-newer")).await;
     }
     left.expect_code(0);

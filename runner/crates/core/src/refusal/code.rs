@@ -1,0 +1,88 @@
+//! The codes of refusals. Scripts match on them, so a code is never renamed. `runner explain` has their meanings.
+
+macro_rules! codes {
+    ($($variant:ident = $name:literal,)+) => {
+        /// Why a command has refused.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Code {
+            $(#[doc = concat!("`", $name, "`")] $variant,)+
+        }
+
+        impl Code {
+            /// Every code.
+            pub const ALL: &[Self] = &[$(Self::$variant),+];
+
+            /// Returns the code as it is printed.
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$variant => $name,)+ }
+            }
+        }
+    };
+}
+
+codes! {
+    // Refusals of recover
+    ClusterHasQuorum = "cluster-has-quorum",
+    OtherClusterHasQuorum = "other-cluster-has-quorum",
+    SnapshotSourceWorks = "snapshot-source-works",
+    QuorumNotRuledOut = "quorum-not-ruled-out",
+    MajorityLeft = "majority-left",
+    RecoveryUnderWay = "recovery-under-way",
+    SurvivorIsElsewhere = "survivor-is-elsewhere",
+    SurvivorHasPrecedence = "survivor-has-precedence",
+    SurvivorIsLearner = "survivor-is-learner",
+    SurvivorIsCorrupt = "survivor-is-corrupt",
+    SurvivorDataUnusable = "survivor-data-unusable",
+    SurvivorNotInItsData = "survivor-not-in-its-data",
+    MemberUnaskable = "member-unaskable",
+    NewerDataElsewhere = "newer-data-elsewhere",
+    SnapshotLacksWrites = "snapshot-lacks-writes",
+    DataNotComparable = "data-not-comparable",
+
+    // Refusals of start
+    RecoveredWithoutMember = "recovered-without-member",
+    ClusterWithoutMember = "cluster-without-member",
+    OldClusterRuns = "old-cluster-runs",
+    OtherClusterRuns = "other-cluster-runs",
+    MemberReplaced = "member-replaced",
+    DataOfAnotherMember = "data-of-another-member",
+    RestoredForOtherUrl = "restored-for-other-url",
+
+    // Refusals of leave
+    EndpointOfOtherCluster = "endpoint-of-other-cluster",
+    MemberListsDiffer = "member-lists-differ",
+    NotOwnMember = "not-own-member",
+    StillAMember = "still-a-member",
+    ClusterUnrelated = "cluster-unrelated",
+    ClusterIsAncestor = "cluster-is-ancestor",
+    ClusterIsSibling = "cluster-is-sibling",
+    OriginUnreadable = "origin-unreadable",
+    WritesWouldBeLost = "writes-would-be-lost",
+    WritesMayBeLost = "writes-may-be-lost",
+
+    // Refusals of a removal, also by leave and replace
+    RemovalStopsCluster = "removal-stops-cluster",
+    RemovalRefusedByEtcd = "removal-refused-by-etcd",
+    RemovalNeedsCorruptVoter = "removal-needs-corrupt-voter",
+    RemovalNotProved = "removal-not-proved",
+    VotersOutOfReach = "voters-out-of-reach",
+    LockHeld = "lock-held",
+    LockExpired = "lock-expired",
+    MemberChanged = "member-changed",
+    VotersChanged = "voters-changed",
+    MemberIsBack = "member-is-back",
+
+    // Refusals of any change
+    EndpointsOfTwoClusters = "endpoints-of-two-clusters",
+    BackupFailed = "backup-failed",
+    UpgradeNeeded = "upgrade-needed",
+    PolicyRequired = "policy-required",
+    PolicyUnusable = "policy-unusable",
+}
+
+impl Code {
+    /// Returns the code with this name, if there is one.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|code| code.name() == name)
+    }
+}

@@ -1,0 +1,223 @@
+//! Pins the words of each refusal. The simulation tests when each is given.
+
+use std::time::Duration;
+
+use runner_core::cluster::{Member, MemberId, MemberStatus};
+use runner_core::diagnosis::{Origin, Position};
+
+use super::*;
+use crate::Snapshot;
+use crate::node::StoredData;
+
+fn make_survivor(number: u64) -> Survivor {
+    let member = Member {
+        id: MemberId(number),
+        name: format!("m{number}"),
+        peer_urls: vec![format!("http://m{number}:2380")],
+        client_urls: vec![format!("http://m{number}:2379")],
+        learner: false,
+    };
+    Survivor::make_silent(&member, true)
+}
+
+fn make_position(revision: u64) -> Position {
+    Position { index: Some(revision + 10), revision: Some(revision) }
+}
+
+fn wake(survivor: &mut Survivor, has_quorum: Fact, revision: u64) {
+    let status = MemberStatus {
+        cluster_id: 7,
+        member_id: survivor.member.id,
+        version: String::new(),
+        db_size: 0,
+        db_size_in_use: 0,
+        leader: (has_quorum != Fact::No).then_some(MemberId(1)),
+        raft_index: 0,
+        raft_applied_index: 0,
+        raft_term: 0,
+        learner: false,
+        errors: Vec::new(),
+        round_trip: Duration::ZERO,
+    };
+    survivor.presence = if has_quorum == Fact::Yes { Presence::Serves(status) } else { Presence::Answers(status) };
+    (survivor.shares_log, survivor.position) = (Fact::Yes, make_position(revision));
+}
+
+/// Returns the refusal for m2, of five voters that are all silent before `change`.
+fn refuse_after(change: impl FnOnce(&mut Survey, &mut Request)) -> String {
+    let own = Survivor { position: make_position(20), ..make_survivor(2) };
+    let others = Vec::from([1, 3, 4, 5].map(make_survivor));
+    let members = [&own].into_iter().chain(&others).map(|survivor| survivor.member.clone()).collect();
+    let mut survey = Survey {
+        source: StoredData { position: own.position, members, ..StoredData::default() },
+        own,
+        others,
+        is_from_file: false,
+        source_origins: Vec::new(),
+        alarms: Vec::new(),
+        is_running: false,
+        own_database_hint: "HINT FOR THE OWN DATABASE".to_owned(),
+    };
+    let mut request = Request::default();
+    change(&mut survey, &mut request);
+    let case = Case { survey: &survey, request: &request };
+    case.check_is_possible().err().or_else(|| case.find_risks(true)).expect("a refusal").to_string()
+}
+
+fn use_snapshot(survey: &mut Survey, request: &mut Request) {
+    (survey.is_from_file, request.snapshot) = (true, Some(Snapshot::describe("/backup.db".into(), 1)));
+}
+
+/// Restores the snapshot of another cluster, whose only member is m9.
+fn add_stranger(survey: &mut Survey, request: &mut Request, change: impl FnOnce(&mut Survivor)) {
+    use_snapshot(survey, request);
+    let mut stranger = Survivor { is_listed: false, ..make_survivor(9) };
+    change(&mut stranger);
+    stranger.shares_log = Fact::No;
+    survey.source.members = vec![stranger.member.clone()];
+    survey.others.push(stranger);
+}
+
+#[test]
+fn the_words_for_a_cluster_that_works_are_pinned() {
+    let refusals = [
+        refuse_after(|survey, _| wake(&mut survey.own, Fact::Yes, 20)),
+        refuse_after(|survey, request| {
+            use_snapshot(survey, request);
+            wake(&mut survey.own, Fact::Yes, 20);
+        }),
+        refuse_after(|survey, _| {
+            wake(&mut survey.others[0], Fact::Yes, 30);
+            (survey.others[0].shares_log, survey.others[0].is_listed) = (Fact::No, false);
+        }),
+        refuse_after(|survey, request| {
+            add_stranger(survey, request, |source| {
+                wake(source, Fact::Yes, 30);
+                source.reported_members.push(source.member.id);
+            });
+        }),
+        refuse_after(|survey, request| add_stranger(survey, request, |stranger| wake(stranger, Fact::Yes, 30))),
+        refuse_after(|survey, request| {
+            add_stranger(survey, request, |stranger| stranger.presence = Presence::Unaskable("REASON".to_owned()));
+        }),
+        refuse_after(|survey, _| wake(&mut survey.own, Fact::Unknown, 20)),
+        refuse_after(|survey, _| survey.others[..2].iter_mut().for_each(|other| wake(other, Fact::No, 20))),
+        refuse_after(|survey, _| {
+            survey.is_running = true;
+            survey.others[..2].iter_mut().for_each(|other| wake(other, Fact::Unknown, 20));
+        }),
+        refuse_after(|survey, _| survey.others[0].presence = Presence::Recovering),
+    ];
+    insta::assert_snapshot!(refusals.join("\n\n"), @r"
+    m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
+    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+
+    m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
+    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: to go back to the snapshot all the same, first stop etcd on every other node: move etcd.yaml out of /etc/kubernetes/manifests, or disable and stop its unit. Leave this node as it is, and run the same command again with --ignore-newer
+
+    m1 (http://m1:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
+    hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: if this node's data is the one that counts, stop etcd for good on the node of m1, and run the same command again
+    hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m1:2379`, and join again
+    hint: only if that is another cluster, whose clients will never use this node: add --ignore-member m1
+
+    m9 (http://m9:2379) has a quorum: a recovery would make a second cluster [snapshot-source-works]
+    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: to take that cluster back to the snapshot, recover on one of its own nodes
+    hint: only to make a separate copy, which that cluster's clients will never use: add --ignore-member m9
+
+    m9 (http://m9:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
+    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it
+    hint: if this node's data is the one that counts, stop etcd for good on the node of m9, and run the same command again
+    hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m9:2379`, and join again
+    hint: only if that is another cluster, whose clients will never use this node: add --ignore-member m9
+
+    m9 runs, but cannot be asked (REASON): a recovery might make a second cluster, or lose writes; also, m2 has newer data: up to revision 20 (entry 30), and the snapshot, which may be another cluster's, up to revision 20 (entry 30) [member-unaskable] [newer-data-elsewhere]
+    hint: run `runner status` on the node of m9: it shows whether that member works, and how new its data is
+    hint: only if it does not work, and its data may be lost: add --ignore-member m9
+    hint: only to make a separate copy, which that cluster's clients will never use: add --ignore-member m9
+    hint: to keep those writes, run `runner recover` without --snapshot
+    hint: to give them up, add --ignore-newer
+
+    m2 names a leader, but serves no read: its cluster may have a quorum [quorum-not-ruled-out]
+    hint: try again in a minute; if its etcd hangs, stop it first
+
+    3 of 5 voters are left (m2, m1, m3), which is a quorum: the cluster can go on without a recovery, and lose nothing [majority-left]
+    hint: `runner start` starts this node's member
+
+    3 of 5 voters are left (m2, m1, m3), which is a quorum: the cluster can go on without a recovery, and lose nothing [majority-left]
+    hint: `runner status` says why they have no leader; check their peer ports and certificates
+    hint: m1, m3 cannot be asked; only if you have seen there that no etcd can work again: add --ignore-member m1 --ignore-member m3
+
+    a recovery is under way on the node of m1 [recovery-under-way]
+    hint: wait for it, and follow the steps that it prints
+    ");
+}
+
+#[test]
+fn the_words_for_the_wrong_survivor_are_pinned() {
+    let refusals = [
+        refuse_after(|_, request| request.survivor = Some("m1".to_owned())),
+        refuse_after(|survey, _| survey.alarms.push(Alarm { member: MemberId(2), kind: AlarmKind::Corrupt })),
+        refuse_after(|survey, _| survey.own.member.learner = true),
+        refuse_after(|survey, _| {
+            wake(&mut survey.own, Fact::No, 20);
+            wake(&mut survey.others[0], Fact::No, 20);
+        }),
+        refuse_after(|survey, _| survey.others[0].presence = Presence::Waiting),
+    ];
+    insta::assert_snapshot!(refusals.join("\n\n"), @r"
+    --survivor names m1, but this node's member is m2 [survivor-is-elsewhere]
+    hint: run the same command on the node of that member, and on no other
+
+    the data of m2 is corrupt, says an alarm [survivor-is-corrupt]
+    hint: recover on another survivor, or here with `runner recover --snapshot FILE`
+
+    m2 is a learner, which etcd cannot force into a cluster [survivor-is-learner]
+    hint: recover on a voter's node, if one is left that has the same data
+    hint: HINT FOR THE OWN DATABASE
+
+    m1 has the same data as this node, and is the one to recover [survivor-has-precedence]
+    hint: run `runner recover` on the node of m1 (http://m1:2379)
+    hint: only if nobody recovers there: add --survivor m2
+
+    this node has data up to revision 20 (entry 30), and m1 may have more, which cannot be read from here [data-not-comparable]
+    hint: run `runner status` on the node of m1: it shows how far that node's data reaches
+    hint: then recover on the node with the highest revision, and on no other: add --survivor NAME, with its member's name
+    ");
+}
+
+#[test]
+fn the_words_for_writes_at_risk_are_pinned() {
+    let refusals = [
+        refuse_after(|survey, _| wake(&mut survey.others[0], Fact::No, 30)),
+        refuse_after(|survey, request| {
+            use_snapshot(survey, request);
+            survey.source.position = make_position(10);
+            survey.others[0].presence = Presence::Unaskable("REASON".to_owned());
+        }),
+        refuse_after(|survey, request| {
+            use_snapshot(survey, request);
+            survey.source.members.retain(|member| member.id == MemberId(1));
+            let members = vec![MemberId(2)];
+            survey.source_origins.push(Origin { run: String::new(), members, index: 20, revision: 10, bumped_revision: 99 });
+        }),
+    ];
+    insta::assert_snapshot!(refusals.join("\n\n"), @r"
+    m1 has newer data: up to revision 30 (entry 40), and this node up to revision 20 (entry 30) [newer-data-elsewhere]
+    hint: to keep those writes, run `runner recover` on the node of m1 (http://m1:2379)
+    hint: to give them up, add --ignore-newer
+
+    m1 runs, but cannot be asked (REASON): a recovery might make a second cluster, or lose writes; also, m2 has newer data: up to revision 20 (entry 30), and the snapshot up to revision 10 (entry 20) [member-unaskable] [newer-data-elsewhere]
+    hint: run `runner status` on the node of m1: it shows whether that member works, and how new its data is
+    hint: only if it does not work, and its data may be lost: add --ignore-member m1
+    hint: to keep those writes, run `runner recover` without --snapshot
+    hint: to give them up, add --ignore-newer
+
+    m2 has writes that the snapshot lacks: it has data up to revision 20 (entry 30), and the snapshot's cluster was recovered from revision 10 [snapshot-lacks-writes]
+    hint: to give them up, and keep all that was written since that recovery, add --ignore-newer
+    hint: to keep them, and give up all that was written since, run `runner recover` without --snapshot
+    ");
+}

@@ -1,0 +1,79 @@
+//! Pins the words of each refusal.
+
+use runner_core::stored_key::{self, KeyError};
+use serde_json::json;
+
+use super::*;
+use crate::simulation::{make_member, make_plan};
+
+const CLUSTER_ID: u64 = 7;
+
+/// Returns the refusal of m0, a voter beside m1 and m2, after a look at the node of m1.
+fn refuse_after(change: impl FnOnce(&mut Neighbourhood<'_>, &mut Sighting)) -> String {
+    let (plan, members) = (make_plan(0, 1), Vec::from_iter((0..3).map(|host| make_member(host, host as u64 + 1, false))));
+    let other = members[1].clone();
+    let identity = Identity { cluster_id: CLUSTER_ID, member_id: members[0].id };
+    let mut neighbourhood = Neighbourhood { identity, plan: &plan, members, recoveries: Vec::new() };
+    let mut sighting = Sighting {
+        list: MemberList { cluster_id: 8, members: vec![Member { id: MemberId(9), ..other.clone() }] },
+        endpoint: other.client_urls.first().cloned(),
+        is_recovered: false,
+        has_common_origin: Fact::No,
+        has_gone_on: false,
+        is_old_minority: false,
+        later_key: None,
+    };
+    change(&mut neighbourhood, &mut sighting);
+    neighbourhood.judge(&other, &other.peer_urls[0], &sighting, &[]).unwrap_err().to_string()
+}
+
+#[test]
+fn the_words_are_pinned() {
+    let refusals = [
+        refuse_after(|_, sighting| sighting.is_recovered = true),
+        refuse_after(|_, sighting| (sighting.has_gone_on, sighting.list.cluster_id) = (true, CLUSTER_ID)),
+        refuse_after(|_, sighting| sighting.list.members[0].name = "stranger".to_owned()),
+        refuse_after(|own, sighting| {
+            sighting.list.members.clone_from(&own.members);
+            let former_members = own.members.split_off(1);
+            own.members.push(make_member(3, 4, false));
+            let recovery = json!({
+                "plan": own.plan, "setup": null, "member": own.members[0], "formerMembers": former_members,
+                "request": { "ignoresNewer": false, "endpoints": [], "ignoredMembers": ["m2"] },
+                "sourceIndex": 1, "wasRunning": true, "programs": { "etcd": "etcd" }, "phase": "recovered",
+                "startedAt": "2026-01-01T00:00:00Z", "updatedAt": "2026-01-01T00:00:00Z", "oldData": [],
+            });
+            own.recoveries.push(serde_json::from_value(recovery).unwrap());
+        }),
+        refuse_after(|_, sighting| {
+            let Err(KeyError::Later(key)) = stored_key::decode::<()>(b"/key", br#"{"version":2}"#) else { panic!() };
+            sighting.later_key = Some(key);
+        }),
+    ];
+    insta::assert_snapshot!(refusals.join("\n\n"), @r"
+    m0 was not started: the cluster at http://m1:2379 was recovered without this member [recovered-without-member]
+    hint: if that cluster's data counts, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
+    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+
+    m0 was not started: the cluster at http://m1:2379 works without this member [cluster-without-member]
+    hint: if this member was removed or replaced, clean this node with `runner leave`
+    hint: if that cluster was restored by hand, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
+
+    m0 was not started: the node of m1 runs another cluster at http://m1:2379, so there could be two with different data [other-cluster-runs]
+    hint: if that cluster's data counts, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
+    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+    hint: runner cannot rule out that both clusters come from the same data, because replaced or restored members have new ids; find out which clients use that cluster
+    hint: only if that address now belongs to an unrelated cluster with other clients, run `runner start --ignore-member NAME`, where NAME is m1
+
+    m0 was not started: this node was recovered, but the old cluster runs again at http://m1:2379 [old-cluster-runs]
+    hint: start no other member of this node's cluster until you have decided: the other nodes do not check that address
+    hint: if the two clusters are meant for different clients, stop neither; keep a copy in a separate network
+    hint: if that cluster's data counts, run `runner status` to compare the two before you clean this node
+    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+    hint: runner cannot rule out that both clusters come from the same data, because replaced or restored members have new ids; find out which clients use that cluster
+    hint: only if that address now belongs to an unrelated cluster with other clients, run `runner start --ignore-member NAME`, where NAME is m1
+
+    m0 was not started: the cluster at http://m1:2379 does not list this member, and the key /key has version 2, and this runner reads only version 1: upgrade runner [upgrade-needed]
+    hint: install the runner that the other nodes have; do not change or delete the key
+    ");
+}

@@ -1,0 +1,126 @@
+//! Prints why a command has failed: words on stderr, and with `--output json` its code and its suggested commands on stdout.
+
+use std::ffi::OsString;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use runner_core::refusal::{Code, CommandError};
+use runner_report::FailureFields;
+use runner_report::printer::has_printed_data;
+use serde_json::json;
+
+use crate::Problem;
+use crate::cli::invocation::context::{Output, Tally};
+use crate::cli::invocation::printed_commands::PrintedCommands;
+use crate::event::{Event, EventKind, EventSink};
+use crate::pipeline::{Failure, Outcome, Severity};
+use crate::report::{ColorChoice, Json, Printer};
+
+/// The subcommands whose JSON is a stream of events.
+const STREAMING_SUBCOMMANDS: [&str; 10] =
+    ["check", "join", "kubeadm-join", "leave", "promote", "remove", "replace", "resume", "rollback", "watch"];
+
+/// Prints the failure with which a command ends.
+pub(crate) struct FailurePrinter {
+    pub(crate) printer: Printer,
+    pub(crate) output: Output,
+    pub(crate) subcommand: String,
+    pub(crate) commands: PrintedCommands,
+    pub(crate) tally: Arc<Tally>,
+}
+
+/// Gives the last event of a failed run its code and its commands. It must get the events while their commands are still marked.
+pub(super) struct FailureObserver {
+    commands: PrintedCommands,
+    tally: Arc<Tally>,
+    /// A run reports a refusal as a finding, right before it ends.
+    refusal: Mutex<Option<Code>>,
+    fields: Arc<Mutex<Option<FailureFields>>>,
+}
+
+impl FailurePrinter {
+    pub(crate) fn print(&self, error: &CommandError) {
+        let Problem { hints, .. } = self.commands.complete_problem(error);
+        self.printer.print_error(&self.commands.complete(&error.write_headline()), &hints);
+        self.print_json(error);
+    }
+
+    /// Prints nothing if the command has printed a document already, because a script reads only one.
+    fn print_json(&self, error: &CommandError) {
+        if self.output != Output::Json || has_printed_data() {
+            return;
+        }
+        let fields =
+            FailureFields { code: error.code(), commands: self.commands.list_suggested(&error.message, &error.hints) };
+        let Problem { message, hints } = self.commands.complete_problem(error);
+        let (outcome, exit_status) = (error.outcome(), error.outcome().exit_status());
+        if !STREAMING_SUBCOMMANDS.contains(&self.subcommand.as_str()) {
+            let document = json!({
+                "outcome": outcome, "exitStatus": exit_status, "code": fields.code, "message": message, "hints": hints,
+                "commands": fields.commands,
+            });
+            let _ = self.printer.data(&document.to_string());
+            return;
+        }
+
+        let json = Json::stdout().with_failure(Arc::new(Mutex::new(Some(fields))));
+        if self.tally.is_changed.load(Ordering::Relaxed) {
+            json.mark_changed();
+        }
+        json.emit(Event::now(EventKind::RunFinished { outcome, exit_status, message, hints, duration: Duration::ZERO }));
+    }
+}
+
+/// Prints the JSON for a command line that cannot be parsed, if its words ask for JSON. clap prints the text.
+pub(crate) fn print_usage_json(error: &clap::Error, words: &[OsString], program: &clap::Command) {
+    let words: Vec<_> = words.iter().skip(1).filter_map(|word| word.to_str()).take_while(|word| *word != "--").collect();
+    let is_json = words.iter().any(|word| ["--output=json", "-o=json", "-ojson"].contains(word))
+        || words.windows(2).any(|pair| matches!(pair, ["--output" | "-o", "json"]));
+    if !is_json || !error.use_stderr() {
+        return;
+    }
+
+    let text = error.render().to_string();
+    let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+    let printer = FailurePrinter {
+        printer: Printer::detect(ColorChoice::Never),
+        output: Output::Json,
+        subcommand: words.into_iter().find(|word| program.find_subcommand(word).is_some()).unwrap_or_default().to_owned(),
+        commands: PrintedCommands::default(),
+        tally: Arc::default(),
+    };
+    printer.print_json(&Failure::bad_input(reason.split_whitespace().collect::<Vec<_>>().join(" ")).into());
+}
+
+impl FailureObserver {
+    pub(super) fn new(commands: PrintedCommands, tally: Arc<Tally>) -> Self {
+        Self { commands, tally, refusal: Mutex::default(), fields: Arc::default() }
+    }
+
+    /// Returns the reader with what this observer finds.
+    pub(super) fn attach(&self, json: Json) -> Json {
+        json.with_failure(Arc::clone(&self.fields))
+    }
+}
+
+impl EventSink for FailureObserver {
+    fn mark_changed(&self) {
+        self.tally.is_changed.store(true, Ordering::Relaxed);
+    }
+
+    fn emit(&self, event: Event) {
+        let mut refusal = self.refusal.lock().unwrap_or_else(PoisonError::into_inner);
+        match &event.kind {
+            EventKind::Finding { source, severity: Severity::Error, code, .. } if source == "runner" => {
+                *refusal = Code::from_name(code);
+            }
+            EventKind::RunFinished { outcome, exit_status: 1.., message, hints, .. } => {
+                let code = refusal.take().filter(|_| *outcome == Outcome::CheckRefused).map_or(outcome.name(), Code::name);
+                let fields = FailureFields { code, commands: self.commands.list_suggested(message, hints) };
+                *self.fields.lock().unwrap_or_else(PoisonError::into_inner) = Some(fields);
+            }
+            _ => {}
+        }
+    }
+}
