@@ -111,7 +111,7 @@ case $verb in
     is_unready && { job=1; active=activating; sub=start; }
     echo "Job=$job"; echo "LoadState=$([ -e "$loaded/$unit" ] && echo loaded || echo not-found)"
     echo "ActiveState=$active"; echo "SubState=$sub"; echo "NRestarts=$(get restarts 0)"
-    echo "ExecMainCode=$code"; echo "ExecMainStatus=$status"
+    echo "MainPID=$(get main 0)"; echo "ExecMainCode=$code"; echo "ExecMainStatus=$status"
     echo "UnitFileState=$([ -L "$state/$unit.enabled" ] && echo enabled || echo disabled)"
     echo "FragmentPath=$([ -e "$loaded/$unit" ] && echo "$units/$unit")";;
   *) echo "Unknown command verb $verb." >&2; exit 1;;

@@ -23,6 +23,7 @@ mod archive;
 mod claim;
 mod database;
 mod discard;
+pub(super) mod locks;
 mod path;
 mod room;
 pub(super) mod wal_dir;
@@ -51,6 +52,9 @@ impl Directories {
 
 /// The folder in the data directory in which etcd keeps all of the member's data.
 pub const MEMBER: &str = "member";
+
+/// The place of the database in a data directory.
+pub(super) const DATABASE: &str = "member/snap/db";
 
 /// The folder in which a copy of another member's database is written. Once it has all that a member needs, it is
 /// renamed to [`MEMBER`]. etcd warns about a folder of this name and otherwise ignores it.

@@ -53,6 +53,7 @@ mod mounts;
 mod operator_args;
 mod preflight;
 mod process;
+mod process_proof;
 mod process_table;
 mod program;
 mod quota;

@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use process_wrap::std::{ChildWrapper, CommandWrap, ProcessSession};
 use tokio::time::Instant;
 
-use super::data_dir::Claim;
+use super::data_dir::{Claim, locks};
 use super::flags::{self, FlagInput};
 use super::member_processes::MemberProcesses;
 use super::member_settings::forward_member_settings;
@@ -220,6 +220,7 @@ impl Launcher for ProcessLauncher {
         let version = self.program.version().await?;
         let (config, advertised) = (self.config.clone(), spec.clone());
         blocking(move || {
+            locks::require_unused(&config.member.directories())?;
             preflight::process(&config)?;
             preflight::its_addresses(&config.member, &advertised)
         })

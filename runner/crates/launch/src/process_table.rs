@@ -1,5 +1,7 @@
 //! Finds the member's process by what it is, and ends it.
 //!
+//! Anybody can give a process a name, arguments and variables. They count only if its user could change the data anyway.
+//!
 //! There is no file with a process id: it would be wrong after a reboot, and missing if runner was killed before it had
 //! written the file.
 
@@ -18,9 +20,9 @@ use rustix::process::{
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::unix::AsyncFd;
 
-use super::data_dir::{Directories, wal_dir};
+use super::data_dir::{Directories, locks, wal_dir};
 use super::flags::{self, WAL_DIR};
-use super::refuse;
+use super::{process_proof, refuse};
 use runner_core::Problem;
 use runner_core::pipeline::Identity;
 
@@ -54,7 +56,12 @@ pub(super) fn mark(whose: &Identity) -> String {
 /// Returns the ids of all running etcd processes that use this data directory, whoever started them. Zombies are not
 /// included, because they have no command line.
 pub(super) fn find(data_dir: &Path, program: &Path) -> Vec<Pid> {
-    list_ids().filter(|pid| uses(*pid, data_dir, program)).collect()
+    let named: Vec<_> = list_ids().filter(|pid| is_started_for(*pid, data_dir, program)).collect();
+    // Reading every process's open files takes long on a busy node.
+    if !named.is_empty() || !locks::is_database_locked(data_dir) {
+        return named;
+    }
+    list_ids().filter(|pid| process_proof::holds_data(*pid, data_dir)).collect()
 }
 
 /// If the program is a script, returns the ids of the processes that run it for this data directory. It may take long
@@ -79,6 +86,7 @@ fn is_running_script(pid: Pid, data_dir: &Path, script: &Path) -> bool {
     let arguments = arguments_of(&proc).unwrap_or_default();
     arguments.iter().skip(1).take(2).any(|argument| Path::new(argument) == script)
         && flags::last(&arguments, "data-dir").is_some_and(|theirs| same_dir(&proc, Path::new(theirs), data_dir))
+        && process_proof::is_trusted(&proc, Some(data_dir))
 }
 
 /// Returns the arguments of each running process of this program, beginning with the program itself.
@@ -102,7 +110,9 @@ fn of_program(program: &str) -> Vec<(PathBuf, Vec<String>)> {
     let is_it = |arguments: &[String]| {
         arguments.first().is_some_and(|first| Path::new(first).file_name().is_some_and(|name| name == program))
     };
-    with_arguments.filter(|(folder, arguments)| is_it(arguments) && is_here(folder)).collect()
+    with_arguments
+        .filter(|(folder, arguments)| is_it(arguments) && is_here(folder) && process_proof::is_trusted(folder, None))
+        .collect()
 }
 
 /// Returns the start times of all running processes of this program, whoever started them. They are accurate to 10 ms.
@@ -261,13 +271,19 @@ impl Process {
 
 /// Whether this is an etcd process that uses this data directory.
 pub(super) fn uses(pid: Pid, data_dir: &Path, program: &Path) -> bool {
+    is_started_for(pid, data_dir, program) || process_proof::holds_data(pid, data_dir)
+}
+
+/// Whether the process was told to be an etcd with this data directory. It may not have opened its files yet.
+fn is_started_for(pid: Pid, data_dir: &Path, program: &Path) -> bool {
     let proc = PathBuf::from(format!("/proc/{pid}"));
     let Some(arguments) = arguments_of(&proc) else { return false };
     if !arguments.first().is_some_and(|name| is_etcd(&proc, name, program)) {
         return false;
     }
-    // With `--config-file` etcd reads neither the flag nor the variable, and such an etcd is not found.
+    // With `--config-file` etcd reads neither the flag nor the variable, and is found by its files.
     option(&proc, &arguments, "data-dir").is_some_and(|theirs| same_dir(&proc, Path::new(&theirs), data_dir))
+        && process_proof::is_trusted(&proc, Some(data_dir))
 }
 
 /// Returns the value that an etcd process has for one of its options.

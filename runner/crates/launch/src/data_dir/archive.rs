@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 
-use super::{Directories, MEMBER, guard, look, names};
+use super::{Directories, MEMBER, guard, locks, look, names};
 use runner_core::Problem;
 
 /// How the name of an archive inside the data directory begins. etcd only warns about such a folder.
@@ -39,6 +39,7 @@ fn name_archive(path: &Path, time: &str) -> PathBuf {
 /// Like [`archive`], with a given time. A repeated call continues the same archive.
 pub(crate) fn archive_at(dirs: &Directories, time: &str) -> Result<Vec<PathBuf>, Problem> {
     guard(&dirs.data)?;
+    locks::require_unused(dirs)?;
     let beside = |path: &Path| name_archive(path, time);
     let outer = beside(&dirs.data);
     let inner = dirs.data.join(format!("{INNER_PREFIX}{time}"));

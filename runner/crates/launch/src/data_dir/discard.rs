@@ -6,7 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::claim::{Claim, claim};
-use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, look, names, some, wal_dir};
+use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, some, wal_dir};
 use crate::refuse;
 use runner_core::Problem;
 use runner_core::pipeline::{Discard, Guarded, Identity};
@@ -20,6 +20,7 @@ pub(crate) fn discard_its(dirs: &Directories, whose: &Identity, how: Discard) ->
     if let Claim::Others(what) = claim(dirs, whose)? {
         return Ok(Guarded::NotOurs(what));
     }
+    locks::require_unused(dirs)?;
     // A log that is apart from the data may be another member's than the data is. Then it can be moved back.
     let keep = how.keep || (dirs.wal.is_some() && look(&dirs.data.join(MEMBER))?.is_some());
     if keep { set_aside(dirs, how.folder) } else { discard(dirs, how.folder).map(|()| None) }.map(Guarded::Done)

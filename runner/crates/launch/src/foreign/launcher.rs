@@ -1,6 +1,5 @@
 //! Starts and stops another tool's systemd unit.
 
-use std::fs::{File, TryLockError};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
@@ -11,10 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use super::options::Described;
 use super::unit_file::read_unit;
+use crate::data_dir::locks;
 use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
 use crate::systemd::systemctl;
-use crate::{MemberConfig, data_dir, log};
+use crate::{MemberConfig, blocking, data_dir, log};
 
 const REPORTED_LOG_LINES: usize = 20;
 const UNIT_LOOKS: usize = 5;
@@ -117,11 +117,14 @@ impl ForeignUnit {
         systemctl::enable(&self.config.unit).await
     }
 
-    /// An etcd with a configuration file is not known by its command line, but every etcd locks its database.
     async fn is_data_in_use(&self) -> bool {
-        let database = File::open(self.config.member.data_dir.join("member/snap/db"));
-        database.is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
-            || self.processes.any().await
+        locks::is_in_use(&self.config.member.directories()) || self.processes.any().await
+    }
+
+    /// A lock alone may be a tool's. It counts as the member's if the unit runs, too, because runner may not see that process.
+    async fn runs(&self) -> bool {
+        self.processes.any().await
+            || (self.is_data_in_use().await && systemctl::show(&self.config.unit).await.is_ok_and(|unit| !unit.is_stopped()))
     }
 
     fn describe_owner(&self) -> String {
@@ -147,9 +150,11 @@ impl Launcher for ForeignUnit {
 
     async fn start(&self, _spec: &MemberSpec) -> Result<Started, Problem> {
         let unit = &self.config.unit;
-        if self.is_data_in_use().await {
+        if self.runs().await {
             return Ok(Started::Already);
         }
+        let directories = self.config.member.directories();
+        blocking(move || locks::require_unused(&directories)).await?;
         // Its files may still say that the cluster is new.
         if !matches!(self.data_dir().await?, DataDir::Member { .. }) {
             return Err(Problem::new(format!("{unit} was not started: {} has no member's data", self.data_dir_name())));
@@ -164,7 +169,7 @@ impl Launcher for ForeignUnit {
 
     async fn running(&self) -> Running {
         let unit = &self.config.unit;
-        if self.is_data_in_use().await {
+        if self.runs().await {
             return Running::Yes;
         }
         if !systemctl::show(unit).await.is_ok_and(|known| known.is_stopped()) {

@@ -2,38 +2,51 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::options::{Described, read_start};
+use super::unit_file::list_unit_names;
+use crate::process_proof::is_trusted;
 use crate::process_table::{arguments_of, list_ids, same_dir};
-
-/// `UID_MIN` of login.defs(5). Root and the users of services have lower ids.
-const FIRST_LOGIN_UID: u32 = 1000;
+use crate::systemd::systemctl;
 
 /// Returns each running etcd with its process id, if it uses this machine's network and has its data where its options say. A
-/// process of another person, or one that this user may not read, is left out.
-pub fn find_processes() -> Vec<(u32, Described)> {
-    let ids = list_ids().map(|pid| pid.as_raw_nonzero().get().unsigned_abs());
-    ids.filter_map(|pid| Some((pid, describe_process(Path::new(&format!("/proc/{pid}")))?))).collect()
+/// process that this user may not read is left out. So is another user's, unless a unit has started it: that user would choose
+/// where runner sends a password.
+pub async fn find_processes() -> Vec<(u32, Described)> {
+    let mut found = Vec::new();
+    for pid in list_ids().map(|pid| pid.as_raw_nonzero().get().unsigned_abs()) {
+        let folder = PathBuf::from(format!("/proc/{pid}"));
+        // Its options are read only afterwards, because they can name any file.
+        if is_member(&folder) && (is_trusted(&folder, None) || is_main_process(pid).await) {
+            found.extend(describe_process(&folder).map(|described| (pid, described)));
+        }
+    }
+    found
+}
+
+fn is_member(folder: &Path) -> bool {
+    let command = arguments_of(folder).unwrap_or_default();
+    let Some((program, arguments)) = command.split_first() else { return false };
+    // A word that is no flag makes etcd a gateway or a proxy.
+    Path::new(program).ends_with("etcd")
+        && arguments.first().is_none_or(|it| it.is_empty() || it.starts_with('-'))
+        && fs::read_link(folder.join("ns/net"))
+            .is_ok_and(|theirs| fs::read_link("/proc/self/ns/net").is_ok_and(|own| own == theirs))
+}
+
+async fn is_main_process(pid: u32) -> bool {
+    for unit in list_unit_names().await.1 {
+        if systemctl::show(&unit).await.is_ok_and(|unit| unit.main_pid == Some(pid)) {
+            return true;
+        }
+    }
+    false
 }
 
 fn describe_process(folder: &Path) -> Option<Described> {
     let command = arguments_of(folder)?;
-    let (program, arguments) = command.split_first()?;
-    // A word that is no flag makes etcd a gateway or a proxy.
-    let is_member =
-        Path::new(program).ends_with("etcd") && arguments.first().is_none_or(|it| it.is_empty() || it.starts_with('-'));
-    if !is_member || fs::read_link(folder.join("ns/net")).ok()? != fs::read_link("/proc/self/ns/net").ok()? {
-        return None;
-    }
-
-    // Any user can start a program named etcd, and would then choose where runner sends a password.
-    let owner = fs::metadata(folder).ok()?.uid();
-    if owner >= FIRST_LOGIN_UID && owner != rustix::process::geteuid().as_raw() {
-        return None;
-    }
-
+    let (_, arguments) = command.split_first()?;
     let variables = fs::read(folder.join("environ")).ok()?;
     let env: BTreeMap<String, String> = String::from_utf8_lossy(&variables)
         .split('\0')

@@ -25,11 +25,9 @@ const USUAL_FOLDERS: [&str; 5] =
 ///
 /// Fails if the files of such a unit cannot be read.
 pub async fn find_units() -> Result<Vec<(ForeignUnitConfig, Described)>, Problem> {
-    let folders = choose_folders(systemctl::list_unit_folders().await, Path::new("/"));
-    let names: BTreeSet<String> = folders.iter().flat_map(|folder| list_names(folder)).collect();
-    let names = names.iter().filter(|name| name.contains("etcd") && name.ends_with(".service") && !name.contains('@'));
+    let (folders, names) = list_unit_names().await;
     let mut units = Vec::new();
-    for name in names {
+    for name in &names {
         let Some(found) = read_unit(&folders, name).transpose() else { continue };
         let has_data = found.as_ref().is_ok_and(|(unit, _)| data_dir::is_empty(&unit.member.directories()) != Ok(true));
         if has_data || !systemctl::show(name).await.is_ok_and(|unit| unit.is_disabled && unit.is_stopped()) {
@@ -37,6 +35,14 @@ pub async fn find_units() -> Result<Vec<(ForeignUnitConfig, Described)>, Problem
         }
     }
     Ok(units)
+}
+
+/// Returns systemd's folders, and the services with `etcd` in their names.
+pub(super) async fn list_unit_names() -> (Vec<PathBuf>, BTreeSet<String>) {
+    let folders = choose_folders(systemctl::list_unit_folders().await, Path::new("/"));
+    let names = folders.iter().flat_map(|folder| list_names(folder));
+    let names = names.filter(|name| name.contains("etcd") && name.ends_with(".service") && !name.contains('@')).collect();
+    (folders, names)
 }
 
 /// A systemd that does not answer still has its units, so their usual folders below `root` are read then.

@@ -11,6 +11,7 @@ pub use service::{assign_identity, check_service, list_initial_members, reinstat
 pub use staging::{Staging, is_member_database};
 
 mod private_etcd;
+mod program_trust;
 mod programs;
 mod service;
 mod staging;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
+use super::program_trust::check_irreplaceable;
 use crate::program::EtcdProgram;
 use crate::{Installation, process_table};
 use runner_core::Problem;
@@ -47,7 +48,15 @@ impl Programs {
     ) -> Result<Self, Problem> {
         let own = find_own_program(installation);
         let program = EtcdProgram::new(etcd.or(own.as_deref()).unwrap_or(Path::new("etcd")));
-        let checked = check_etcd(installation, &program, own.as_deref()).await;
+        let check_trust =
+            |path: &Path| match find_named_program(installation).into_iter().chain(etcd).any(|named| named == path) {
+                true => Ok(()),
+                false => check_irreplaceable(path, "--etcd"),
+            };
+        let checked = match etcd.map_or_else(|| check_trust(program.path()), |_| Ok(())) {
+            Ok(()) => check_etcd(installation, &program, own.as_deref().filter(|own| check_trust(own).is_ok())).await,
+            untrusted => untrusted,
+        };
         let restorer = match restore {
             Restore::Never => Ok(None),
             Restore::IfPossible if etcdutl.is_none() => Ok(find_etcdutl(program.path(), None).await.ok()),
@@ -84,14 +93,21 @@ impl Programs {
     }
 }
 
+/// Returns the program with which the operator has set up runner's own member.
+fn find_named_program(installation: &Installation) -> Option<&Path> {
+    match installation {
+        Installation::Process(launcher) => Some(&launcher.config().etcd),
+        Installation::Systemd(launcher) => Some(&launcher.config().etcd),
+        Installation::ForeignUnit(_) | Installation::StaticPod(_) => None,
+    }
+}
+
 /// Returns the program that runs the member, or else the one that it was set up with. An operator
 /// may have named a newer one in the unit since.
 fn find_own_program(installation: &Installation) -> Option<PathBuf> {
     let configured = match installation {
-        Installation::Process(launcher) => Some(launcher.config().etcd.clone()),
-        Installation::Systemd(launcher) => Some(launcher.config().etcd.clone()),
         Installation::ForeignUnit(launcher) => Some(launcher.config().etcd.clone()),
-        Installation::StaticPod(_) => None,
+        _ => find_named_program(installation).map(Path::to_owned),
     };
     let data_dir = installation.launcher().data_dir_path();
     let processes = process_table::find(&data_dir, configured.as_deref().unwrap_or(Path::new("etcd")));
@@ -133,11 +149,16 @@ async fn find_etcdutl(etcd: &Path, given: Option<&Path>) -> Result<PathBuf, Prob
         return check_etcdutl(given).await;
     }
     for beside in ["etcdutl", "etcdctl"].map(|name| etcd.with_file_name(name)).iter().filter(|program| program.is_file()) {
-        if let Ok(program) = check_etcdutl(beside).await {
+        if let Ok(program) = check_found_etcdutl(beside).await {
             return Ok(program);
         }
     }
-    check_etcdutl(Path::new("etcdutl")).await
+    check_found_etcdutl(Path::new("etcdutl")).await
+}
+
+async fn check_found_etcdutl(program: &Path) -> Result<PathBuf, Problem> {
+    check_irreplaceable(EtcdProgram::new(program).path(), "--etcdutl")?;
+    check_etcdutl(program).await
 }
 
 async fn check_etcdutl(program: &Path) -> Result<PathBuf, Problem> {

@@ -9,14 +9,11 @@ use std::process::Stdio;
 use tokio::process::Command;
 
 use super::{PrivateEtcd, Programs};
-use crate::data_dir::{self, Directories, MEMBER, UNFINISHED, wal_dir};
+use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, wal_dir};
 use crate::process_table::{self, Process};
 use crate::{Installation, blocking, flags, log, wal};
 use runner_core::pipeline::{DataDir, MemberSpec};
 use runner_core::{Problem, human};
-
-/// The place of the database in a data directory.
-const DATABASE: &str = "member/snap/db";
 
 /// The space that etcd takes for two segments of its log.
 const LOG_RESERVE_BYTES: u64 = 128_000_000;
@@ -136,6 +133,7 @@ impl Staging {
     pub async fn copy_live(&self) -> Result<(), Problem> {
         let own = self.clone();
         blocking(move || {
+            locks::require_unused(&own.live)?;
             data_dir::ensure(&own.staged.data)?;
             let copy =
                 |(staged, live): (PathBuf, PathBuf)| copy_tree(&live, &staged).map_err(|e| describe("copy", &live, &e));

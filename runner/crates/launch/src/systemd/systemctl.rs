@@ -81,6 +81,8 @@ pub(crate) struct Unit {
     pub(crate) is_disabled: bool,
     /// Whether it is masked, so that nothing starts it.
     pub(crate) is_masked: bool,
+    /// The process that systemd has started for it, if that runs.
+    pub(crate) main_pid: Option<u32>,
     /// How its program has failed. systemd forgets this at each restart.
     pub(super) exit: Option<Exit>,
     /// Whether a job for it is queued or running.
@@ -96,8 +98,7 @@ impl Unit {
 
 /// Returns the state of a unit. A unit that does not exist is inactive and has no file.
 pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
-    let properties =
-        "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,UnitFileState,Job,ExecMainCode,ExecMainStatus";
+    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,UnitFileState,Job,MainPID,ExecMainCode,ExecMainStatus";
     let text = systemctl(&["show", properties, unit], ANSWER).await?;
     let said: HashMap<_, _> = text.lines().filter_map(|line| line.split_once('=')).collect();
     let of = |name: &str| said.get(name).copied().unwrap_or_default().to_owned();
@@ -108,6 +109,7 @@ pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
         file: of("FragmentPath"),
         is_disabled: of("UnitFileState") == "disabled",
         is_masked: of("LoadState") == "masked",
+        main_pid: of("MainPID").parse().ok().filter(|pid| *pid != 0),
         exit: Exit::parse(&of("ExecMainCode"), &of("ExecMainStatus")),
         has_job: !matches!(of("Job").as_str(), "" | "0"),
     })

@@ -65,7 +65,7 @@ impl FoundMember {
             let launcher = ChosenLauncher::ForeignUnit(unit);
             all.push(Self { spec: found.spec, launcher, starter: Starter::Launcher, client_files: found.client_files });
         }
-        for (pid, found) in find_processes() {
+        for (pid, found) in find_processes().await {
             let member = Self::without_launcher(found, Starter::Unknown { pid });
             if member.is_further_member(&all, defaults.client_port) {
                 all.push(member);

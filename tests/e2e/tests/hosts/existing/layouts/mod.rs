@@ -14,6 +14,7 @@ use serde_json::json;
 // The harness reads the registers of system calls on this architecture only.
 #[cfg(target_arch = "x86_64")]
 mod faults;
+mod other_users;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Layout {
