@@ -11,7 +11,7 @@ use runner_core::Problem;
 use runner_core::pipeline::{DataDir, Identity};
 
 pub use archive::format_archive_time;
-pub(super) use archive::{archive, archive_at, find_archives};
+pub(super) use archive::{Vacancy, archive, archive_at, find_archives};
 pub(super) use claim::{Claim, claimed};
 pub(super) use discard::discard_its;
 pub use path::resolved;
@@ -26,6 +26,7 @@ mod discard;
 pub(super) mod locks;
 mod path;
 mod room;
+pub(super) mod seal;
 pub(super) mod wal_dir;
 
 /// The directories in which a member keeps its data.
@@ -66,7 +67,7 @@ pub const WRITE_TEST_FILE: &str = ".touch";
 
 /// Entries of a data directory that counts as empty in spite of them: the folder that mkfs leaves in the root of a
 /// disk, if etcd has a disk of its own, and what a copy that was given up has left.
-const NOT_COUNTED: &[&str] = &["lost+found", UNFINISHED, WRITE_TEST_FILE];
+const NOT_COUNTED: &[&str] = &["lost+found", UNFINISHED, WRITE_TEST_FILE, seal::LIFTED];
 
 /// Runs [`inspect`] outside the async runtime's threads.
 pub(super) async fn inspected(dirs: Directories) -> Result<DataDir, Problem> {
@@ -159,6 +160,7 @@ fn content(dirs: &Directories) -> Result<Content, Problem> {
     let mut names = names(path)?;
     // The folder on the way to the log.
     names.retain(|name| !dirs.wal.as_ref().is_some_and(|wal| wal.starts_with(path.join(name))));
+    names.retain(|name| name != MEMBER || !seal::is_sealed(path));
     if names.is_empty() {
         return Ok(Content::Empty);
     }
@@ -187,8 +189,9 @@ pub(super) fn is_empty(dirs: &Directories) -> Result<bool, Problem> {
 }
 
 /// Creates the data directory with missing parents and mode 0700, and the folders in it that lead to the log. Returns
-/// whether the data directory was missing. etcd itself creates the log's directory.
+/// whether the data directory was missing. etcd itself creates the log's directory. Lifts a seal.
 pub(super) fn ensure_all(dirs: &Directories) -> Result<bool, Problem> {
+    seal::lift_seal(&dirs.data)?;
     let made = ensure(&dirs.data)?;
     let above = dirs.wal.as_deref().and_then(Path::parent).filter(|above| above.starts_with(&dirs.data));
     above.map_or(Ok(false), ensure)?;

@@ -24,6 +24,7 @@ pub(crate) fn describe_member(
         name: require("name")?,
         peer_urls: split(require("initial-advertise-peer-urls")?),
         client_urls: split(require("advertise-client-urls")?),
+        existing: read(flags::CLUSTER_STATE).is_some_and(|state| state == flags::EXISTING),
         ..MemberSpec::default()
     };
     let read_tls = || {

@@ -1,9 +1,12 @@
 //! What stays on a node after a run: a member's unit, manifest or process, and its data.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use crate::data_dir::Vacancy;
 use crate::foreign::ForeignUnit;
 use crate::kubeadm::shell;
+use crate::process_table;
 use crate::static_pod::described;
 use crate::{MemberConfig, ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
 use runner_core::Problem;
@@ -15,6 +18,9 @@ pub use bootstrap::PodRestart;
 
 mod bootstrap;
 mod unapplied;
+
+/// An etcd that cannot listen at its address ends sooner, and may be started again all the time.
+const MIN_PROCESS_AGE: Duration = Duration::from_secs(5);
 
 /// A member's etcd on this node, by what starts it.
 #[non_exhaustive]
@@ -93,6 +99,17 @@ impl Installation {
         }
     }
 
+    /// Whether an etcd on this machine runs on the member's data, or any process has locked that data.
+    pub async fn is_data_in_use(&self) -> bool {
+        let directories = self.member().directories();
+        let look = move || {
+            let mut processes = process_table::find(&directories.data, Path::new("etcd")).into_iter();
+            let has_lasted = processes.any(|pid| process_table::age(pid).is_some_and(|age| age >= MIN_PROCESS_AGE));
+            Ok::<_, Problem>(has_lasted || data_dir::locks::is_in_use(&directories))
+        };
+        blocking(look).await.unwrap_or(true)
+    }
+
     /// Stops a member that has left its cluster, removes runner's unit or manifest or disables another tool's unit,
     /// and then moves the data aside. Returns where it is now. Deletes no data, and can be repeated.
     ///
@@ -100,6 +117,10 @@ impl Installation {
     ///
     /// Fails before it touches the data if something else runs this etcd or would start it again.
     pub async fn uninstall(&self, whose: &Identity) -> Result<Vec<PathBuf>, Problem> {
+        self.uninstall_leaving(whose, Vacancy::Open).await
+    }
+
+    pub(crate) async fn uninstall_leaving(&self, whose: &Identity, vacancy: Vacancy) -> Result<Vec<PathBuf>, Problem> {
         self.check_owner(whose).await?;
         match self {
             Self::Process(launcher) => {
@@ -115,7 +136,7 @@ impl Installation {
         // The kubelet may have taken minutes.
         self.check_owner(whose).await?;
         let directories = self.member().directories();
-        blocking(move || data_dir::archive(&directories)).await
+        blocking(move || data_dir::archive(&directories, vacancy)).await
     }
 
     pub(crate) fn member(&self) -> &MemberConfig {

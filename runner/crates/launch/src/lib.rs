@@ -13,6 +13,7 @@ pub use config::{
     ExternalConfig, KUBELET_CONFIG, MANIFESTS_DIR, MemberConfig, MemberTls, ProcessConfig, StaticPodConfig, SystemdConfig,
     UNIT_DIR,
 };
+pub use data_dir::seal::{describe_seal, is_sealed, lift_seal};
 pub use data_dir::{MEMBER, UNFINISHED, WRITE_TEST_FILE, ensure, free_space, resolved};
 pub use external::{Announce, ExternalLauncher};
 pub use flags::{has_flag, has_gate};

@@ -256,7 +256,9 @@ impl Seeder for Copier {
     async fn finish(&self, whose: &Identity) -> Result<(), Problem> {
         let whose = *whose;
         self.on_disk(move |work, _, data_dir| {
-            work.complete(whose, data_dir)?.put_in_place().map_err(|e| failed(data_dir, &e))
+            let prepared = work.complete(whose, data_dir)?;
+            runner_launch::lift_seal(data_dir)?;
+            prepared.put_in_place().map_err(|e| failed(data_dir, &e))
         })
         .await
     }
@@ -270,6 +272,7 @@ impl Seeder for Copier {
         let shared = Arc::downgrade(&self.work);
         self.on_disk(move |work, _, data_dir| {
             let prepared = work.complete(whose, data_dir)?;
+            runner_launch::lift_seal(data_dir)?;
             let hold = StartHold::take(data_dir).map_err(|error| failed(data_dir, &error))?;
             let task = tokio::spawn(put_in_place_at_start(hold, shared));
             work.held = Held::AwaitingStart { prepared, _task: AbortOnDropHandle::new(task) };

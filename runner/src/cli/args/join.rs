@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
+use runner_node::member::seal;
 use runner_node::policy::choice::Chosen;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{Planned, RunLimits, plan};
@@ -79,7 +81,7 @@ impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
     /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
-    pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
+    pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, CommandError> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
         let defaults = &self.resolve_defaults(api.as_ref(), context).await?;
         let plain = self.cluster.trust.plain();
@@ -96,6 +98,7 @@ impl JoinArgs {
             (pki, certificates) = (Some(other), Some(Certificates { folder: Arc::new(folder), peer }));
         }
         let (mut launcher, mut notes) = self.launcher.resolve(defaults, &member, pki.as_ref(), state.log_file(), true)?;
+        seal::check_may_lift(&launcher, defaults).await?;
         self.seed.check(limits.seed, &launcher)?;
         notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
@@ -218,7 +221,7 @@ mod tests {
             telemetry: Default::default(),
             tally: Default::default(),
         };
-        Line::parse_from(line).join.prepare(true, &context).await
+        Line::parse_from(line).join.prepare(true, &context).await.map_err(CommandError::without_code)
     }
 
     #[tokio::test]

@@ -1,5 +1,6 @@
 //! `runner join`
 
+use runner_core::refusal::CommandError;
 use runner_core::workflow::plan_standby;
 use runner_node::member::process::supervise;
 use runner_node::setup::launcher::ChosenLauncher;
@@ -24,10 +25,11 @@ pub(crate) struct Args {
     standby: bool,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     if args.supervise && args.join.launcher.kind(&context.defaults) != LauncherKind::Process {
         return Err(Failure::bad_input("--supervise works only with --launcher process")
-            .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
+            .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running")
+            .into());
     }
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(true, context).await?;

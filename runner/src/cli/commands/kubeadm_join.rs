@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use async_trait::async_trait;
+use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
 use runner_node::setup::trust::Trust;
@@ -154,7 +155,10 @@ impl JoinArguments for Arguments<'_> {
     }
 
     async fn prepare(&self, joins: bool, defaults: &Defaults) -> Result<Prepared, Failure> {
-        self.join.prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() }).await
+        self.join
+            .prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() })
+            .await
+            .map_err(CommandError::without_code)
     }
 
     async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure> {

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use runner_core::refusal::CommandError;
 use runner_node::setup::trust::Trust;
-use runner_node::workflows::leave::{Departure, Leaving};
+use runner_node::workflows::leave::{Departure, Leaving, Parting};
 
 use super::remove;
 use crate::cli::args::cluster::ClusterArgs;
@@ -29,6 +29,9 @@ pub(crate) struct Args {
     /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
     #[arg(long)]
     after_recovery: bool,
+    /// This machine is a copy of the member's: clean it, and keep the member, which must be running on the original
+    #[arg(long, conflicts_with = "after_recovery")]
+    only_here: bool,
     /// Go on although this node has writes that the recovered cluster lacks, or may have
     #[arg(long)]
     ignore_newer: bool,
@@ -68,7 +71,12 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     let has_endpoints = args.cluster.has_endpoints();
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
-    Ok(leaving.run(&mut cluster, args.after_recovery, context).await?.into())
+    let parting = match (args.after_recovery, args.only_here) {
+        (true, _) => Parting::AfterRecovery,
+        (false, true) => Parting::OnlyHere,
+        (false, false) => Parting::Removal,
+    };
+    Ok(leaving.run(&mut cluster, parting, context).await?.into())
 }
 
 #[async_trait(?Send)]

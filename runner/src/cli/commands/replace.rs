@@ -1,6 +1,7 @@
 //! `runner replace`
 
 use runner_core::change::ChangeKind;
+use runner_core::refusal::CommandError;
 use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
@@ -41,7 +42,7 @@ checks, and the copy of the database, come before that. A member that has left s
 
 If the old member's data is corrupt, stop its etcd first: a running leader would send that data to the new one.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(!args.dry_run, context).await?;
     warn_unsupervised(&args.join, context);

@@ -1,5 +1,6 @@
 //! `runner status`
 
+use runner_node::member::seal::describe_seals;
 use runner_node::state::unfinished::{Run, find_unfinished};
 
 use self::reading::Reading;
@@ -40,7 +41,9 @@ nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     // This node's own runs come first. They need neither etcd nor certificates, and matter most if etcd does not
     // answer.
-    let (runs, unreadable) = find_unfinished(&args.state.resolve(&context.defaults)?);
+    let folder = args.state.resolve(&context.defaults)?;
+    let (runs, unreadable) = find_unfinished(&folder);
+    describe_seals(&folder, &context.defaults).iter().for_each(|seal| context.printer.print_warning(seal));
     unreadable.iter().for_each(|failure| context.printer.print_warning(&failure.message));
     if args.watch {
         return watch::run(&args, context).await;

@@ -52,6 +52,8 @@ codes! {
     EndpointOfOtherCluster = "endpoint-of-other-cluster",
     MemberListsDiffer = "member-lists-differ",
     NotOwnMember = "not-own-member",
+    MemberRunsElsewhere = "member-runs-elsewhere",
+    MemberMayBeHere = "member-may-be-here",
     StillAMember = "still-a-member",
     ClusterUnrelated = "cluster-unrelated",
     ClusterIsAncestor = "cluster-is-ancestor",
@@ -71,6 +73,10 @@ codes! {
     MemberChanged = "member-changed",
     VotersChanged = "voters-changed",
     MemberIsBack = "member-is-back",
+
+    // Refusals of a join
+    OldStarterRemains = "old-starter-remains",
+    DataDirSealed = "data-dir-sealed",
 
     // Refusals of any change
     EndpointsOfTwoClusters = "endpoints-of-two-clusters",

@@ -6,7 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::claim::{Claim, claim};
-use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, some, wal_dir};
+use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, seal, some, wal_dir};
 use crate::refuse;
 use runner_core::Problem;
 use runner_core::pipeline::{Discard, Guarded, Identity};
@@ -23,7 +23,9 @@ pub(crate) fn discard_its(dirs: &Directories, whose: &Identity, how: Discard) ->
     locks::require_unused(dirs)?;
     // A log that is apart from the data may be another member's than the data is. Then it can be moved back.
     let keep = how.keep || (dirs.wal.is_some() && look(&dirs.data.join(MEMBER))?.is_some());
-    if keep { set_aside(dirs, how.folder) } else { discard(dirs, how.folder).map(|()| None) }.map(Guarded::Done)
+    let aside = if keep { set_aside(dirs, how.folder)? } else { discard(dirs, how.folder).map(|()| None)? };
+    seal::put_back(&dirs.data)?;
+    Ok(Guarded::Done(aside))
 }
 
 /// Removes what etcd and runner write into the directories and, with `folder`, the directory itself. Other files in
@@ -47,7 +49,7 @@ pub(crate) fn discard(dirs: &Directories, folder: bool) -> Result<(), Problem> {
 }
 
 fn discard_member(path: &Path) -> Result<(), Problem> {
-    for name in OURS {
+    for name in OURS.iter().filter(|name| **name != MEMBER || !seal::is_sealed(path)) {
         let doomed = path.join(name);
         let removed = match look(&doomed)? {
             None => Ok(()),

@@ -7,7 +7,8 @@ pub use crate::data_dir::format_archive_time;
 pub use crate::static_pod::described::{describe_pod, follow_manifest};
 pub use private_etcd::PrivateEtcd;
 pub use programs::{Programs, Restore};
-pub use service::{assign_identity, check_service, list_initial_members, reinstate, set_manifest_aside, suspend};
+pub(crate) use service::set_manifest_aside;
+pub use service::{assign_identity, check_service, list_initial_members, reinstate, suspend};
 pub use staging::{Staging, is_member_database};
 
 mod private_etcd;

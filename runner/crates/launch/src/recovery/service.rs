@@ -64,7 +64,7 @@ pub async fn suspend(installation: &Installation, folder: &Path) -> Result<(), P
 /// # Errors
 ///
 /// Fails if that manifest starts etcd from other data than this member's.
-pub async fn set_manifest_aside(installation: &Installation, kept: &Path) -> Result<bool, Problem> {
+pub(crate) async fn set_manifest_aside(installation: &Installation, kept: &Path) -> Result<bool, Problem> {
     let Installation::StaticPod(launcher) = installation else { return Ok(false) };
     let Some((_, pod)) = super::describe_pod(launcher.config().clone())?.filter(|_| launcher.own_file().is_none()) else {
         return Ok(false);

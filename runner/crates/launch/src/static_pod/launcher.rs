@@ -99,6 +99,10 @@ impl StaticPodLauncher {
         Folder::open(&self.kubelet()?.manifests_dir(&self.config)?)
     }
 
+    pub(crate) fn manifests_dir(&self) -> Result<PathBuf, Problem> {
+        self.kubelet()?.manifests_dir(&self.config)
+    }
+
     fn pods(&self) -> Result<Pods, Problem> {
         let kubelet = self.kubelet()?;
         Ok(Pods::of(kubelet.pod_logs(), &kubelet.manifests_dir(&self.config)?))

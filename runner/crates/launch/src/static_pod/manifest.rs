@@ -28,7 +28,7 @@ use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
 /// The manifest's name in the kubelet's folder, the same as kubeadm's.
-pub(super) const FILE: &str = "etcd.yaml";
+pub(crate) const FILE: &str = "etcd.yaml";
 
 /// The annotation in which kubeadm and runner look for etcd's endpoints.
 const ADVERTISED: &str = "kubeadm.kubernetes.io/etcd.advertise-client-urls";

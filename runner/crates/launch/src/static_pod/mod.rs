@@ -12,7 +12,7 @@ mod image;
 mod kubelet;
 mod launcher;
 mod log_dir;
-mod manifest;
+pub(crate) mod manifest;
 mod patches;
 mod pod_log;
 mod pod_removal;

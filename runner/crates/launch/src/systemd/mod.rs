@@ -2,7 +2,7 @@
 
 pub use launcher::SystemdLauncher;
 
-mod drop_ins;
+pub(super) mod drop_ins;
 mod edit;
 mod files;
 mod launcher;

@@ -8,7 +8,7 @@ use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::foreign::{Described, find_processes, find_units, read_config_file};
 use runner_launch::recovery::{Staging, describe_pod};
-use runner_launch::{MemberTls, ProcessConfig, resolved};
+use runner_launch::{MemberTls, ProcessConfig, is_sealed, resolved};
 
 use super::MANUAL_STEPS;
 pub(crate) use super::supervisor::Action;
@@ -65,6 +65,8 @@ impl FoundMember {
             let launcher = ChosenLauncher::ForeignUnit(unit);
             all.push(Self { spec: found.spec, launcher, starter: Starter::Launcher, client_files: found.client_files });
         }
+        // A starter that only fails at the seal starts no member.
+        all.retain(|member| !member.resolve_data_dir().is_some_and(|data_dir| is_sealed(&data_dir)));
         for (pid, found) in find_processes().await {
             let member = Self::without_launcher(found, Starter::Unknown { pid });
             if member.is_further_member(&all, defaults.client_port) {
@@ -119,7 +121,7 @@ impl FoundMember {
         Ok(Some(member))
     }
 
-    fn resolve_data_dir(&self) -> Option<PathBuf> {
+    pub(super) fn resolve_data_dir(&self) -> Option<PathBuf> {
         self.launcher.member().map(|member| resolved(&member.data_dir))
     }
 

@@ -53,6 +53,7 @@ impl KnownMember {
         let name = match choose_source(folder, name, defaults).await? {
             Source::Files(found) => return Self::adopt(&found, Action::Recover, connection, host),
             Source::Journal(name) => name,
+            Source::Left(failure) => return Err(failure),
         };
         if !folder.installed_members().is_empty() {
             let state = folder.member(&folder.the_member(name.clone())?);

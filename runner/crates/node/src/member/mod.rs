@@ -1,12 +1,14 @@
 //! This node's member: what starts it, and what it knows of its cluster.
 
 pub(crate) mod choice;
+pub(crate) mod elsewhere;
 pub mod found;
 pub mod installed;
 pub mod known;
 pub(crate) mod neighbours;
 pub mod own_member;
 pub mod process;
+pub mod seal;
 pub mod supervisor;
 pub mod tls;
 

@@ -103,6 +103,12 @@ impl MemberState {
         rename("journal", &format!("{ARCHIVED_PREFIX}{}", run.as_deref().unwrap_or("empty")))
     }
 
+    /// Returns the state of the last run of a member that has left, if it can be read.
+    pub(crate) fn read_last_left(&self) -> Option<JournalState> {
+        let name = list_names(&self.folder).into_iter().rfind(|name| name.starts_with(LEFT_PREFIX))?;
+        Some(Journal::peek(&self.folder.join(name)).ok()??.state)
+    }
+
     /// Returns the names of earlier runs' journals, the oldest first: an id begins with its time.
     fn archived_names(&self) -> Vec<String> {
         list_names(&self.folder).into_iter().filter(|name| name.starts_with(ARCHIVED_PREFIX)).collect()

@@ -81,6 +81,15 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
     if let Some((plan, config)) = known.as_ref().and_then(|known| RunConfig::of_state(known).ok()) {
         forbid_bootstraps(&state, (&plan, &config), PodRestart::IfSafe, host).await;
     }
+    let data_dir = launcher.data_dir_path();
+    if runner_launch::is_sealed(&data_dir) {
+        let text =
+            format!("this node has left a cluster, and runner does not found a second cluster in {}", data_dir.display());
+        return Err(Failure::bad_input(text)
+            .hint(format!("to add this node to a cluster, run {}", runner!("join")))
+            .hint("only for a new cluster with other clients: give another --data-dir")
+            .into());
+    }
     if let DataDir::Incomplete { what, owner } = &before {
         let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
         return Err(Failure::bad_input(blocker.message).hint(blocker.remedy).into());

@@ -2,22 +2,24 @@
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::{Member, MemberId};
+use runner_core::cluster::{Member, MemberId, MemberList};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
 use runner_core::workflow::check_membership;
-use runner_launch::recovery::set_manifest_aside;
-use runner_launch::{Installation, PodRestart};
+use runner_launch::foreign::{find_founders, retire};
+use runner_launch::{Installation, PodRestart, describe_seal, is_sealed};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
 use crate::member::MANUAL_STEPS;
 use crate::member::choice::{Source, choose_source};
+use crate::member::elsewhere::{find_original, refuse_copy, refuse_unproved_copy};
 use crate::member::found::Action;
 use crate::member::installed::{choose_launcher, forbid_bootstraps};
 use crate::member::known::{KnownMember, record_member};
 use crate::member::own_member::read_stored_members;
+use crate::member::seal::check_no_manifest_copy;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::{Connection, Trust};
@@ -57,6 +59,17 @@ pub trait Departure {
     fn report_gone(&self, message: String);
 }
 
+/// What becomes of the member in its cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Parting {
+    /// It is removed, if it is still listed.
+    Removal,
+    /// The cluster was recovered without it.
+    AfterRecovery,
+    /// It stays, because it runs on another machine. This machine only has a copy of its files.
+    OnlyHere,
+}
+
 /// A member that is about to leave. No other command works on it meanwhile.
 pub struct Leaving {
     state: MemberState,
@@ -79,6 +92,10 @@ impl Leaving {
         let found = match choose_source(folder, name, host.defaults()).await? {
             Source::Journal(name) => return Self::open_journal(folder, name, ignores_newer),
             Source::Files(found) => found,
+            Source::Left(other) => {
+                host.warn(&format!("{}; {}", other.message, other.hints.join("; ")));
+                return Ok(None);
+            }
         };
         let known = KnownMember::adopt(&found, Action::Leave, connection, host)?;
         let Some(identity) = found.read_identity() else {
@@ -106,22 +123,19 @@ impl Leaving {
     }
 
     /// Removes the member, and then cleans up this node. Returns [`Outcome::Removed`] if both are done.
-    pub async fn run(
-        self,
-        cluster: &mut dyn Departure,
-        after_recovery: bool,
-        host: &dyn Host,
-    ) -> Result<Outcome, CommandError> {
+    pub async fn run(self, cluster: &mut dyn Departure, parting: Parting, host: &dyn Host) -> Result<Outcome, CommandError> {
         let Self { state, mut held, member, mut sketch } = self;
+        check_no_manifest_copy(member.installation.as_ref(), &member.plan.peer_urls)?;
         let journal = sketch.as_mut().map_or(&mut held.journal, |(_, journal)| journal);
-        if member.config.has_policy() && !cluster.has_policy() && !after_recovery {
+        if member.config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );
         }
-        let removed = match after_recovery {
-            true => member.check_superseded(cluster, journal, host).await,
-            false => member.remove(cluster, journal, host).await,
+        let removed = match parting {
+            Parting::AfterRecovery => member.check_superseded(cluster, journal, host).await,
+            Parting::OnlyHere => member.check_runs_elsewhere(cluster, journal).await,
+            Parting::Removal => member.remove(cluster, journal, host).await,
         };
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
         if let Some((known, journal)) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
@@ -132,7 +146,7 @@ impl Leaving {
         }
         let left = match removed {
             Ok(Outcome::Removed) => {
-                member.uninstall(&state, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
+                member.uninstall(&state, parting, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
             }
             other => other,
         };
@@ -240,6 +254,27 @@ impl OwnMember {
         Ok(Outcome::Removed)
     }
 
+    /// Returns where the member answers, if this machine is only a copy of the member's machine.
+    async fn find_elsewhere(&self, cluster: &dyn Departure, list: &MemberList) -> Result<Option<String>, Failure> {
+        let (Some(installation), Some(listed)) = (&self.installation, list.get(self.identity.member_id)) else {
+            return Ok(None);
+        };
+        Ok(find_original(&*cluster.trust().cluster()?, installation, self.identity, listed, &self.plan.peer_urls).await)
+    }
+
+    async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Outcome, CommandError> {
+        let name = &self.plan.name;
+        if let Some(installation) = &self.installation
+            && installation.is_data_in_use().await
+        {
+            return Err(refuse_unproved_copy(name).into());
+        }
+        let list = self.find_cluster(cluster, journal).await?.list;
+        let url = self.find_elsewhere(cluster, &list).await?.ok_or_else(|| refuse_unproved_copy(name))?;
+        cluster.report_gone(format!("{name} runs on another machine, at {url}, and stays in its cluster"));
+        Ok(Outcome::Removed)
+    }
+
     /// Removes the member if it is listed. Returns [`Outcome::Removed`] if it is known to be gone.
     async fn remove(
         &self,
@@ -253,6 +288,9 @@ impl OwnMember {
             None => false,
         };
         let Membership { list, endpoints, .. } = self.find_cluster(cluster, journal).await?;
+        if let Some(url) = self.find_elsewhere(cluster, &list).await? {
+            return Err(refuse_copy(&self.plan.name, &url).into());
+        }
         if let Some(other) = list.using_peer_url(&self.plan.peer_urls).filter(|other| other.id != id)
             && !has_data
             && self.installation.as_ref().and_then(Installation::own_path).is_none()
@@ -319,7 +357,7 @@ impl OwnMember {
         urls
     }
 
-    async fn uninstall(&self, state: &MemberState, host: &dyn Host) -> Result<(), Failure> {
+    async fn uninstall(&self, state: &MemberState, parting: Parting, host: &dyn Host) -> Result<(), Failure> {
         let name = &self.plan.name;
         let Some(installation) = &self.installation else {
             host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
@@ -328,36 +366,43 @@ impl OwnMember {
 
         let file = installation.own_path();
         host.end_run();
-        let uninstall = async {
-            installation.check_owner(&self.identity).await?;
-            let kept = state.kept_manifest(&self.plan.run);
-            if set_manifest_aside(installation, &kept).await? {
-                host.say(&format!("moved its manifest to {}", kept.display()));
-            }
-            installation.uninstall(&self.identity).await
-        };
+        let (kept, kubelet) = (state.kept_manifest(&self.plan.run), host.defaults().locate_kubelet());
+        let uninstall = retire(installation, &self.identity, &kept, &kubelet);
         let uninstalled = tokio::select! {
             uninstalled = uninstall => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
             () = host.wait_for_interrupt() => Err(Failure::interrupted()),
         };
-        let places = uninstalled.map_err(|mut failure| {
-            failure.message = format!("{name} has left the cluster, but this node is not cleaned up: {}", failure.message);
+        let retired = uninstalled.map_err(|mut failure| {
+            let done = if parting == Parting::OnlyHere { "runs elsewhere" } else { "has left the cluster" };
+            failure.message = format!("{name} {done}, but this node is not cleaned up: {}", failure.message);
             failure.hint("to finish, run the same command again: it moves the data aside once nothing starts etcd")
         })?;
 
         if let Some(file) = file {
             host.say(&format!("removed {}", file.display()));
         }
-        for place in places {
+        if retired.has_moved_manifest {
+            host.say(&format!("moved its manifest to {}", kept.display()));
+        }
+        for place in retired.places {
             host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
         }
         let next = match installation {
-            Installation::ForeignUnit(_) => {
-                "its unit is disabled; do not start that unit by hand, as it might found a second cluster"
-            }
+            Installation::ForeignUnit(_) => "its unit is disabled",
             _ => "this node can join again",
         };
-        host.say(&format!("{name} has left: its etcd is stopped, and {next}"));
+        host.say(&match parting {
+            Parting::OnlyHere => format!("this machine no longer starts a copy of {name}, and {next}"),
+            Parting::Removal | Parting::AfterRecovery => format!("{name} has left: its etcd is stopped, and {next}"),
+        });
+        let data_dir = installation.launcher().data_dir_path();
+        if is_sealed(&data_dir) {
+            for founder in find_founders(&data_dir, &kubelet).await.iter().filter(|founder| founder.is_read) {
+                let file = founder.path.display();
+                host.say(&format!("{file} would found a cluster without the seal; `{}` takes it away", founder.removal));
+            }
+            host.say(&describe_seal(&data_dir));
+        }
         Ok(())
     }
 }

@@ -39,6 +39,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
     let name = match choose_source(folder, order.name.clone(), host.defaults()).await? {
         Source::Files(found) => return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?)),
         Source::Journal(name) => folder.the_member(name)?,
+        Source::Left(failure) => return Err(failure.into()),
     };
     let state = folder.member(&name);
     if order.is_restored {

@@ -11,6 +11,7 @@ async fn leave_with_fault(layout: Layout, fault: NodeFault, number: usize) -> bo
     if struck.call.is_none() {
         return false;
     }
+    assert!(second.node.data_dir.join("member").exists(), "neither data nor a seal: {struck:#?}");
     first.run("snapshot --require-quorum saved.db").await.expect_code(0);
     if struck.code != Some(0) {
         let again = second.run("leave --yes").await;
@@ -19,7 +20,7 @@ async fn leave_with_fault(layout: Layout, fault: NodeFault, number: usize) -> bo
 
     assert!(!first.run("status").await.expect_code(0).stdout.contains("etcd2"), "{struck:#?}");
     assert!(second.systemd.enabled().is_empty() && !second.kubelet.manifests.join("etcd.yaml").exists(), "{struck:#?}");
-    assert!(!second.node.data_dir.join("member").exists() && running_on(&second.node.data_dir).is_empty());
+    assert!(second.is_sealed() && running_on(&second.node.data_dir).is_empty());
     assert!(crate::installed::has_archive(&second.node.data_dir), "{struck:#?}");
     second.run("start").await.expect_code(2);
     true

@@ -14,7 +14,9 @@ use serde_json::json;
 // The harness reads the registers of system calls on this architecture only.
 #[cfg(target_arch = "x86_64")]
 mod faults;
+mod other_members;
 mod other_users;
+mod seals;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Layout {
@@ -211,6 +213,10 @@ impl Server {
         assert!(refusal.contains("does not found a second cluster"), "{refusal}");
     }
 
+    fn is_sealed(&self) -> bool {
+        self.node.data_dir.join("member").is_file()
+    }
+
     fn assert_unedited(&self) {
         for (path, text) in &self.files {
             assert_eq!(&fs::read_to_string(path).unwrap(), text);
@@ -260,7 +266,7 @@ async fn survive_a_bad_day(layout: Layout) {
     third.run("leave").await.expect_code(2);
     assert!(third.node.journal().is_empty());
     third.run("leave --yes").await.expect_code(0);
-    assert!(!third.node.data_dir.join("member").exists() && runner_harness::running_on(&third.node.data_dir).is_empty());
+    assert!(third.is_sealed() && runner_harness::running_on(&third.node.data_dir).is_empty());
     assert!(third.systemd.enabled().is_empty() && !third.kubelet.manifests.join("etcd.yaml").exists());
     assert!(third.run("leave --yes").await.expect_code(0).stderr.contains("has already left"));
     third.run("start").await.expect_code(2);
@@ -268,6 +274,7 @@ async fn survive_a_bad_day(layout: Layout) {
     assert!(runner_harness::running_on(&third.node.data_dir).is_empty());
     if layout != Layout::Kubeadm {
         // Its tool may have added it again, and its disk may be missing.
+        fs::remove_file(third.node.data_dir.join("member")).unwrap();
         third.systemd.systemctl(&["enable", third.unit()]);
         third.run("leave --yes").await.expect_code(2);
         third.assert_init_is_refused().await;
@@ -287,7 +294,7 @@ async fn survive_a_bad_day(layout: Layout) {
         left = second.run(&format!("leave {printed} --ignore-newer")).await;
     }
     left.expect_code(0);
-    assert!(!second.node.data_dir.join("member").exists() && second.systemd.enabled().is_empty());
+    assert!(second.is_sealed() && second.systemd.enabled().is_empty());
     if layout != Layout::Kubeadm {
         second.assert_unedited();
     }

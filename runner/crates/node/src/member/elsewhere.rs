@@ -1,0 +1,86 @@
+//! Tells a member's own machine from a copy of that machine, on which `leave` must not remove the member.
+
+use std::io::ErrorKind;
+use std::net::{SocketAddr, UdpSocket};
+
+use runner_core::cluster::{Cluster, Member};
+use runner_core::pipeline::Identity;
+use runner_core::refusal::{Code, Refusal};
+use runner_core::runner;
+use runner_core::text::quote_for_shell;
+use runner_launch::Installation;
+
+/// Returns where the member answers, if that is on another machine. `listed` is the member as its cluster knows it, and `own_peer_urls`
+/// are those in this machine's files.
+pub(crate) async fn find_original(
+    cluster: &dyn Cluster,
+    installation: &Installation,
+    identity: Identity,
+    listed: &Member,
+    own_peer_urls: &[String],
+) -> Option<String> {
+    // A copy that was given its own address may be running, too.
+    for url in listed.peer_urls.iter().filter(|_| !listed.has_peer_urls(own_peer_urls)) {
+        if is_other_machine(url).await && cluster.peer_members(url).await.is_ok_and(|list| list.get(listed.id).is_some()) {
+            return Some(url.clone());
+        }
+    }
+    for url in &listed.client_urls {
+        // The member may start here while it is asked, so the data is looked at twice.
+        if installation.is_data_in_use().await {
+            return None;
+        }
+        let answered = cluster.status(url).await.map(|it| Identity { cluster_id: it.cluster_id, member_id: it.member_id });
+        if answered.is_ok_and(|theirs| theirs == identity) && !installation.is_data_in_use().await {
+            return Some(url.clone());
+        }
+    }
+    None
+}
+
+/// Whether the URL's host has addresses, and this machine has none of them.
+async fn is_other_machine(url: &str) -> bool {
+    let place = url.split_once("://").map_or(url, |(_, place)| place).trim_end_matches('/');
+    let addresses: Vec<_> = tokio::net::lookup_host(place).await.into_iter().flatten().collect();
+    let is_foreign = |address: &SocketAddr| {
+        UdpSocket::bind((address.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+    };
+    !addresses.is_empty() && addresses.iter().all(is_foreign)
+}
+
+pub(crate) fn refuse_copy(name: &str, url: &str) -> Refusal {
+    let text = format!("{name} answers at {url}, but not from the data here: this machine has a copy of its files");
+    Refusal::new(Code::MemberRunsElsewhere, text).hint(format!(
+        "to clean this machine and keep the member, stop any etcd here, and run {}",
+        runner!("leave --only-here --name {}", quote_for_shell(name))
+    ))
+}
+
+pub(crate) fn refuse_unproved_copy(name: &str) -> Refusal {
+    let text = format!("{name} is not seen to run while the data here is unused, so its only data may be here");
+    Refusal::new(Code::MemberMayBeHere, text)
+        .hint("only if this machine is a copy, stop its etcd, and make sure that the original runs and can be reached")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_an_address_that_this_machine_lacks_is_another_machines() {
+        // The range is kept for documentation, and nothing is sent to it.
+        assert!(is_other_machine("https://192.0.2.77:2380/").await);
+        assert!(!is_other_machine("https://127.0.0.1:2380").await && !is_other_machine("no port").await);
+    }
+
+    #[test]
+    fn the_words_are_pinned() {
+        insta::assert_snapshot!(format!("{}\n\n{}", refuse_copy("m1", "URL"), refuse_unproved_copy("m1")), @r"
+        m1 answers at URL, but not from the data here: this machine has a copy of its files [member-runs-elsewhere]
+        hint: to clean this machine and keep the member, stop any etcd here, and run `runner leave --only-here --name m1`
+
+        m1 is not seen to run while the data here is unused, so its only data may be here [member-may-be-here]
+        hint: only if this machine is a copy, stop its etcd, and make sure that the original runs and can be reached
+        ");
+    }
+}
