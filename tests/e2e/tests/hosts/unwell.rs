@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use runner_core::refusal::Code;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
     eventually, in_a_network_of_its_own, newest, of_minor,
@@ -140,8 +141,7 @@ fn a_leader_stays_if_the_others_cannot_reach_each_other() {
         site.hosts[1].lose_to(&site.hosts[2]);
         site.hosts[2].lose_to(&site.hosts[1]);
 
-        let refused = site.run("remove", &["m1", "--yes"]).await.expect_code(10);
-        assert!(refused.stderr.contains("the cluster would stop"), "{}", refused.stderr);
+        site.run("remove", &["m1", "--yes"]).await.expect_refusal(Code::RemovalStopsCluster);
         site.assert_works_with(&["m1", "m2", "m3"]).await;
         assert_eq!(site.cluster.leader().await, 0);
 

@@ -110,25 +110,25 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
-    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
 
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
-    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: to go back to the snapshot all the same, first stop etcd on every other node: move etcd.yaml out of /etc/kubernetes/manifests, or disable and stop its unit. Leave this node as it is, and run the same command again with --ignore-newer
 
     m1 (http://m1:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
-    hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: if this node's data is the one that counts, stop etcd for good on the node of m1, and run the same command again
     hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m1:2379`, and join again
     hint: only if that is another cluster, whose clients will never use this node: add --ignore-member m1
 
     m9 (http://m9:2379) has a quorum: a recovery would make a second cluster [snapshot-source-works]
-    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: to take that cluster back to the snapshot, recover on one of its own nodes
     hint: only to make a separate copy, which that cluster's clients will never use: add --ignore-member m9
 
     m9 (http://m9:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
-    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace` on a new node
+    hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it
     hint: if this node's data is the one that counts, stop etcd for good on the node of m9, and run the same command again
     hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m9:2379`, and join again

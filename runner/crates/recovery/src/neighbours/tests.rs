@@ -75,5 +75,6 @@ fn the_words_are_pinned() {
 
     m0 was not started: the cluster at http://m1:2379 does not list this member, and the key /key has version 2, and this runner reads only version 1: upgrade runner [upgrade-needed]
     hint: install the runner that the other nodes have; do not change or delete the key
+    hint: if you cannot upgrade now, `runner explain upgrade-needed` names the overrides
     ");
 }

@@ -208,6 +208,6 @@ async fn other_tools() {
         write_private(&folder.join("recovery.json"), read(&find_journal(&site)));
         write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(site.values().await)));
         let record = site.stage.node.records().into_iter().find(|record| record["operation"] == "recover").unwrap();
-        write_private(&release_folder().join(format!("runs/recover-{launcher}/record.json")), format!("{record:#}\n"));
+        write_private(&folder.join("record.json"), format!("{record:#}\n"));
     }
 }

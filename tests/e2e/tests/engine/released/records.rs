@@ -61,7 +61,12 @@ async fn every_record_and_recovery_is_listed_and_reported() {
     for release in releases() {
         let scratch = Scratch::new();
         let mut expected = Vec::new();
-        for (folder, name, prefix) in [("runs", "record.json", "run"), ("recoveries", "recovery.json", "recovery")] {
+        for (folder, name, prefix) in [
+            ("runs", "record.json", "run"),
+            ("recoveries", "recovery.json", "recovery"),
+            ("other-tools", "recovery.json", "recovery"),
+            ("other-tools", "record.json", "run"),
+        ] {
             let recorded = fs::read_dir(release.join(folder)).into_iter().flatten().map(|entry| entry.unwrap().path());
             for file in recorded.map(|folder| folder.join(name)).filter(|file| file.exists()) {
                 let stored = read_json(&file);
@@ -76,6 +81,8 @@ async fn every_record_and_recovery_is_listed_and_reported() {
         let mut listed: Vec<_> = listed.iter().map(|run| run["run"].as_str().unwrap()).collect();
         listed.sort_unstable();
         expected.sort();
+        // A recovery with its record is one run.
+        expected.dedup();
         assert_eq!(listed, expected);
 
         for run in expected {

@@ -244,7 +244,8 @@ fn an_undescribed_kind_or_field_fails_these_tests() {
 #[test]
 fn the_records_of_every_release_are_valid() {
     for release in releases() {
-        let files = list(&release.join("runs")).into_iter().map(|run| run.join("record.json"));
+        let folders = ["runs", "other-tools"].map(|name| release.join(name)).into_iter().filter(|folder| folder.exists());
+        let files = folders.flat_map(|folder| list(&folder)).map(|run| run.join("record.json"));
         let records: Vec<Value> = files.filter(|file| file.exists()).map(|file| read_json(&file)).collect();
         assert!(!records.is_empty(), "{}", release.display());
         records.iter().for_each(|record| RECORD.assert_accepts(record));

@@ -39,7 +39,8 @@ async fn found(scratch: &Scratch) -> ([String; 1], Node) {
 async fn one_pair_serves_for_check_join_resume_start_and_replace() {
     let scratch = Scratch::new();
     let (endpoints, node) = found(&scratch).await;
-    expect(with_files(node.check(&endpoints), "chain"), 0, "no warnings").await;
+    // The warning is that of a plain process.
+    expect(with_files(node.check(&endpoints), "chain"), 0, ": 1 warning").await;
     let mut joining = Spawned::start(with_files(node.join(&endpoints), "chain"));
     joining.event("step-finished", "add-learner", SOON).await;
     joining.kill();

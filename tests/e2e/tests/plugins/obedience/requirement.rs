@@ -19,10 +19,10 @@ async fn only_a_node_with_an_accepted_policy_changes_the_members() {
     assert_says(&run(&stage, None, &["check"]).await.expect_code(0), "no policy applies");
     run(&stage, None, &["policy", "require", show(&old)]).await.expect_code(0);
 
-    assert_says(&run(&stage, None, &["join"]).await.expect_code(10), "this node has no policy");
-    assert_says(&run(&stage, Some(&new), &["join"]).await.expect_code(10), "requires the policy old (sha256:");
+    run(&stage, None, &["join"]).await.expect_refusal(Code::PolicyRequired);
+    assert_says(&run(&stage, Some(&new), &["join"]).await.expect_refusal(Code::PolicyRequired), "old (sha256:");
     for flag in ["--plugin-settings=rule={}", "--plugin-failure=rule=ignore", "--max-lag=21"] {
-        assert_says(&run(&stage, Some(&old), &["check", flag]).await.expect_code(10), "alters it");
+        run(&stage, Some(&old), &["check", flag]).await.expect_refusal(Code::PolicyRequired);
     }
     assert_eq!(stage.list().await.len(), 1);
     for (policy, is_met) in [(None, false), (Some(&*old), true)] {
