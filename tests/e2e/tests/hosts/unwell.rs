@@ -141,7 +141,7 @@ fn a_leader_stays_if_the_others_cannot_reach_each_other() {
         site.hosts[1].lose_to(&site.hosts[2]);
         site.hosts[2].lose_to(&site.hosts[1]);
 
-        site.run("remove", &["m1", "--yes"]).await.expect_refusal(Code::RemovalStopsCluster);
+        site.run("remove", &["m1", "--yes"]).await.expect_refusal(Code::RemovalNotProved);
         site.assert_works_with(&["m1", "m2", "m3"]).await;
         assert_eq!(site.cluster.leader().await, 0);
 
