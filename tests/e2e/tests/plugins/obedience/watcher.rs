@@ -45,7 +45,7 @@ async fn it_reads_its_policy_again_and_alerts_while_it_cannot_obey() {
     watcher.event_that("the refusal", SOON, |event| event["outcome"] == "plugin-refused").await;
 
     run(&stage, None, &["policy", "require", show(&write_policy(scratch, "other", SUMMARY))]).await.expect_code(0);
-    assert!(read_news(3).await.contains("other (sha256:"));
+    assert!(read_news(3).await.contains("the cluster requires the policy other"));
     write_policy(scratch, "prod", &format!("{webhook}\n  watch: {{except: [by-hand]}}"));
     wait_for_words(&watcher, "except by-hand").await;
     assert!(stage.list().await.contains(&(learner.peer_url.clone(), true)));
@@ -74,7 +74,7 @@ async fn it_notices_another_component_and_a_deleted_rule() {
     wait_for_words(&watcher, "watching for").await;
 
     install("version-window");
-    wait_for_words(&watcher, "the watcher changes nothing: ").await;
+    wait_for_words(&watcher, "the watcher changes nothing: the cluster requires").await;
     install("run-summary");
     wait_for_words(&watcher, "can be used again").await;
 
