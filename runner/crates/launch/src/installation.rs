@@ -100,6 +100,7 @@ impl Installation {
     }
 
     /// Whether an etcd on this machine runs on the member's data, or any process has locked that data.
+    #[doc(hidden)]
     pub async fn is_data_in_use(&self) -> bool {
         let directories = self.member().directories();
         let look = move || {

@@ -1,14 +1,11 @@
 //! Tells a member's own machine from a copy of that machine, on which `leave` must not remove the member.
 
-use std::io::ErrorKind;
-use std::net::{SocketAddr, UdpSocket};
-
 use runner_core::cluster::{Cluster, Member};
 use runner_core::pipeline::Identity;
 use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
-use runner_launch::Installation;
+use runner_launch::{Installation, listens_here};
 
 /// Returns where the member answers, if that is on another machine. `listed` is the member as its cluster knows it, and `own_peer_urls`
 /// are those in this machine's files.
@@ -42,10 +39,7 @@ pub(crate) async fn find_original(
 async fn is_other_machine(url: &str) -> bool {
     let place = url.split_once("://").map_or(url, |(_, place)| place).trim_end_matches('/');
     let addresses: Vec<_> = tokio::net::lookup_host(place).await.into_iter().flatten().collect();
-    let is_foreign = |address: &SocketAddr| {
-        UdpSocket::bind((address.ip(), 0)).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
-    };
-    !addresses.is_empty() && addresses.iter().all(is_foreign)
+    !addresses.is_empty() && !addresses.iter().any(|address| listens_here(&format!("http://{address}")))
 }
 
 pub(crate) fn refuse_copy(name: &str, url: &str) -> Refusal {
@@ -57,7 +51,7 @@ pub(crate) fn refuse_copy(name: &str, url: &str) -> Refusal {
 }
 
 pub(crate) fn refuse_unproved_copy(name: &str) -> Refusal {
-    let text = format!("{name} is not seen to run while the data here is unused, so its only data may be here");
+    let text = format!("runner cannot prove that {name} runs on another machine, so its only data may be here");
     Refusal::new(Code::MemberMayBeHere, text)
         .hint("only if this machine is a copy, stop its etcd, and make sure that the original runs and can be reached")
 }
@@ -79,7 +73,7 @@ mod tests {
         m1 answers at URL, but not from the data here: this machine has a copy of its files [member-runs-elsewhere]
         hint: to clean this machine and keep the member, stop any etcd here, and run `runner leave --only-here --name m1`
 
-        m1 is not seen to run while the data here is unused, so its only data may be here [member-may-be-here]
+        runner cannot prove that m1 runs on another machine, so its only data may be here [member-may-be-here]
         hint: only if this machine is a copy, stop its etcd, and make sure that the original runs and can be reached
         ");
     }
