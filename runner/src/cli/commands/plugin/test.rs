@@ -49,15 +49,20 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         return args.once(context).await;
     }
     let mut changes = Changes::watch(&args)?;
-    loop {
-        if let Err(failure) = args.once(context).await {
-            context.printer.print_error(&failure.message, &failure.hints);
+    let test_forever = async {
+        loop {
+            if let Err(failure) = args.once(context).await {
+                context.printer.print_error(&failure.message, &failure.hints);
+            }
+            context.printer.say("waiting for changes; press Ctrl-C to stop");
+            changes.next().await;
         }
-        context.printer.say("waiting for changes; press Ctrl-C to stop");
-        tokio::select! {
-            () = changes.next() => {}
-            _ = tokio::signal::ctrl_c() => return Ok(ExitStatus::Success),
-        }
+    };
+    // One listener lasts from before the first test to the end, because a signal that finds none is lost.
+    tokio::select! {
+        biased;
+        _ = tokio::signal::ctrl_c() => Ok(ExitStatus::Success),
+        never = test_forever => never,
     }
 }
 
