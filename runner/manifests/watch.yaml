@@ -69,6 +69,8 @@ spec:
       priorityClassName: system-cluster-critical
       # Reaches the members' client and peer ports as they reach each other, whatever the network plugin does.
       hostNetwork: true
+      # The pod resolves names as its node does, also while the cluster's DNS is down. If a notifier calls a Service by its
+      # name, add `dnsPolicy: ClusterFirstWithHostNet`.
       nodeSelector: {node-role.kubernetes.io/control-plane: ""}
       tolerations:
         - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}

@@ -167,15 +167,25 @@ impl PodRun {
     }
 
     pub(crate) fn spawn(&mut self) {
-        let arguments = self.spec.container.command.iter().flatten().skip(1);
+        let mut variables: Vec<(String, String)> = Vec::new();
+        let expand = |text: &str, variables: &[(String, String)]| {
+            variables.iter().fold(text.to_owned(), |text, (name, value)| text.replace(&format!("$({name})"), value))
+        };
+        for variable in self.spec.container.env.iter().flatten() {
+            let value = match variable.value_from.as_ref().and_then(|source| source.field_ref.as_ref()) {
+                Some(field) if field.field_path == "spec.nodeName" => self.node.clone(),
+                Some(field) if field.field_path.ends_with("IP") => "127.0.0.1".to_owned(),
+                _ => expand(variable.value.as_deref().unwrap_or_default(), &variables),
+            };
+            variables.push((variable.name.clone(), value));
+        }
+        let arguments = self.spec.container.command.iter().flatten().skip(1).map(|word| expand(word, &variables));
         let mut command = self.behind_prefix(&self.spec.program.display().to_string());
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ETCD_")) {
             command.env_remove(name);
         }
-        for variable in self.spec.container.env.iter().flatten() {
-            command.env(&variable.name, variable.value.as_deref().unwrap_or_default());
-        }
+        command.envs(variables);
         fs::create_dir_all(&self.logs).expect("the pods' logs can be written");
         let log = File::create(self.logs.join(format!("{}.log", self.starts))).expect("the pods' logs can be written");
         let log = Arc::new(Mutex::new(log));

@@ -10,7 +10,12 @@ use crate::{SOON, eventually};
 
 /// The processes with this data directory among their arguments: the id, and the program with its arguments.
 pub fn running_on(data_dir: &Path) -> Vec<(u32, Vec<String>)> {
-    let wanted = format!("--data-dir={}", data_dir.display());
+    running_with(&format!("--data-dir={}", data_dir.display()))
+}
+
+/// The same for the processes with this argument.
+pub fn running_with(argument: &str) -> Vec<(u32, Vec<String>)> {
+    let wanted = argument.to_owned();
     let read = |entry: std::fs::DirEntry| {
         let id = entry.file_name().to_str()?.parse().ok()?;
         let line = std::fs::read(entry.path().join("cmdline")).ok()?;

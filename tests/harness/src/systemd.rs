@@ -16,6 +16,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use self::real::UserManager;
+
+mod real;
+
 /// `$0` is in the folder `bin`; beside it are `units` (the unit folder), `loaded` (what `daemon-reload` has read) and
 /// `state`.
 const SYSTEMCTL: &str = r#"#!/bin/bash
@@ -72,7 +76,8 @@ serve() {
       for word in $(setting ExecStart); do
         case $word in \$[A-Z]*) name=${word#?}; set -- "$@" ${!name};; *) set -- "$@" "$word";; esac
       done
-      exec "$@"
+      # The scratch's watchdog finds a process by its arguments.
+      case "$*" in *--data-dir*) exec "$@";; *) exec -a "$base/${1##*/}" "$@";; esac
     ) >> "$state/$unit.log" 2>&1 < /dev/null &
     main=$!
     put main $main; put active active; put sub running
@@ -113,6 +118,15 @@ case $verb in
     echo "ActiveState=$active"; echo "SubState=$sub"; echo "NRestarts=$(get restarts 0)"
     echo "MainPID=$(get main 0)"; echo "ExecMainCode=$code"; echo "ExecMainStatus=$status"
     echo "UnitFileState=$([ -L "$state/$unit.enabled" ] && echo enabled || echo disabled)"
+    if [ -e "$loaded/$unit" ]; then
+      resolve() { setting "$1" | sed "s/%p/${unit%.service}/g; s/%H/$(uname -n)/g"; }
+      line=$(resolve ExecStart | tail -n 1 | sed 's/"//g')
+      echo "ExecStart={ path=${line%% *} ; argv[]=$line ; ignore_errors=no ; pid=0 }"
+      echo "Environment=$(resolve Environment | tr '\n' ' ')"; echo "Type=$(setting Type)"
+      resolve EnvironmentFile | sed 's/^-\(.*\)/\1 (ignore_errors=yes)/; /)$/!s/$/ (ignore_errors=no)/; s/^/EnvironmentFiles=/'
+      cat "$units/$unit" "$units/$unit.d"/*.conf 2>/dev/null | cmp -s - "$loaded/$unit" || echo NeedDaemonReload=yes
+    fi
+    echo "Id=$unit"
     echo "FragmentPath=$([ -e "$loaded/$unit" ] && echo "$units/$unit")";;
   *) echo "Unknown command verb $verb." >&2; exit 1;;
 esac
@@ -133,13 +147,14 @@ pub struct Systemd {
     /// The folder for units: `--unit-dir`.
     pub units: PathBuf,
     base: PathBuf,
+    real: Option<UserManager>,
 }
 
 impl Systemd {
     /// Creates the folders and programs under `folder`. That must be in a scratch, so that the started processes end
     /// with it.
     pub fn under(folder: &Path) -> Self {
-        let systemd = Self { units: folder.join("units"), base: folder.to_owned() };
+        let systemd = Self { units: folder.join("units"), base: folder.to_owned(), real: None };
         for name in ["bin", "units", "loaded", "state"] {
             fs::create_dir_all(folder.join(name)).unwrap_or_else(|e| panic!("{}: {e}", folder.display()));
         }
@@ -149,6 +164,21 @@ impl Systemd {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("our own file");
         }
         systemd
+    }
+
+    /// Starts the real systemd under `folder`. Returns the stand-in where this user has no control groups, or there is no systemd.
+    pub fn real_under(folder: &Path) -> Self {
+        let mut systemd = Self::under(folder);
+        systemd.real = UserManager::start(folder);
+        if systemd.is_real() {
+            systemd.units = real::locate_units(folder);
+        }
+        systemd
+    }
+
+    /// Whether this is the real systemd.
+    pub fn is_real(&self) -> bool {
+        self.real.is_some()
     }
 
     /// Makes the command find these programs before any real ones.
@@ -185,16 +215,20 @@ impl Systemd {
         fs::read_to_string(self.base.join("calls")).unwrap_or_default().lines().map(str::to_owned).collect()
     }
 
-    /// What systemd itself has logged about a unit.
+    /// What the stand-in itself has logged about a unit.
     pub fn own_log(&self, unit: &str) -> String {
         fs::read_to_string(self.base.join(format!("state/{unit}.own"))).unwrap_or_default()
     }
 
     /// The units that are enabled.
     pub fn enabled(&self) -> Vec<String> {
-        let entries = fs::read_dir(self.base.join("state")).expect("our own folder").flatten();
-        let names = entries.map(|e| e.file_name().to_string_lossy().into_owned());
-        names.filter_map(|name| name.strip_suffix(".enabled").map(str::to_owned)).collect()
+        let (folder, suffix) = match self.is_real() {
+            true => (self.units.join("default.target.wants"), ""),
+            false => (self.base.join("state"), ".enabled"),
+        };
+        let names =
+            fs::read_dir(folder).into_iter().flatten().flatten().map(|e| e.file_name().to_string_lossy().into_owned());
+        names.filter_map(|name| name.strip_suffix(suffix).map(str::to_owned)).collect()
     }
 
     /// The files in the unit folder, including hidden ones.

@@ -137,6 +137,14 @@ pub fn write_node(ca: &Path, folder: &Path, name: &str, addresses: &[IpAddr]) {
     write_leaf(&issuer, folder, "healthcheck-client", "kube-etcd-healthcheck-client", &[Eku::ClientAuth], &[]);
 }
 
+/// Replaces `server.{crt,key}` in `folder` by a pair without `clientAuth`, from the CA in `ca`.
+pub fn write_for_servers_only(ca: &Path, folder: &Path) {
+    let read = |file: &str| fs::read_to_string(ca.join(file)).unwrap_or_else(|e| panic!("{file}: {e}"));
+    let issuer =
+        Issuer::from_ca_cert_pem(&read("ca.crt"), KeyPair::from_pem(&read("ca.key")).expect("a key")).expect("a CA");
+    write_leaf(&issuer, folder, "server", "server", &[Eku::ServerAuth], &[]);
+}
+
 /// Writes a CA and a server certificate for this address into the folder, and returns the server's side of TLS.
 pub(crate) fn create_acceptor(folder: &Path, name: &str, address: IpAddr) -> TlsAcceptor {
     let tls = write_ca(folder);

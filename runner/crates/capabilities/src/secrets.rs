@@ -98,7 +98,8 @@ pub(super) fn open_private(path: &Path) -> Result<File, HostError> {
     }
     let mode = metadata.mode() & 0o777;
     if mode & 0o007 != 0 {
-        return Err(failed(format!("{shown} is open to every user (mode {mode:03o}); run `chmod o= {shown}`")));
+        let word = runner_core::text::quote_for_shell(&path.to_string_lossy());
+        return Err(failed(format!("{shown} is open to every user (mode {mode:03o}); run `chmod o= {word}`")));
     }
     Ok(file)
 }

@@ -62,7 +62,7 @@ pub struct PrintedCommand {
     pub inherits_endpoints: bool,
     /// Whether the message tells the operator to run the command, and does not only speak of it.
     pub is_suggested: bool,
-    has_backquotes: bool,
+    pub(crate) has_backquotes: bool,
 }
 
 impl PrintedCommand {

@@ -23,6 +23,7 @@ mod archive;
 mod claim;
 mod database;
 mod discard;
+pub(super) mod hold;
 pub(super) mod locks;
 mod path;
 mod room;
@@ -161,6 +162,7 @@ fn content(dirs: &Directories) -> Result<Content, Problem> {
     // The folder on the way to the log.
     names.retain(|name| !dirs.wal.as_ref().is_some_and(|wal| wal.starts_with(path.join(name))));
     names.retain(|name| name != MEMBER || !seal::is_sealed(path));
+    names.retain(|name| name != hold::NAME || hold::find_hold(path).is_none());
     if names.is_empty() {
         return Ok(Content::Empty);
     }

@@ -4,11 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::data_dir::Vacancy;
-use crate::foreign::ForeignUnit;
+use crate::foreign::{ForeignUnit, pods};
 use crate::kubeadm::shell;
 use crate::process_table;
-use crate::static_pod::described;
-use crate::{MemberConfig, ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark};
+use crate::{MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark, url};
 use runner_core::Problem;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
@@ -111,6 +110,28 @@ impl Installation {
         blocking(look).await.unwrap_or(true)
     }
 
+    /// Whether the member's etcd listens at this client URL when it runs, whatever the address is called.
+    #[doc(hidden)]
+    pub async fn listens_at(&self, url: &str) -> bool {
+        let own: Vec<_> =
+            self.member().listen_client_urls.iter().flatten().filter_map(|own| url::listen(own).ok()).collect();
+        let (scheme, place) = url.split_once("://").unwrap_or(("", url));
+        let addresses = tokio::net::lookup_host(place.trim_end_matches('/')).await.into_iter().flatten();
+        let urls: Vec<String> = addresses.map(|address| format!("{scheme}://{address}")).collect();
+        let mut theirs = urls.iter().filter_map(|url| url::listen(url).ok());
+        urls.iter().all(|url| url::listens_here(url)) && theirs.any(|theirs| own.iter().any(|own| own.includes(&theirs)))
+    }
+
+    /// Fails if runner could not stop the member, and put its unit or manifest back.
+    #[doc(hidden)]
+    pub async fn check_stoppable(&self) -> Result<(), Problem> {
+        match self {
+            Self::StaticPod(launcher) => launcher.read_manifest().map(drop),
+            Self::ForeignUnit(launcher) => launcher.check_files().await.map(drop),
+            Self::Process(_) | Self::Systemd(_) => Ok(()),
+        }
+    }
+
     /// Stops a member that has left its cluster, removes runner's unit or manifest or disables another tool's unit,
     /// and then moves the data aside. Returns where it is now. Deletes no data, and can be repeated.
     ///
@@ -176,7 +197,7 @@ impl OwnFile {
         let in_quotes = plain.replace('\\', "\\\\").replace('"', "\\\"");
         let ends_word = |rest: &str| rest.chars().next().is_none_or(|c| c.is_whitespace() || "\"',]".contains(c));
         [plain, in_unit, in_quotes].iter().any(|flag| self.text.split(flag.as_str()).skip(1).any(ends_word))
-            || described::parse(&self.text, StaticPodConfig::default()).is_ok_and(|(_, pod)| pod.member.data_dir == data_dir)
+            || pods::read_manifest(&self.text).is_some_and(|(_, pod)| pod.member.data_dir == data_dir)
     }
 
     /// Whether it is this member's, and so may hold the operator's edits for it.

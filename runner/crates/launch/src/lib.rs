@@ -39,7 +39,6 @@ pub mod wal;
 
 mod config;
 mod data_dir;
-mod etcd_options;
 mod external;
 mod flags;
 mod host_names;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::Member;
+use runner_core::cluster::Cluster as _;
 use runner_core::diagnosis::{Origin, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
@@ -16,11 +16,10 @@ use runner_core::stored_key::LaterKey;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
-use runner_launch::recovery::{Programs, Restore, Staging, check_service, list_initial_members, reinstate, suspend};
+use runner_launch::recovery::{Programs, Restore, Staging, check_service, lift_hold, reinstate, suspend};
 use runner_seed::{Contents, stored};
 use tokio::sync::Mutex;
 
-use crate::members::make_entry;
 use crate::node::{GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
 
@@ -84,8 +83,8 @@ impl Node for InstalledNode {
         self.installation.launcher().election_timeout()
     }
 
-    fn list_initial_members(&self) -> Vec<Member> {
-        list_initial_members(&self.installation).into_iter().map(|(name, url)| make_entry(&name, &[url], &[])).collect()
+    async fn listens_at(&self, url: &str) -> bool {
+        self.installation.listens_at(url).await
     }
 
     fn read_data(&self) -> Result<StoredData, Problem> {
@@ -144,6 +143,10 @@ impl Node for InstalledNode {
 
     async fn reinstate(&self, folder: &Path, spec: Option<&MemberSpec>) -> Result<(), Problem> {
         reinstate(&self.installation, folder, spec).await
+    }
+
+    fn lift_hold(&self) -> Result<(), Problem> {
+        lift_hold(&self.installation)
     }
 
     async fn hold_peer_port(&self, url: &str) -> Result<(), Problem> {
@@ -224,6 +227,15 @@ impl Node for InstalledNode {
     }
 
     async fn wait_until_serving(&self, endpoint: &str, limit: Duration, interrupt: &Interrupt) -> Result<(), Failure> {
-        wait_until_serving_this_client(self.installation.launcher(), &*self.cluster, endpoint, limit, interrupt).await
+        wait_until_serving_this_client(self.installation.launcher(), &*self.cluster, endpoint, limit, interrupt).await?;
+        let status =
+            self.cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read its status", &error))?;
+        let answering = Identity { cluster_id: status.cluster_id, member_id: status.member_id };
+        if self.read_identity().ok().flatten() == Some(answering) && self.installation.is_data_in_use().await {
+            return Ok(());
+        }
+        let text = format!("the etcd at {endpoint} does not run on the recovered data in {}", self.data_dir_name());
+        Err(Failure::bad_input(text)
+            .hint("keep clients away from that etcd, stop it, and make its unit or manifest use that directory"))
     }
 }

@@ -41,8 +41,8 @@ pub(crate) trait Node: Send + Sync {
 
     fn election_timeout(&self) -> Duration;
 
-    /// Returns the members that the member's manifest names.
-    fn list_initial_members(&self) -> Vec<Member>;
+    /// Whether the member listens at this client URL when it runs.
+    async fn listens_at(&self, url: &str) -> bool;
 
     fn read_data(&self) -> Result<StoredData, Problem>;
 
@@ -71,6 +71,9 @@ pub(crate) trait Node: Send + Sync {
 
     /// Ends the suspension, and starts the member if `spec` is given.
     async fn reinstate(&self, folder: &Path, spec: Option<&MemberSpec>) -> Result<(), Problem>;
+
+    /// Lets etcd start on the member's data again, and starts nothing.
+    fn lift_hold(&self) -> Result<(), Problem>;
 
     /// Shows at the stopped member's peer port that a recovery is under way.
     async fn hold_peer_port(&self, url: &str) -> Result<(), Problem>;

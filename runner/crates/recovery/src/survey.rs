@@ -88,7 +88,7 @@ impl Survey {
         let snapshot = request.snapshot.as_ref().map(|snapshot| local.node.read_snapshot(snapshot));
         let snapshot = snapshot.transpose().map_err(Failure::bad_input)?.flatten();
 
-        let mentioned = inquiry.list_mentioned(snapshot.as_ref());
+        let mentioned = inquiry.list_mentioned(snapshot.as_ref()).await;
         let stored_members = stored.as_ref().map(|data| data.members.as_slice());
         let deadline = Instant::now() + local.node.election_timeout() * LEADER_GRACE_ELECTIONS;
         let (mut own, others) = loop {
@@ -202,11 +202,15 @@ impl Survey {
 
 impl Inquiry<'_> {
     /// Returns the members that the snapshot, the manifest, older journals and the operator name.
-    fn list_mentioned(&self, snapshot: Option<&StoredData>) -> Vec<Member> {
-        let in_snapshot = snapshot.iter().flat_map(|data| merge(&data.members, &[], &[]));
-        let endpoints = self.request.endpoints.iter().chain(&self.clues.endpoints);
-        let given = endpoints.map(|url| make_entry(url, &[], std::slice::from_ref(url)));
-        in_snapshot.chain(self.clues.mentioned.clone()).chain(self.local.node.list_initial_members()).chain(given).collect()
+    async fn list_mentioned(&self, snapshot: Option<&StoredData>) -> Vec<Member> {
+        let mut mentioned = snapshot.map(|data| merge(&data.members, &[], &[])).unwrap_or_default();
+        mentioned.extend(self.clues.mentioned.iter().cloned());
+        for url in self.request.endpoints.iter().chain(&self.clues.endpoints) {
+            if !self.local.node.listens_at(url).await {
+                mentioned.push(make_entry(url, &[], std::slice::from_ref(url)));
+            }
+        }
+        mentioned
     }
 
     async fn ask_all(
@@ -235,7 +239,14 @@ impl Inquiry<'_> {
             answers.ask(&*local.cluster, client_urls, peer_urls).await;
         }
 
-        let Candidates { listed, unlisted } = sort(&answers);
+        let Candidates { listed, mut unlisted } = sort(&answers);
+        // An address that answers just as this node's own does is another way to this node, such as a virtual address.
+        let identify = |member: &Member| {
+            let witness = answers.find_witness(member)?;
+            witness.status.as_ref().map(|status| (status.cluster_id, status.member_id, witness.has_quorum))
+        };
+        let of_own = identify(&make_entry("", &[], &local.plan.client_urls)).filter(|_| !self.is_suspended);
+        unlisted.retain(|member| !member.peer_urls.is_empty() || of_own.is_none() || identify(member) != of_own);
         let (at_this_node, listed): (Vec<_>, Vec<_>) = listed.into_iter().partition(|member| local.is_at(member));
         let own = at_this_node.into_iter().find(|member| member.id == own.id).unwrap_or_else(|| own.clone());
         let own = Member { name: local.plan.name.clone(), client_urls: local.plan.client_urls.clone(), ..own };

@@ -93,6 +93,7 @@ pub async fn abandon(
             .hint(format!("run {} without --abandon", runner!("rollback"))));
     }
     exchange(local, journal, recovery, host).await?;
+    local.node.lift_hold().map_err(Failure::launch)?;
     // The work folder stays, because it may have the pod's manifest.
     journal.write(recovery, Phase::Recovered)
 }

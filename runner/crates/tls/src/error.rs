@@ -120,19 +120,20 @@ pub enum TlsError {
 impl TlsError {
     /// Returns what to do about the error, in one sentence.
     pub fn hint(&self) -> String {
+        let quote = |path: &std::path::Path| runner_core::text::quote_for_shell(&path.to_string_lossy());
         match self {
             Self::NoPublicPart { path } => {
-                return format!("`openssl ec -in {0} -out {0}.new` adds it; then use the new file", path.display());
+                return format!("`openssl ec -in {0} -out {0}.new` adds it; then use the new file", quote(path));
             }
             Self::Encrypted { path } => {
                 return format!(
                     "`openssl pkey -in {0} -out {0}.new` removes the password; then use the new file",
-                    path.display()
+                    quote(path)
                 );
             }
             Self::Binary { path, wanted } => {
                 let command = if *wanted == "certificate" { "x509" } else { "pkey" };
-                return format!("`openssl {command} -inform DER -in {0} -out {0}.pem` converts it", path.display());
+                return format!("`openssl {command} -inform DER -in {0} -out {0}.pem` converts it", quote(path));
             }
             Self::NoCa => {
                 "give --cacert (or ETCDCTL_CACERT), or the pki folder; on a kubeadm node, the CA certificate is \

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use runner_node::defaults::Defaults;
 use runner_node::discovery::{Found, answers, discovered};
-use runner_node::member::found::FoundMember;
-use runner_node::member::own_member::OwnCluster;
+use runner_node::member::NodeMember;
+use runner_node::member::own_cluster::{Local, OwnCluster};
 use runner_node::paths::absolute;
 use runner_node::setup::etcd_user::User;
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust, pki_failure, tls_failure};
@@ -150,69 +150,24 @@ impl ClusterArgs {
         self.endpoints.iter().any(|endpoint| !endpoint.trim().is_empty())
     }
 
-    /// Takes the connection of this node's member, unless the arguments or Kubernetes lead to another cluster.
-    pub(crate) async fn use_own_member(&mut self, state: &StateArgs, context: &Context) -> Result<(), Failure> {
+    /// Takes the connection of this node's member, unless the arguments or Kubernetes lead to another cluster. Returns the members of this
+    /// node that the command may be about.
+    pub(crate) async fn use_own_member(&mut self, state: &StateArgs, context: &Context) -> Result<Vec<NodeMember>, Failure> {
         let defaults = &context.defaults;
-        let Ok(folder) = state.resolve(defaults) else { return Ok(()) };
-        let mut clusters = if self.has_endpoints() { Vec::new() } else { OwnCluster::read_all(&folder) };
-        if clusters.is_empty() && !self.has_endpoints() {
-            clusters.extend(self.find_without_journal(context).await?);
-        } else if !clusters.is_empty()
-            && let Some(settings) = self.kubernetes.settings(defaults, "", false)?
-        {
-            match discovered(Some(&settings), self.trust.plain().clients).await {
-                Ok(found) => clusters.retain(|own| found.endpoints.iter().any(|url| own.has_endpoint(url))),
-                // Any other kubeconfig may be that of another cluster, with members of the same names.
-                Err(_) if settings.kubeconfig.as_ref() == Some(&defaults.kubeconfig) => {}
-                Err(_) => return Ok(()),
-            }
+        let Some(folder) = state.resolve(defaults).ok().filter(|_| !self.has_endpoints()) else { return Ok(Vec::new()) };
+        let (settings, connection) =
+            (self.kubernetes.settings(defaults, "", false)?, |stored: Option<&_>| self.trust.merge(stored, defaults));
+        let Local { members, cluster } =
+            Local::find(&folder, settings.as_ref(), self.trust.plain().clients, &connection, context).await?;
+        if let [only] = members.as_slice() {
+            only.supervisor().into_iter().for_each(|supervisor| context.commands.defer_to(supervisor));
         }
-        if clusters.len() > 1 {
-            let text = format!("{} has members of several clusters", folder.path.display());
-            return Err(Failure::bad_input(text).hint("choose one with --endpoints"));
-        }
-        if let Some(mut own) = clusters.pop() {
-            if own.has_foreign_unit {
-                refuse_several(&FoundMember::find_all(defaults).await?)?;
-            }
+        if let Some(mut own) = cluster {
             self.trust.fall_back_to(&own.trust);
             own.trust = self.trust.trust(defaults);
             self.own = Some(Box::new(own));
         }
-        Ok(())
-    }
-
-    /// Returns the cluster of a member that another tool has set up, unless Kubernetes says where etcd is. Without a quorum it
-    /// cannot, nor does it know an etcd that runs outside of it.
-    async fn find_without_journal(&self, context: &Context) -> Result<Option<OwnCluster>, Failure> {
-        let defaults = &context.defaults;
-        let settings = self.kubernetes.settings(defaults, "", false)?;
-        let found = FoundMember::find_all(defaults).await;
-        let kubeconfig = settings.as_ref().map(|settings| settings.kubeconfig.clone().unwrap_or_default());
-        // Any other kubeconfig may be that of another cluster, with members of the same names.
-        let is_local = kubeconfig.is_none_or(|path| {
-            path == defaults.kubeconfig || found.iter().flatten().any(|member| member.is_own_kubeconfig(&path))
-        });
-        if is_local && let Ok([only]) = found.as_deref() {
-            only.supervisor().into_iter().for_each(|supervisor| context.commands.defer_to(supervisor));
-        }
-        let may_help =
-            is_local && !found.as_ref().is_ok_and(Vec::is_empty) && !settings.as_ref().is_some_and(|it| it.required);
-        if !may_help || discovered(settings.as_ref(), self.trust.plain().clients).await.is_ok() {
-            return Ok(None);
-        }
-
-        let found = found.map_err(|failure| failure.hint("give --endpoints"))?;
-        refuse_several(&found)?;
-        let labels = FoundMember::list_labels(&found);
-        let own =
-            found.first().and_then(|member| OwnCluster::read_found(member, &|stored| self.trust.merge(stored, defaults)));
-        let text = match own {
-            Some(_) => format!("asking the cluster of this node's member {labels}"),
-            None => format!("this node's member {labels} has no data that names its cluster"),
-        };
-        context.printer.say(&context.printer.stderr.style.clean(&text));
-        Ok(own)
+        Ok(members)
     }
 
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
@@ -357,14 +312,6 @@ impl TrustArgs {
     fn pki_dir<'a>(&'a self, defaults: &'a Defaults) -> &'a Path {
         self.pki_dir.as_deref().unwrap_or(&defaults.pki_dir)
     }
-}
-
-fn refuse_several(members: &[FoundMember]) -> Result<(), Failure> {
-    if members.len() > 1 {
-        let text = format!("this node has several members: {}", FoundMember::list_labels(members));
-        return Err(Failure::bad_input(text).hint("choose a cluster with --endpoints"));
-    }
-    Ok(())
 }
 
 /// Returns a variable's name for clap, or `None` if it is set to nothing, which etcdctl ignores.

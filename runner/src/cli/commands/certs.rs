@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use runner_node::defaults::Defaults;
-use runner_node::member::tls::{Member, read_members};
+use runner_node::member::NodeMember;
+use runner_node::member::certificates::read_members;
 use runner_node::paths::absolute;
 use runner_tls::pki::due::{Action, Entry, Request, renew_if_due};
 use runner_tls::pki::renew::{NodeCertificate, list_certificates};
@@ -16,9 +17,9 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
-use crate::launch::{MemberTls, blocking};
+use crate::launch::blocking;
 use crate::pipeline::{Failure, Outcome};
-use crate::pki::{self, GivenFiles, Pki};
+use crate::pki::{self, Pki};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
@@ -73,14 +74,14 @@ pub(crate) async fn run(Command::Renew(args): Command, context: &Context) -> Com
 /// Returns the certificates in the given folder, else those of the members, else those in the default folder.
 fn find_certificates(
     given: Option<PathBuf>,
-    members: &[Member],
+    members: &[NodeMember],
     defaults: &Defaults,
 ) -> Result<Vec<NodeCertificate>, Failure> {
     let open = |folder: PathBuf| Pki::with_layout(absolute(folder), defaults.pki_layout.clone());
     let folders = match given {
         Some(folder) => vec![open(folder)],
         None if members.is_empty() => vec![open(defaults.pki_dir.clone()).with_files(defaults.pki_files.clone())],
-        None => members.iter().map(|member| locate_pki(&member.tls, open)).collect(),
+        None => members.iter().filter_map(|member| member.locate_pki(defaults)).collect(),
     };
     let mut certificates: Vec<NodeCertificate> = Vec::new();
     for certificate in folders.iter().flat_map(list_certificates) {
@@ -95,28 +96,14 @@ fn find_certificates(
     Ok(certificates)
 }
 
-/// Returns the pki folder that the member's files lie in, or else just these files.
-fn locate_pki(tls: &MemberTls, open: impl Fn(PathBuf) -> Pki) -> Pki {
-    let mut folders = tls.server_cert.ancestors().map(|folder| open(folder.to_owned()));
-    let found =
-        folders.find(|pki| pki.server().0 == tls.server_cert && pki.peer().0 == tls.peer_cert && pki.ca_cert() == tls.ca);
-    found.unwrap_or_else(|| {
-        let mut files = GivenFiles::default();
-        files.ca = Some(tls.ca.clone());
-        files.peer_ca.clone_from(&tls.peer_ca);
-        files.server = Some((tls.server_cert.clone(), tls.server_key.clone()));
-        files.peer = Some((tls.peer_cert.clone(), tls.peer_key.clone()));
-        open(tls.server_cert.clone()).with_files(files)
-    })
-}
-
 /// Returns the URLs at which the members serve this file.
-fn list_urls(path: &Path, members: &[Member]) -> Vec<String> {
-    let ports = members
-        .iter()
-        .flat_map(|Member { plan, tls }| [(&tls.server_cert, &plan.client_urls), (&tls.peer_cert, &plan.peer_urls)]);
-    let ports = ports.filter(|(file, _)| file.canonicalize().ok() == path.canonicalize().ok());
-    ports.flat_map(|(_, urls)| urls).filter(|url| url.starts_with("https://")).cloned().collect()
+fn list_urls(path: &Path, members: &[NodeMember]) -> Vec<String> {
+    let ports = members.iter().flat_map(NodeMember::list_served);
+    ports
+        .filter(|(file, _)| file.canonicalize().ok() == path.canonicalize().ok())
+        .flat_map(|(_, urls)| urls)
+        .cloned()
+        .collect()
 }
 
 fn print_entries(entries: &[Entry], ca_files: &BTreeSet<PathBuf>, is_changed: bool, context: &Context) {

@@ -27,11 +27,9 @@ use crate::text::quote_for_shell;
 
 /// The subcommands that get every flag that they accept.
 const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
-/// The subcommands that read their flags from the journal, and only need to find that.
-const JOURNAL_SUBCOMMANDS: [&str; 5] = ["certs", "recover", "resume", "rollback", "start"];
-const JOURNAL_FLAG: &str = "state-dir";
-/// Of those, the subcommands that also work without a journal. The profile then says where the member's files are.
-const PROFILE_SUBCOMMANDS: [&str; 2] = ["recover", "start"];
+/// The subcommands that only need to find this node's member.
+const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume", "rollback", "snapshot", "start"];
+const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
 const DROPPED_FLAGS: [&str; 9] =
     ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
@@ -64,10 +62,7 @@ impl PrintedCommands {
             let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
             (command.get_name().to_owned(), names.map(str::to_owned).collect())
         });
-        let accepted = accepted.chain(JOURNAL_SUBCOMMANDS.map(|name| {
-            let flags = [JOURNAL_FLAG].into_iter().chain(PROFILE_SUBCOMMANDS.contains(&name).then_some("profile"));
-            (name.to_owned(), flags.map(str::to_owned).collect())
-        }));
+        let accepted = accepted.chain(NODE_SUBCOMMANDS.map(|name| (name.to_owned(), NODE_FLAGS.map(str::to_owned).into())));
 
         let mut flags = Vec::new();
         if let Some((name, matches)) = matches.subcommand()

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use runner_core::refusal::CommandError;
 use runner_core::text::quote_for_shell;
-use runner_node::member::known::read_config;
+use runner_node::member::record::read_config;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::run_config::RunConfig;
 use runner_node::workflows::recover::Ending;

@@ -17,11 +17,11 @@ impl Host for Context {
     }
 
     fn say(&self, text: &str) {
-        self.printer.say(text);
+        self.printer.say(&self.commands.complete(text));
     }
 
     fn say_cleaned(&self, text: &str) {
-        self.printer.say(&self.printer.stderr.style.clean(text));
+        self.printer.say(&self.printer.stderr.style.clean(&self.commands.complete(text)));
     }
 
     fn warn(&self, text: &str) {

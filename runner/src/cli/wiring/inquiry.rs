@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use runner_core::diagnosis::{CertificateFile, Known};
+use runner_node::member::faults::find_faults;
 use runner_node::setup::trust::Trust;
-use runner_tls::pki::renew::advise_renewal;
+use runner_tls::pki::renew::{advise_renewal, list_certificates};
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
@@ -28,7 +29,7 @@ pub(crate) struct Inquiry {
 impl Inquiry {
     pub(crate) async fn prepare(mut args: ClusterArgs, state: &StateArgs, context: &Context) -> Result<Self, Failure> {
         let defaults = &context.defaults;
-        args.use_own_member(state, context).await?;
+        let members = args.use_own_member(state, context).await?;
         // Without a node's name, discovery leaves out no pod: this node is not joining.
         let kubernetes = args.kubernetes.settings(defaults, "", false)?;
         let is_required = kubernetes.as_ref().is_some_and(|settings| settings.required);
@@ -43,22 +44,20 @@ impl Inquiry {
         let is_discovered = args.own.is_none() && !args.has_endpoints();
         let trust = args.trust.trust(defaults);
         let mut files = vec![(trust.ca.clone(), true), (trust.cert.clone(), false)];
+        let mut folders: Vec<_> = members.iter().filter_map(|member| member.locate_pki(defaults)).collect();
+        // With another --cacert, this node's own files say nothing about the cluster that is asked.
+        folders.extend(Some(args.trust.pki(defaults)).filter(|pki| trust.ca == Some(pki.ca_cert())));
+        for certificate in folders.iter().flat_map(list_certificates) {
+            files.extend([(Some(certificate.path), false), (Some(certificate.ca), true)]);
+        }
         let (client, known) = match args.own {
-            Some(own) => {
-                if let Some(tls) = &own.tls {
-                    files.extend([(Some(tls.ca.clone()), true), (tls.peer_ca.clone(), true)]);
-                    files.extend([(Some(tls.server_cert.clone()), false), (Some(tls.peer_cert.clone()), false)]);
-                }
-                (Arc::new(own.trust.client()?.with_peer_tls(own.peer_tls)), own.known)
-            }
-            None => {
-                let pki = args.trust.pki(defaults);
-                let of_member = [(pki.peer_ca_cert(), true), (Some(pki.server().0), false), (Some(pki.peer().0), false)];
-                // With another --cacert, this node's own files say nothing about the cluster that is asked.
-                files.extend(of_member.into_iter().filter(|_| trust.ca == Some(pki.ca_cert())));
-                (args.trust.reader(defaults)?, Known::default())
-            }
+            Some(own) => (Arc::new(own.trust.client()?.with_peer_tls(own.peer_tls)), own.known),
+            None => (args.trust.reader(defaults)?, Known::default()),
         };
+        let mut faults = Vec::new();
+        for member in &members {
+            faults.extend(find_faults(member, defaults).await);
+        }
         files.sort();
         files.dedup();
         // A file that cannot be used is reported where it is needed.
@@ -66,7 +65,7 @@ impl Inquiry {
             let path = path?;
             Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: advise_renewal(&path), path, is_ca })
         });
-        let known = Known { endpoints, is_discovered, certificates: certificates.collect(), ..known };
+        let known = Known { endpoints, is_discovered, faults, certificates: certificates.collect(), ..known };
         Ok(Self { client, trust, known, kubernetes, unreached })
     }
 }

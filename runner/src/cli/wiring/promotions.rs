@@ -78,7 +78,7 @@ impl PromotionArgs {
 
     /// See [`ClusterArgs::use_own_member`].
     pub(crate) async fn use_own_member(&mut self, context: &Context) -> Result<(), Failure> {
-        self.cluster.use_own_member(&self.state, context).await
+        self.cluster.use_own_member(&self.state, context).await.map(drop)
     }
 
     /// Checks the arguments and the files that they name. Sends no request.

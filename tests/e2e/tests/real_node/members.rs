@@ -1,6 +1,7 @@
 //! Tests of control planes that lose a member on purpose or by accident: a node stands by, or takes another one's
 //! place.
 
+use runner_core::refusal::Code;
 use runner_harness::{SOON, eventually};
 
 use crate::{NEWEST, begun};
@@ -85,6 +86,31 @@ async fn kubeadms_own_member_leaves() {
     let left = node.runner(&["leave", "--yes"]).await.expect_code(0);
     assert!(left.stderr.contains("moved its manifest to /var/lib/runner/n2/"), "{}", left.stderr);
     plane.assert_voters(&[0]).await;
-    assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member"));
+    assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member/snap"));
     assert!(node.runner(&["leave", "--yes"]).await.expect_code(0).stderr.contains("has already left"));
+}
+
+/// The first node's manifest lists only itself, so its copy would found a cluster on the emptied directory.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
+    const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
+    let plane = begun(NEWEST, 2).await;
+    plane.kubeadm_join(1).await;
+    let node = &plane.nodes[0];
+    let manifest = node.read("/etc/kubernetes/manifests/etcd.yaml");
+    node.write(COPY, &manifest);
+    assert!(node.runner(&["status"]).await.stdout.contains(COPY));
+    node.runner(&["leave", "--yes"]).await.expect_refusal(Code::OldStarterRemains);
+    plane.assert_voters(&[0, 1]).await;
+
+    std::fs::remove_file(node.path(COPY)).unwrap();
+    let has_left =
+        async || Some(node.runner(&["leave", "--yes"]).await).filter(|left| left.code() == Some(0)).ok_or("not yet");
+    eventually("the member to leave", SOON, has_left).await;
+    node.write(COPY, &manifest);
+    let has_exited =
+        async || Some(node.read_etcd_logs()).filter(|logs| logs.contains("not a directory")).ok_or("no such line");
+    eventually("the copy's etcd to exit on the seal", SOON, has_exited).await;
+    assert!(node.path("/var/lib/etcd/member").is_file());
 }

@@ -29,15 +29,17 @@ fn check(path: &Path, owner: u32, mode: u32, user: u32) -> Result<(), Diagnostic
         "a profile decides what a join may do: it must belong to root or to you, and no other user may be able to write it";
     if owner != 0 && owner != user {
         let what = format!("belongs to user {owner}, who could change what this profile allows");
-        return Err(Diagnostic::of_file(path, what)
-            .hint(hint)
-            .hint(format!("check its content, then run `chown root {}`", path.display())));
+        return Err(Diagnostic::of_file(path, what).hint(hint).hint(format!(
+            "check its content, then run `chown root {}`",
+            runner_core::text::quote_for_shell(&path.to_string_lossy())
+        )));
     }
     if mode & 0o022 != 0 {
         let what = format!("can be written by users other than its owner: its mode is {:04o}", mode & 0o7777);
-        return Err(Diagnostic::of_file(path, what)
-            .hint(hint)
-            .hint(format!("check its content, then run `chmod go-w {}`", path.display())));
+        return Err(Diagnostic::of_file(path, what).hint(hint).hint(format!(
+            "check its content, then run `chmod go-w {}`",
+            runner_core::text::quote_for_shell(&path.to_string_lossy())
+        )));
     }
     Ok(())
 }

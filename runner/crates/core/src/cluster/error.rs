@@ -139,6 +139,17 @@ const MESSAGES: &[(&str, Reason)] = &[
     ("raft proposal dropped", Reason::ProposalDropped),
 ];
 
+/// Words of runner's own explanations of a failed handshake, each with its advice. All others are about the CA.
+const TLS_ADVICE: [(&[&str], &str); 4] = [
+    (
+        &["is not valid for", "names other hosts"],
+        "use an address that the certificate names, or issue that member a certificate with its present address",
+    ),
+    (&["expired", "clock"], "check this machine's clock, and renew the certificate if it has expired"),
+    (&["client certificate"], "give a client certificate that the members trust: --cert and --key"),
+    (&["does not speak"], "give the member's client URL, with the scheme that it serves"),
+];
+
 impl Reason {
     /// Returns the reason that etcd's `message` stands for, or `None` if it is not one of etcd's known messages.
     pub fn from_message(message: &str) -> Option<Self> {
@@ -218,6 +229,12 @@ impl ClusterError {
     /// Returns what to do about the error.
     pub fn class(&self) -> Class {
         self.reason.class()
+    }
+
+    /// Returns what an operator can do. Unlike [`advice`], it tells the kinds of TLS failure apart.
+    pub(crate) fn advise(&self) -> Option<&'static str> {
+        let kind = TLS_ADVICE.iter().find(|(signs, _)| signs.iter().any(|sign| self.message.contains(sign)));
+        kind.filter(|_| self.reason == Reason::Tls).map(|(_, hint)| *hint).or_else(|| advice(self.reason))
     }
 
     /// Whether the change may have been applied although the call failed.

@@ -81,7 +81,8 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
         }
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
-        Reason::Tls => format!("look at its server certificate; if that has expired, {}", advise_renewal_on("its node")),
+        Reason::Tls if error.message.contains("expired") => advise_renewal_on("its node"),
+        Reason::Tls => error.advise().unwrap_or_default().to_owned(),
         _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
     });
     if works.is_some() {

@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
 use crate::pipeline::forced::find_forced;
 use crate::pipeline::{Finding, checks};
+use crate::printed_command::{PrintedCommand, render};
 use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
@@ -54,6 +55,8 @@ pub struct Known {
     pub former_peer_urls: Vec<String>,
     /// This node's certificates.
     pub certificates: Vec<CertificateFile>,
+    /// What this node's own files show to be wrong.
+    pub faults: Vec<Finding>,
 }
 
 /// The state of a cluster, and the causes of what is wrong with it.
@@ -115,6 +118,9 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
     }
     let expiring = certificates::find_expiring(cluster, known, &survey, &diagnosis).await;
     diagnosis.causes.extend(expiring);
+    diagnosis.causes.extend(known.faults.iter().cloned().map(Cause::from));
+    let is_own = |cause: &&mut Cause| known.own.is_some() && cause.member == known.own;
+    diagnosis.causes.iter_mut().filter(is_own).for_each(|cause| cause.address_this_node(known));
     diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
     Diagnosis { error, ..diagnosis }
 }
@@ -148,6 +154,13 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     Diagnosis { view: Some(view), has_quorum: Some(true), out_of_reach, fault_tolerance, causes, ..Diagnosis::default() }
 }
 
+impl Known {
+    /// Whether a start of this node's member would not help.
+    fn has_fatal_fault(&self) -> bool {
+        self.faults.iter().any(|fault| fault.severity == Severity::Error)
+    }
+}
+
 impl Diagnosis {
     /// Returns the severity of the worst cause, or `None` if nothing is wrong.
     pub fn severity(&self) -> Option<Severity> {
@@ -158,6 +171,18 @@ impl Diagnosis {
 impl Cause {
     fn new(severity: Severity, code: &str, message: String) -> Self {
         Self { code: code.to_owned(), severity, member: None, message, next_steps: Vec::new() }
+    }
+
+    /// Rewrites the steps for a member that is this node's. Its commands need this node's flags, and its own fault has the true way on.
+    fn address_this_node(&mut self, known: &Known) {
+        if self.code == "member-down" && known.has_fatal_fault() {
+            self.next_steps.clear();
+        } else if ["member-down", "former-member"].contains(&&*self.code) {
+            for step in &mut self.next_steps {
+                *step = render(step, |command| PrintedCommand { is_elsewhere: false, ..command.clone() }.to_string())
+                    .into_owned();
+            }
+        }
     }
 
     fn about(self, member: MemberId) -> Self {

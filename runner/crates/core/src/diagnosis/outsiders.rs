@@ -89,7 +89,7 @@ async fn find_writes_left_behind(
         let url = quote_for_shell(&reference.endpoint);
         cause = cause.then(format!(
             "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
-            runner!("leave --after-recovery --ignore-newer --endpoints={url}").elsewhere()
+            runner!("leave --after-recovery --ignore-newer --endpoints={url}")
         ));
     }
     let cause = cause.then(format!(

@@ -10,7 +10,7 @@ use super::certificates::advise_renewal_on;
 use super::survey::{Survey, Witness, rank_data};
 use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
 use crate::clock;
-use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View, advice};
+use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View};
 use crate::runner;
 use crate::terms::Severity;
 
@@ -260,17 +260,19 @@ async fn explain_silence(
     {
         cause = cause.then(advise_renewal_on("that member's node"));
     } else if error.class() == Class::Fatal {
-        cause.next_steps.extend(advice(error.reason).map(str::to_owned));
+        cause.next_steps.extend(error.advise().map(str::to_owned));
+    } else if known.has_fatal_fault() {
+        cause = cause.then("if other members work, give their client URLs as --endpoints");
     } else if known.own.is_some() {
         cause = cause.then(format!("if this node's etcd is stopped, start it with {}, and look again", runner!("start")));
         cause = cause.then("for other addresses or another cluster, give --endpoints");
     } else if survey.errors.contains_key(&error.endpoint) && cluster.listens(&error.endpoint).await {
         cause = cause.then(format!(
-            "the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints, tells more",
+            "the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints and without the variable ETCDCTL_ENDPOINTS, tells more",
             runner!("status").elsewhere()
         ));
     } else {
-        cause.next_steps.extend(advice(error.reason).map(str::to_owned));
+        cause.next_steps.extend(error.advise().map(str::to_owned));
     }
     cause
 }

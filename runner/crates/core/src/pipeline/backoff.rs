@@ -92,7 +92,7 @@ impl Backoff {
             return Err(Failure::cluster(doing, error));
         }
         let waited = self.wait(run, &format!("{doing}: {error}")).await;
-        waited.map_err(|failure| match crate::cluster::advice(error.reason) {
+        waited.map_err(|failure| match error.advise() {
             Some(advice) if failure.outcome == Outcome::TimedOut => failure.hint(advice),
             _ => failure,
         })

@@ -8,7 +8,7 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -23,7 +23,7 @@ use crate::cluster::{MemberId, MemberList};
 use crate::lockable_file::LockableFile;
 use crate::owned::{ours, refused};
 use crate::terms::Outcome;
-use crate::user_file::check_size;
+use crate::user_file::{check_size, describe_excess};
 
 /// The size of the largest journal that is read. One usually has a few KiB.
 const MAX_JOURNAL_BYTES: u64 = 16 << 20;
@@ -288,6 +288,21 @@ impl Journal {
         Ok(Some(Peeked { state, busy }))
     }
 
+    /// Reads a finished run's journal, but leaves out its plan and its set-up if those are large. Returns `None` if it cannot be read.
+    #[doc(hidden)]
+    pub fn skim(path: &Path) -> Option<JournalState> {
+        let size = fs::symlink_metadata(path).ok().filter(fs::Metadata::is_file)?.len();
+        if let Some(start) = size.checked_sub(KEPT) {
+            let mut end = vec![0; KEPT as usize];
+            File::open(path).ok()?.read_exact_at(&mut end, start).ok()?;
+            // Only the first record can be this long.
+            if let Some(at) = end.iter().position(|byte| *byte == b'\n').filter(|at| *at > end.len() / 2) {
+                return read(&end[at + 1..], "").ok().map(|(state, _)| state);
+            }
+        }
+        Some(Self::peek(path).ok()??.state)
+    }
+
     /// Opens a journal in memory, and reads the records in `lines`. It is for checks, which leave no journal, and for
     /// the simulated cluster, where `lines` survives a simulated crash.
     pub fn in_memory(lines: &Arc<Mutex<Vec<u8>>>) -> Result<Self, JournalError> {
@@ -307,7 +322,14 @@ impl Journal {
     /// Writes one record and waits until it is on the disk.
     pub fn write(&mut self, record: Record) -> Result<(), JournalError> {
         let line = encode(&Line { at: clock::now(), record: record.clone() });
-        self.store.append(&line).map_err(|error| JournalError::Io { path: self.place.clone(), error })?;
+        let failed = |error| JournalError::Io { path: self.place.clone(), error };
+        // The run's other records must fit, too.
+        let (size, limit) = (line.len() as u64, MAX_JOURNAL_BYTES - KEPT);
+        if size > limit {
+            let text = format!("its policies and settings are too large to keep: {}", describe_excess(size, limit));
+            return Err(failed(io::Error::new(io::ErrorKind::FileTooLarge, text)));
+        }
+        self.store.append(&line).map_err(failed)?;
         self.state.apply(record);
         Ok(())
     }

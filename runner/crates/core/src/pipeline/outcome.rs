@@ -60,7 +60,7 @@ impl Failure {
             Class::Retry | Class::WaitForOther | Class::Ambiguous => Outcome::Unreachable,
         };
         let mut failure = Self::new(outcome, format!("{doing}: {error}"));
-        failure.hints.extend(crate::cluster::advice(error.reason).map(str::to_owned));
+        failure.hints.extend(error.advise().map(str::to_owned));
         failure
     }
 

@@ -47,6 +47,7 @@ codes! {
     MemberReplaced = "member-replaced",
     DataOfAnotherMember = "data-of-another-member",
     RestoredForOtherUrl = "restored-for-other-url",
+    DatabaseDamaged = "database-damaged",
 
     // Refusals of leave
     EndpointOfOtherCluster = "endpoint-of-other-cluster",

@@ -15,7 +15,9 @@ use runner_core::Problem;
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Whether the database or the log is locked. A defragmentation drops the database's lock for a moment, and etcdutl takes only that one.
+/// Whether the database or the log is locked, or may be because it cannot be opened.
+///
+/// A defragmentation drops the database's lock for a moment, and etcdutl takes only that one.
 pub(crate) fn is_in_use(dirs: &Directories) -> bool {
     let log = dirs.wal.clone().unwrap_or_else(|| dirs.data.join(wal_dir::USUAL));
     let mut segments = fs::read_dir(log).into_iter().flatten().flatten();
@@ -24,7 +26,7 @@ pub(crate) fn is_in_use(dirs: &Directories) -> bool {
 
 /// bbolt uses flock(2), which can be tested only by taking it. An etcd that starts in that moment tries again.
 pub(crate) fn is_database_locked(data_dir: &Path) -> bool {
-    open(&data_dir.join(DATABASE)).is_some_and(|file| match file.try_lock_shared() {
+    ask(&data_dir.join(DATABASE), |file| match file.try_lock_shared() {
         Ok(()) => {
             // Closing is not enough: a child that another thread is starting has a copy of the descriptor.
             let _ = file.unlock();
@@ -52,10 +54,10 @@ pub(crate) fn require_unused(dirs: &Directories) -> Result<(), Problem> {
 
 /// etcd locks its log with fcntl(2), and exits if it cannot. So this lock is only asked about, and never taken.
 fn is_segment_locked(path: &Path) -> bool {
-    open(path).is_some_and(|file| matches!(fcntl_getlk(&file, &Flock::from(FlockType::WriteLock)), Ok(Some(_))))
+    ask(path, |file| matches!(fcntl_getlk(&file, &Flock::from(FlockType::WriteLock)), Ok(Some(_))))
 }
 
 /// Opening a pipe would wait for a writer.
-fn open(path: &Path) -> Option<File> {
-    path.is_file().then(|| File::open(path).ok()).flatten()
+fn ask(path: &Path, is_locked: impl FnOnce(File) -> bool) -> bool {
+    path.is_file() && File::open(path).map_or_else(|error| error.kind() != std::io::ErrorKind::NotFound, is_locked)
 }

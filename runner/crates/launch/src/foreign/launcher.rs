@@ -1,6 +1,6 @@
 //! Starts and stops another tool's systemd unit.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
@@ -9,8 +9,9 @@ use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, Membe
 use serde::{Deserialize, Serialize};
 
 use super::options::Described;
-use super::unit_file::read_unit;
+use super::units::UnitReading;
 use crate::data_dir::locks;
+use crate::installation::quote;
 use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
 use crate::systemd::systemctl;
@@ -31,17 +32,15 @@ pub struct ForeignUnitConfig {
     pub folders: Vec<PathBuf>,
     /// The program that it runs.
     pub etcd: PathBuf,
+    /// Its file, if that is outside of those folders. Disabling the unit removes the link by which systemd knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub linked_file: Option<PathBuf>,
+    /// Whether it was disabled when runner found it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_disabled: bool,
     /// The member's folders and certificates.
     #[serde(flatten)]
     pub member: MemberConfig,
-}
-
-impl ForeignUnitConfig {
-    /// Returns what the unit's files say now, if they can be read: their tool may have moved the data.
-    #[must_use]
-    pub fn follow_files(self) -> Self {
-        read_unit(&self.folders, &self.unit).ok().flatten().map_or(self, |(now, _)| now)
-    }
 }
 
 /// The launcher of a unit that runner has not written. It starts only a member that has its data.
@@ -62,23 +61,31 @@ impl ForeignUnit {
     }
 
     pub(crate) fn manual_stop(&self) -> String {
-        format!("run `systemctl disable --now {}`", self.config.unit)
+        format!("run `systemctl disable --now {}`", self.quote_name())
     }
 
-    /// Returns what the unit's files say. Fails unless they, and the etcd that systemd runs, use this member's data.
-    pub(crate) async fn check_files(&self) -> Result<Described, Problem> {
+    /// Returns the options of the unit's next start, if runner can tell them. Fails unless they, and the etcd that systemd runs, use this
+    /// member's data.
+    pub(crate) async fn check_files(&self) -> Result<Option<Described>, Problem> {
         let (unit, data) = (&self.config.unit, self.data_dir_name());
-        let found = read_unit(&self.config.folders, unit)?;
-        let Some((_, described)) = found.filter(|(now, _)| now.member.directories() == self.config.member.directories())
-        else {
-            return Err(Problem::new(format!("{unit} no longer starts etcd from {data}"))
-                .hint(format!("see `systemctl cat {unit}`")));
-        };
-        if self.runs_from_other_data().await? {
-            let text = format!("{unit} runs, but not from {data}, which its files name");
-            return Err(Problem::new(text).hint("if they were edited since its start, undo that; do not restart the unit, which might found an empty cluster there"));
+        let mut reading = UnitReading::take(unit).await?;
+        // A start would reload them.
+        if reading.has_changed_files() {
+            systemctl::reload().await?;
+            reading = UnitReading::take(unit).await?;
         }
-        Ok(described)
+        let next = reading.next.and_then(Result::ok).map(|(_, next)| next);
+        if next.as_ref().is_some_and(|next| next.member.directories() != self.config.member.directories()) {
+            return Err(Problem::new(format!("the files of {unit} no longer start etcd from {data}")).hint(format!(
+                "see `systemctl cat {}`; if they were edited by mistake, undo that before any restart, which might found an empty cluster",
+                self.quote_name()
+            )));
+        }
+        if self.runs_from_other_data().await? {
+            return Err(Problem::new(format!("{unit} runs, but not from {data}"))
+                .hint("if its files were edited since its start, undo that; do not restart the unit, which might found an empty cluster"));
+        }
+        Ok(next)
     }
 
     /// Looks several times: a removed member's etcd ends by itself, and lets go of its data before systemd knows.
@@ -92,17 +99,13 @@ impl ForeignUnit {
         Ok(true)
     }
 
-    pub(crate) fn list_initial_members(&self) -> Vec<(String, String)> {
-        let found = read_unit(&self.config.folders, &self.config.unit).ok().flatten();
-        found.map(|(_, described)| described.spec.initial_cluster).unwrap_or_default()
-    }
-
     /// Stops the unit, and keeps it from starting at a boot.
     pub(crate) async fn suspend(&self) -> Result<(), Problem> {
         let unit = &self.config.unit;
+        self.check_files().await?;
+        let state = systemctl::show(unit).await?;
         // An operator may have masked or removed it.
-        if read_unit(&self.config.folders, unit)?.is_some() {
-            self.check_files().await?;
+        if !state.is_stopped() || !(state.is_masked || state.file.is_empty()) {
             systemctl::stop(unit).await?;
         }
         if self.is_data_in_use().await {
@@ -112,9 +115,12 @@ impl ForeignUnit {
         Ok(())
     }
 
-    /// Lets the unit start at a boot again.
-    pub(crate) async fn enable(&self) -> Result<(), Problem> {
-        systemctl::enable(&self.config.unit).await
+    /// Undoes what [`Self::suspend`] has done to the unit's links.
+    pub(crate) async fn reinstate(&self) -> Result<(), Problem> {
+        if let Some(file) = &self.config.linked_file {
+            systemctl::link(file).await?;
+        }
+        if self.config.was_disabled { Ok(()) } else { systemctl::enable(&self.config.unit).await }
     }
 
     async fn is_data_in_use(&self) -> bool {
@@ -125,6 +131,10 @@ impl ForeignUnit {
     async fn runs(&self) -> bool {
         self.processes.any().await
             || (self.is_data_in_use().await && systemctl::show(&self.config.unit).await.is_ok_and(|unit| !unit.is_stopped()))
+    }
+
+    fn quote_name(&self) -> String {
+        quote(Path::new(&self.config.unit))
     }
 
     fn describe_owner(&self) -> String {
@@ -159,7 +169,7 @@ impl Launcher for ForeignUnit {
         if !matches!(self.data_dir().await?, DataDir::Member { .. }) {
             return Err(Problem::new(format!("{unit} was not started: {} has no member's data", self.data_dir_name())));
         }
-        if self.check_files().await?.is_forced {
+        if self.check_files().await?.is_some_and(|next| next.is_forced) {
             return Err(Problem::new(format!("{unit} was not started: it has the option force-new-cluster"))
                 .hint("take that setting out: with it, each start of etcd removes all other members"));
         }
@@ -181,7 +191,7 @@ impl Launcher for ForeignUnit {
     }
 
     async fn where_to_look(&self) -> Vec<String> {
-        vec![format!("see `systemctl status {0}` and `journalctl -u {0}`", self.config.unit)]
+        vec![format!("see `systemctl status {0}` and `journalctl -u {0}`", self.quote_name())]
     }
 
     async fn stop(&self, _whose: &Identity) -> Result<Guarded, Problem> {

@@ -1,15 +1,17 @@
 //! Members that another tool has set up. runner reads their files, and never edits them.
 
-pub use founders::{Founder, find_founders, find_founding_drop_ins, find_manifest_copies};
 pub use launcher::{ForeignUnit, ForeignUnitConfig};
 pub use options::{Described, read_config_file};
 pub use retirement::{Retired, retire};
 pub use running::find_processes;
-pub use unit_file::find_units;
+pub use starters::{Launch, Rival, Starter, Unread, find_founders, find_founding_drop_ins, find_rivals, find_starters};
 
-mod founders;
+mod command_line;
+mod environment_file;
 mod launcher;
 mod options;
+pub(crate) mod pods;
 mod retirement;
 mod running;
-mod unit_file;
+mod starters;
+mod units;

@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use runner_core::Problem;
 use runner_core::pipeline::Identity;
 
-use super::founders::find_founders;
-use super::unit_file::read_unit;
+use super::pods::read_manifest;
+use super::starters::find_founders;
 use crate::data_dir::Vacancy;
 use crate::recovery::set_manifest_aside;
-use crate::static_pod::described;
 use crate::{Installation, StaticPodConfig};
 
 /// What was moved when a member was retired.
@@ -23,8 +22,8 @@ pub struct Retired {
     pub places: Vec<PathBuf>,
 }
 
-/// Stops the member for good, and moves its data aside. Another tool's manifest goes to `kept`, and its member's data directory is
-/// sealed unless nothing could found a cluster there. `kubelet` says where the kubelet's files are. Can be repeated.
+/// Stops the member for good, and moves its data aside. Unless the member `is_own`, its manifest goes to `kept`, and its data directory is
+/// sealed if anything could found a cluster there. `kubelet` says where the kubelet's files are. Can be repeated.
 ///
 /// # Errors
 ///
@@ -32,27 +31,21 @@ pub struct Retired {
 pub async fn retire(
     installation: &Installation,
     whose: &Identity,
+    is_own: bool,
     kept: &Path,
     kubelet: &StaticPodConfig,
 ) -> Result<Retired, Problem> {
     installation.check_owner(whose).await?;
     let has_moved_manifest = set_manifest_aside(installation, kept).await?;
     let joins_existing = match installation {
-        Installation::ForeignUnit(launcher) => {
-            let config = launcher.config();
-            Some(read_unit(&config.folders, &config.unit).is_ok_and(|unit| unit.is_some_and(|(_, it)| it.spec.existing)))
+        Installation::ForeignUnit(unit) => {
+            unit.check_files().await.is_ok_and(|next| next.is_some_and(|it| it.spec.existing))
         }
-        Installation::StaticPod(_) if kept.exists() => {
-            let text = fs::read_to_string(kept).unwrap_or_default();
-            Some(described::parse(&text, kubelet.clone()).is_ok_and(|(spec, _)| spec.existing))
-        }
-        Installation::Process(_) | Installation::StaticPod(_) | Installation::Systemd(_) => None,
+        _ => read_manifest(&fs::read_to_string(kept).unwrap_or_default()).is_some_and(|(_, it)| it.spec.existing),
     };
     // kubespray adds a voter before it starts that voter's etcd, so a needless seal could cost the cluster its quorum.
-    let vacancy = match joins_existing {
-        None => Vacancy::Open,
-        Some(true) if find_founders(&installation.member().data_dir, kubelet).await.is_empty() => Vacancy::Open,
-        Some(_) => Vacancy::Sealed,
-    };
+    let is_safe = (is_own && !kept.exists())
+        || (joins_existing && find_founders(&installation.member().data_dir, kubelet).await.is_empty());
+    let vacancy = if is_safe { Vacancy::Open } else { Vacancy::Sealed };
     Ok(Retired { has_moved_manifest, places: installation.uninstall_leaving(whose, vacancy).await? })
 }

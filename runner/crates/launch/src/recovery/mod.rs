@@ -4,11 +4,11 @@
 //! `--force-new-cluster`, and the old data is never written to.
 
 pub use crate::data_dir::format_archive_time;
-pub use crate::static_pod::described::{describe_pod, follow_manifest};
+pub use crate::data_dir::hold::find_hold;
 pub use private_etcd::PrivateEtcd;
 pub use programs::{Programs, Restore};
 pub(crate) use service::set_manifest_aside;
-pub use service::{assign_identity, check_service, list_initial_members, reinstate, suspend};
+pub use service::{assign_identity, check_service, follow_own_manifest, lift_hold, reinstate, suspend};
 pub use staging::{Staging, is_member_database};
 
 mod private_etcd;

@@ -132,7 +132,14 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
         None => format!("give an etcd of the member's version as --etcd: {RELEASE_HINT}"),
     };
     let found = etcd.version().await.map_err(|problem| {
-        Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint)
+        let problem =
+            Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint);
+        match (installation, own) {
+            (Installation::StaticPod(_), None) => problem.hint(
+                "or wait until the kubelet has started etcd's container again: runner then takes the program from there",
+            ),
+            _ => problem,
+        }
     })?;
     // A newer one would raise the cluster's version, and the member could no longer start.
     match wanted.filter(|wanted| wanted.minor != found.minor) {

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use crate::Installation;
+use crate::data_dir::hold;
+use crate::foreign::pods;
+use crate::{Installation, StaticPodConfig, StaticPodLauncher};
 use runner_core::Problem;
 use runner_core::pipeline::{Identity, MemberSpec};
 
@@ -22,7 +24,7 @@ pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
         Installation::Process(_) => Vec::new(),
         Installation::StaticPod(launcher) => Vec::from_iter(launcher.read_manifest()?),
         Installation::Systemd(launcher) => launcher.list_files()?,
-        Installation::ForeignUnit(launcher) if launcher.check_files().await?.is_forced => {
+        Installation::ForeignUnit(launcher) if launcher.check_files().await?.is_some_and(|next| next.is_forced) => {
             return Err(refuse_forcing(&launcher.config().unit));
         }
         Installation::ForeignUnit(_) => Vec::new(),
@@ -33,19 +35,21 @@ pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
     }
 }
 
-/// Returns the names and peer URLs in the `--initial-cluster` of a manifest, or of another tool's unit.
-/// The list is empty without files that can be read.
-pub fn list_initial_members(installation: &Installation) -> Vec<(String, String)> {
-    if let Installation::ForeignUnit(launcher) = installation {
-        return launcher.list_initial_members();
+/// Returns the settings of runner's own pod with the folders that its manifest has now: an operator may have moved the data.
+pub fn follow_own_manifest(mut config: StaticPodConfig) -> StaticPodConfig {
+    let file = StaticPodLauncher::new(config.clone()).own_file();
+    let Some((_, now)) = file.and_then(|file| pods::read_manifest(&file.text)) else { return config };
+    if now.member.wal_dir() != config.member.wal_dir() {
+        let wal_dir = now.member.wal_dir().unwrap_or_default();
+        config.member.extra_args.push(format!("--wal-dir={}", wal_dir.display()));
     }
-    let Installation::StaticPod(launcher) = installation else { return Vec::new() };
-    let described = super::describe_pod(launcher.config().clone()).ok().flatten();
-    described.map(|(spec, _)| spec.initial_cluster).unwrap_or_default()
+    config.member.data_dir = now.member.data_dir;
+    config
 }
 
-/// Stops the member so that not even a reboot starts it. A pod's manifest is moved to `folder`. Can be repeated.
+/// Stops the member so that neither a reboot nor a second starter starts it. A pod's manifest is moved to `folder`. Can be repeated.
 pub async fn suspend(installation: &Installation, folder: &Path) -> Result<(), Problem> {
+    hold::put(&installation.member().data_dir)?;
     match installation {
         Installation::Process(launcher) => {
             while let Some(process) = launcher.process().await? {
@@ -60,20 +64,10 @@ pub async fn suspend(installation: &Installation, folder: &Path) -> Result<(), P
 }
 
 /// Moves a manifest that runner has not written to `kept`, and waits for the pod's end. Returns whether there was one.
-///
-/// # Errors
-///
-/// Fails if that manifest starts etcd from other data than this member's.
 pub(crate) async fn set_manifest_aside(installation: &Installation, kept: &Path) -> Result<bool, Problem> {
     let Installation::StaticPod(launcher) = installation else { return Ok(false) };
-    let Some((_, pod)) = super::describe_pod(launcher.config().clone())?.filter(|_| launcher.own_file().is_none()) else {
+    if launcher.own_file().is_some() || launcher.read_manifest()?.is_none() {
         return Ok(false);
-    };
-    if pod.member.directories() != installation.member().directories() {
-        return Err(Problem::new(format!(
-            "the kubelet's etcd uses {}, which is not this member's",
-            pod.member.data_dir.display()
-        )));
     }
     launcher.suspend(kept).await.map(|()| true)
 }
@@ -81,17 +75,23 @@ pub(crate) async fn set_manifest_aside(installation: &Installation, kept: &Path)
 /// Ends a suspension, and starts the member if `spec` is given. A pod's manifest is put back in any case.
 /// Can be repeated.
 pub async fn reinstate(installation: &Installation, folder: &Path, spec: Option<&MemberSpec>) -> Result<(), Problem> {
+    lift_hold(installation)?;
     if let Installation::StaticPod(launcher) = installation
         && launcher.reinstate(&folder.join(KEPT_MANIFEST))?
     {
         return spec.map_or(Ok(()), |spec| assign_identity(installation, &spec.name, spec.identity.as_ref()));
     }
     if let Installation::ForeignUnit(launcher) = installation {
-        launcher.enable().await?;
+        launcher.reinstate().await?;
     }
     let Some(spec) = spec else { return Ok(()) };
     assign_identity(installation, &spec.name, spec.identity.as_ref())?;
     installation.launcher().start(spec).await.map(drop)
+}
+
+/// Lets etcd start on the member's data again, and starts nothing.
+pub fn lift_hold(installation: &Installation) -> Result<(), Problem> {
+    hold::lift(&installation.member().data_dir)
 }
 
 /// Marks runner's unit or manifest as this member's. A restore gives a member new ids, and the

@@ -202,11 +202,13 @@ impl Staging {
         PrivateEtcd::start(&programs.etcd, &self.staged, spec, is_forced, log_file).await
     }
 
-    /// Gives the prepared data to the owner of the data directory, and writes it to the disk.
+    /// Gives the prepared data to the owner of the old data, or else of the data directory, and writes it to the disk.
     pub async fn seal(&self) -> Result<(), Problem> {
         let own = self.clone();
         blocking(move || {
-            let owner = own.live.data.metadata().map_err(|error| describe("access", &own.live.data, &error))?;
+            let old = own.live.data.join(MEMBER).metadata();
+            let owner =
+                old.or_else(|_| own.live.data.metadata()).map_err(|error| describe("access", &own.live.data, &error))?;
             let seal = |folder: &PathBuf| {
                 seal_tree(folder, &owner).and_then(|()| sync_parent(folder)).map_err(|e| describe("write", folder, &e))
             };

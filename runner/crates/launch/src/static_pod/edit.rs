@@ -22,7 +22,7 @@ pub(super) fn set_option(text: &str, flag: &str, value: &str) -> Result<String, 
     Ok(edited.unwrap_or_else(|| format!("{mark}\n{}", yaml::document(&pod))))
 }
 
-pub(super) fn parse(text: &str) -> Result<Value, Problem> {
+pub(crate) fn parse(text: &str) -> Result<Value, Problem> {
     let documents = Format::new("manifest").kubernetes_yaml("etcd.yaml".as_ref(), text.as_bytes());
     let documents = documents.map_err(|error| format!("the manifest cannot be read: {error}"))?;
     let [pod] = <[Value; 1]>::try_from(documents).map_err(|_| "the manifest cannot be read: it must have one document")?;

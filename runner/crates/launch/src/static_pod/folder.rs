@@ -3,6 +3,7 @@
 //! Anyone who can write to this folder can run anything as root on this node. So runner opens the folder once and does
 //! everything relative to that handle: a link that replaces the folder or the manifest is never followed.
 
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::OwnedFd;
@@ -13,6 +14,7 @@ use rustix::fs::{AtFlags, Mode, OFlags, RenameFlags};
 use rustix::io::Errno;
 
 use super::manifest::FILE;
+use crate::installation::quote;
 use crate::mark::MARK;
 use crate::refuse;
 use runner_core::Problem;
@@ -28,6 +30,8 @@ const MOST: u64 = 1 << 20;
 pub(super) struct Folder {
     handle: OwnedFd,
     path: PathBuf,
+    /// The name of the member's manifest.
+    file: OsString,
 }
 
 /// What is at the manifest's path.
@@ -73,15 +77,20 @@ impl Folder {
             return Err(refuse(text, &["anyone who can write to it can run programs as root: find out who created it"]));
         }
         if found.st_mode & 0o002 != 0 {
-            let hint = format!("run `chmod o-w {name}`: anyone who can write to it can run programs as root");
+            let hint = format!("run `chmod o-w {}`: anyone who can write to it can run programs as root", quote(path));
             return Err(refuse(format!("everyone can write to the manifests folder {name}"), &[&hint]));
         }
-        Ok(Self { handle, path: path.to_owned() })
+        Ok(Self { handle, path: path.to_owned(), file: FILE.into() })
+    }
+
+    /// Returns the folder for a manifest that another tool has given this name.
+    pub(super) fn with_file(self, file: &OsStr) -> Self {
+        Self { file: file.to_owned(), ..self }
     }
 
     /// Returns the manifest's path, for messages.
     pub(super) fn manifest(&self) -> PathBuf {
-        self.path.join(FILE)
+        self.path.join(&self.file)
     }
 
     /// Fails if this process may not write to the folder.
@@ -94,7 +103,7 @@ impl Folder {
     /// Returns what is at the manifest's path.
     pub(super) fn found(&self) -> Result<Found, Problem> {
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::NONBLOCK;
-        let handle = match rustix::fs::openat(&self.handle, FILE, flags, Mode::empty()) {
+        let handle = match rustix::fs::openat(&self.handle, &self.file, flags, Mode::empty()) {
             Ok(handle) => handle,
             Err(Errno::NOENT) => return Ok(Found::Nothing),
             Err(Errno::LOOP) => return Ok(Found::Foreign { what: "a symbolic link" }),
@@ -140,10 +149,10 @@ impl Folder {
             Found::Ours { .. } => RenameFlags::empty(),
             Found::Foreign { what } => return Err(self.replaced(what)),
         };
-        let renamed = match rustix::fs::renameat_with(&self.handle, UNFINISHED, &self.handle, FILE, flags) {
+        let renamed = match rustix::fs::renameat_with(&self.handle, UNFINISHED, &self.handle, &self.file, flags) {
             Err(Errno::EXIST) => return Err(self.replaced("a new file")),
             // The file system does not support `NOREPLACE`.
-            Err(Errno::INVAL | Errno::NOSYS) => rustix::fs::renameat(&self.handle, UNFINISHED, &self.handle, FILE),
+            Err(Errno::INVAL | Errno::NOSYS) => rustix::fs::renameat(&self.handle, UNFINISHED, &self.handle, &self.file),
             other => other,
         };
         renamed.map_err(|e| cannot("write", &self.manifest(), e))
@@ -155,7 +164,7 @@ impl Folder {
         self.remove_file(UNFINISHED)?;
         let there = match self.found()? {
             Found::Nothing => false,
-            Found::Ours { .. } => self.remove_file(FILE)?,
+            Found::Ours { .. } => self.remove_file(&self.file)?,
             Found::Foreign { what } => return Err(self.replaced(what)),
         };
         self.sync().map(|()| there)
@@ -163,7 +172,7 @@ impl Folder {
 
     /// Removes the manifest, whoever has written it.
     pub(super) fn remove_any(&self) -> Result<(), Problem> {
-        self.remove_file(FILE)?;
+        self.remove_file(&self.file)?;
         self.sync()
     }
 
@@ -172,7 +181,8 @@ impl Folder {
         refuse(text, &["find out what manages this node's etcd"])
     }
 
-    fn remove_file(&self, name: &str) -> Result<bool, Problem> {
+    fn remove_file(&self, name: impl AsRef<Path>) -> Result<bool, Problem> {
+        let name = name.as_ref();
         match rustix::fs::unlinkat(&self.handle, name, AtFlags::empty()) {
             Ok(()) => Ok(true),
             Err(Errno::NOENT) => Ok(false),

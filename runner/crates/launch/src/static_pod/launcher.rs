@@ -96,7 +96,12 @@ impl StaticPodLauncher {
     }
 
     fn folder(&self) -> Result<Folder, Problem> {
-        Folder::open(&self.kubelet()?.manifests_dir(&self.config)?)
+        let path = self.manifests_dir()?;
+        let folder = Folder::open(&path)?;
+        Ok(match self.find_other_name(&path) {
+            Some(name) => folder.with_file(&name),
+            None => folder,
+        })
     }
 
     pub(crate) fn manifests_dir(&self) -> Result<PathBuf, Problem> {
@@ -134,7 +139,7 @@ impl StaticPodLauncher {
         if path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
             return Ok(None);
         }
-        let folder = Folder::open(&path)?;
+        let folder = self.folder()?;
         let found = folder.found()?;
         Ok(Some((folder, found)))
     }
@@ -372,8 +377,7 @@ impl Launcher for StaticPodLauncher {
         let since = match folder.found() {
             Ok(Found::Ours { since, .. }) => since,
             Ok(_) if runs => return Running::Yes,
-            // Another program has replaced the manifest: the kubelet may be about to start its etcd.
-            Ok(Found::Foreign { .. }) => return Running::Unknown,
+            Ok(Found::Foreign { .. }) => folder.manifest().metadata().and_then(|file| file.modified()).unwrap_or(self.made),
             Ok(_) => return Running::No { log: vec![format!("its manifest {} is gone", folder.manifest().display())] },
             Err(_) => return Running::Unknown,
         };

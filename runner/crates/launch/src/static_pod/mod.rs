@@ -5,8 +5,7 @@ pub use manifest::listen_client_urls;
 pub use patches::PodPatch;
 
 mod certificate_folders;
-pub(crate) mod described;
-mod edit;
+pub(crate) mod edit;
 mod folder;
 mod image;
 mod kubelet;

@@ -1,9 +1,8 @@
 //! Talks to systemd through its own programs, which exist wherever systemd does, and know its permissions and
 //! protocols.
 
-use std::collections::HashMap;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::{Duration, SystemTime};
 
@@ -96,23 +95,54 @@ impl Unit {
     }
 }
 
+/// What `systemctl show` has printed.
+pub(crate) struct Properties(String);
+
+impl Properties {
+    pub(crate) fn new(text: String) -> Self {
+        Self(text)
+    }
+
+    /// Lists the values of a property that is printed once for each.
+    pub(crate) fn list<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.lines().filter_map(move |line| line.strip_prefix(name)?.strip_prefix('=')).filter(|value| !value.is_empty())
+    }
+
+    pub(crate) fn get<'a>(&'a self, name: &'a str) -> &'a str {
+        self.list(name).next().unwrap_or_default()
+    }
+
+    pub(crate) fn to_unit(&self) -> Unit {
+        Unit {
+            active: self.get("ActiveState").to_owned(),
+            sub: self.get("SubState").to_owned(),
+            restarts: self.get("NRestarts").parse().unwrap_or(0),
+            file: self.get("FragmentPath").to_owned(),
+            is_disabled: self.get("UnitFileState") == "disabled",
+            is_masked: self.get("LoadState") == "masked",
+            main_pid: self.get("MainPID").parse().ok().filter(|pid| *pid != 0),
+            exit: Exit::parse(self.get("ExecMainCode"), self.get("ExecMainStatus")),
+            has_job: !matches!(self.get("Job"), "" | "0"),
+        }
+    }
+}
+
 /// Returns the state of a unit. A unit that does not exist is inactive and has no file.
 pub(crate) async fn show(unit: &str) -> Result<Unit, Problem> {
-    let properties = "--property=ActiveState,SubState,NRestarts,FragmentPath,LoadState,UnitFileState,Job,MainPID,ExecMainCode,ExecMainStatus";
-    let text = systemctl(&["show", properties, unit], ANSWER).await?;
-    let said: HashMap<_, _> = text.lines().filter_map(|line| line.split_once('=')).collect();
-    let of = |name: &str| said.get(name).copied().unwrap_or_default().to_owned();
-    Ok(Unit {
-        active: of("ActiveState"),
-        sub: of("SubState"),
-        restarts: of("NRestarts").parse().unwrap_or(0),
-        file: of("FragmentPath"),
-        is_disabled: of("UnitFileState") == "disabled",
-        is_masked: of("LoadState") == "masked",
-        main_pid: of("MainPID").parse().ok().filter(|pid| *pid != 0),
-        exit: Exit::parse(&of("ExecMainCode"), &of("ExecMainStatus")),
-        has_job: !matches!(of("Job").as_str(), "" | "0"),
-    })
+    Ok(read_properties(unit, "Id").await?.to_unit())
+}
+
+/// Returns the properties that make up a unit's state, and these further ones.
+pub(crate) async fn read_properties(unit: &str, further: &str) -> Result<Properties, Problem> {
+    let state =
+        "ActiveState,SubState,NRestarts,FragmentPath,LoadState,UnitFileState,Job,MainPID,ExecMainCode,ExecMainStatus";
+    systemctl(&["show", &format!("--property={state},{further}"), unit], ANSWER).await.map(Properties::new)
+}
+
+/// Returns the names of the units that match the pattern, and that systemd has in memory.
+pub(crate) async fn list_loaded(pattern: &str) -> Vec<String> {
+    let text = systemctl(&["list-units", "--all", "--full", "--plain", "--no-legend", pattern], ANSWER).await;
+    text.unwrap_or_default().lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
 /// Returns the folders in which systemd looks for units and their drop-ins.
@@ -123,7 +153,7 @@ pub(crate) async fn list_unit_folders() -> Result<Vec<PathBuf>, Problem> {
 }
 
 /// Makes systemd reload its unit files.
-pub(super) async fn reload() -> Result<(), Problem> {
+pub(crate) async fn reload() -> Result<(), Problem> {
     systemctl(&["daemon-reload"], RELOAD_TIMEOUT).await.map(drop)
 }
 
@@ -132,6 +162,11 @@ pub(crate) async fn start(unit: &str) -> Result<(), Problem> {
     enable(unit).await?;
     reload().await?;
     systemctl(&["start", "--no-block", unit], ANSWER).await.map(drop)
+}
+
+/// Makes a unit known whose file is outside of systemd's folders.
+pub(crate) async fn link(file: &Path) -> Result<(), Problem> {
+    systemctl(&["link", &file.to_string_lossy()], RELOAD_TIMEOUT).await.map(drop)
 }
 
 /// Lets the unit start at each boot.
@@ -200,7 +235,8 @@ fn explain_failure(arguments: &[&str], stderr: &str) -> Problem {
     } else {
         "see what systemd has logged: journalctl --boot --identifier systemd --lines 30"
     };
-    refuse(format!("`systemctl {}` failed: {why}", arguments.join(" ")), &[hint])
+    let words: Vec<_> = arguments.iter().copied().filter(|word| !word.starts_with("--property=")).collect();
+    refuse(format!("`systemctl {}` failed: {why}", words.join(" ")), &[hint])
 }
 
 async fn run(program: &str, arguments: &[&str], timeout: Duration) -> Result<Output, Problem> {

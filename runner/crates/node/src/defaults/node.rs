@@ -56,6 +56,17 @@ impl FromKubeadm {
         let clients = listen_client_urls(clients).join(",");
         let mut merged = self.clone();
         merged.etcd_args.extend(self.merged_urls.iter().map(|urls| urls.to_argument(&clients, &peers.join(","), metrics)));
+        // runner listens, and checks the addresses, before any kubelet replaces these variables.
+        let host = peers.first().and_then(|url| Some(url.split_once("://")?.1.rsplit_once(':')?.0.trim_matches(['[', ']'])));
+        let is_address = |it: &&serde_json::Value| {
+            matches!(it["valueFrom"]["fieldRef"]["fieldPath"].as_str(), Some("status.hostIP" | "status.podIP"))
+        };
+        let addresses = self.pod_env.iter().filter(is_address).filter_map(|it| it["name"].as_str().zip(host));
+        for (name, value) in addresses.chain(self.etcd_env.iter().map(|(name, value)| (name.as_str(), value.as_str()))) {
+            for argument in merged.etcd_args.iter_mut().filter(|argument| argument.starts_with("--listen-")) {
+                *argument = argument.replace(&format!("$({name})"), value);
+            }
+        }
         merged
     }
 
@@ -118,5 +129,19 @@ impl FromKubeadm {
         }
         let replaced = |ours: &&String| command_line.iter().any(|theirs| name(theirs) == name(ours));
         self.etcd_args.iter().filter(|ours| !replaced(ours)).cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nodes_address_takes_the_place_of_the_kubelets_variable() {
+        let variable = serde_json::json!({ "name": "IP", "valueFrom": { "fieldRef": { "fieldPath": "status.hostIP" } } });
+        let etcd_args = vec!["--listen-metrics-urls=http://$(IP):2381".to_owned()];
+        let node = FromKubeadm { etcd_args, pod_env: vec![variable], ..FromKubeadm::default() };
+        let merged = node.merge_urls(&[], &["https://10.0.0.1:2380".to_owned()], "");
+        assert_eq!(merged.etcd_args, ["--listen-metrics-urls=http://10.0.0.1:2381"]);
     }
 }

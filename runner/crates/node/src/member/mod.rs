@@ -1,16 +1,19 @@
 //! This node's member: what starts it, and what it knows of its cluster.
 
-pub(crate) mod choice;
+pub use node_member::NodeMember;
+
+pub mod certificates;
 pub(crate) mod elsewhere;
-pub mod found;
+pub(crate) mod evidence;
+pub mod faults;
 pub mod installed;
-pub mod known;
 pub(crate) mod neighbours;
-pub mod own_member;
+pub(crate) mod node_member;
+pub mod own_cluster;
 pub mod process;
+pub mod record;
 pub mod seal;
 pub mod supervisor;
-pub mod tls;
 
 /// What to do with an etcd that runner does not start. The order matters.
 pub(crate) const MANUAL_STEPS: &str = "first make sure that nothing starts its etcd again: take its manifest out of the \

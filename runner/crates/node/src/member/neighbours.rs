@@ -6,7 +6,7 @@ use runner_core::refusal::Refusal;
 use runner_core::runner;
 use runner_recovery::{Neighbourhood, Recovery};
 
-use super::own_member::read_members_in;
+use super::node_member::read_members_in;
 use crate::state::MemberState;
 
 /// This node's member, which a command is about to start from its data.

@@ -2,10 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_core::refusal::{Code, Refusal};
-use runner_launch::foreign::{Founder, find_founders, find_founding_drop_ins, find_manifest_copies};
-use runner_launch::{Installation, describe_seal, is_sealed};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_launch::foreign::{Rival, find_founders, find_founding_drop_ins, find_rivals};
+use runner_launch::{describe_seal, is_sealed};
 
+use super::NodeMember;
 use crate::defaults::Defaults;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
@@ -44,13 +46,15 @@ pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> R
     refuse_all(&founders, &format!("found a second cluster in {} once its seal is lifted", data_dir.display()))
 }
 
-/// Refuses to take a pod's manifest away while the kubelet would start a copy in its place.
-pub(crate) fn check_no_manifest_copy(installation: Option<&Installation>, peer_urls: &[String]) -> Result<(), Refusal> {
-    let Some(Installation::StaticPod(pod)) = installation else { return Ok(()) };
-    refuse_all(&find_manifest_copies(pod.config(), peer_urls), "start this node's etcd again once its manifest is gone")
+/// Fails if runner cannot stop the member, or if another unit or manifest would start its etcd again.
+pub(crate) async fn check_stays_stopped(member: &NodeMember, defaults: &Defaults) -> Result<(), CommandError> {
+    let Some(installation) = member.installation() else { return Ok(()) };
+    let rivals = find_rivals(&installation, &member.plan.peer_urls, &defaults.locate_kubelet()).await;
+    refuse_all(&rivals, "start this node's etcd again once runner has stopped it")?;
+    Ok(installation.check_stoppable().await.map_err(Failure::bad_input)?)
 }
 
-fn refuse_all(starters: &[Founder], harm: &str) -> Result<(), Refusal> {
+fn refuse_all(starters: &[Rival], harm: &str) -> Result<(), Refusal> {
     let refusals = starters.iter().map(|starter| refuse_starter(&starter.path, starter.is_read, &starter.removal, harm));
     refusals.reduce(|all, next| all.and_problem(next.without_code().problem)).map_or(Ok(()), Err)
 }

@@ -10,6 +10,10 @@ use runner_core::runner;
 /// Where both keep etcd's data and its file `config`, below their own folder.
 const DATA_SUFFIX: &str = "server/db/etcd";
 
+/// The first server has no `server` URL, and without data it would found a new cluster.
+const REJOIN_STEPS: &str = "give it a `server` URL that leads to a server of the cluster that counts, or it founds a new cluster, \
+    and only then move its folder server/db aside";
+
 /// What an operator wants done to the member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -66,9 +70,9 @@ impl Supervisor {
     pub fn amend(self, cause: &mut Cause) {
         let Self { program, unit, .. } = self;
         let step = match (cause.code.as_str(), cause.member) {
-            ("quorum-lost", _) => format!("before that reset, stop {unit} on all servers; {}", self.describe_reset_end()),
+            ("quorum-lost", _) => format!("before that reset, stop {unit} on all servers; {}", self.describe_reset()),
             ("second-cluster" | "former-member", _) => {
-                "before such a server joins again, move its folder server/db aside; its writes are only there".to_owned()
+                format!("before such a server joins again, {REJOIN_STEPS}; its writes are only in that folder")
             }
             ("voter-stalled", Some(id)) => format!("once the new server votes, run {}", runner!("remove {id}")),
             ("certificate-expired" | "certificate-expires-soon", Some(_)) => {
@@ -82,10 +86,11 @@ impl Supervisor {
         cause.next_steps.push(step);
     }
 
-    fn describe_reset_end(self) -> String {
+    fn describe_reset(self) -> String {
+        let Self { program, unit, .. } = self;
         format!(
-            "after the reset, run `systemctl start {}` there; on each other server, move its folder server/db aside before you start it",
-            self.unit
+            "for the reset, take any `server` URL out of /etc/rancher/{program}/config.yaml, and afterwards run `systemctl start {unit}` \
+             there; before you start any other server, {REJOIN_STEPS}"
         )
     }
 
@@ -100,7 +105,7 @@ impl Supervisor {
                     "only if a majority of the servers has lost its data for good: stop {unit} on all servers, and on one of them run \
                      `{program} server --cluster-reset`; with --cluster-reset-restore-path=FILE, it restores a snapshot"
                 ))
-                .hint(self.describe_reset_end()),
+                .hint(self.describe_reset()),
             Action::Leave => failure
                 .hint(format!("run {}, which asks the policy and proves the quorum", runner!("remove {member}")))
                 .hint(format!("after the removal, run `{retire}` here, and `kubectl delete node NODE` with this node's name")),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use runner_core::pipeline::{Finding, Launcher};
 use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
-use runner_launch::recovery::{describe_pod, follow_manifest};
+use runner_launch::recovery::follow_own_manifest;
 use runner_launch::{
     ClusterQuota, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher,
     StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
@@ -40,6 +40,14 @@ impl ChosenLauncher {
             Self::Systemd(config) => Some(&config.member),
             Self::ForeignUnit(config) => Some(&config.member),
             Self::External(_) | Self::Unmanaged(_) => None,
+        }
+    }
+
+    /// Returns the member's data directory, if it is known.
+    pub(crate) fn data_dir(&self) -> Option<&Path> {
+        match self {
+            Self::External(config) => Some(&config.data_dir),
+            _ => Some(&self.member()?.data_dir),
         }
     }
 
@@ -159,11 +167,9 @@ impl ChosenLauncher {
         })
     }
 
-    /// Whether the kubelet starts the member from a manifest that runner has not written.
-    pub(crate) fn has_foreign_manifest(&self) -> bool {
-        let Self::StaticPod(config) = self else { return false };
-        describe_pod(config.clone()).is_ok_and(|pod| pod.is_some())
-            && self.installation().and_then(|it| it.own_path()).is_none()
+    /// Returns the path of runner's own unit or manifest, if there is one.
+    pub(crate) fn own_path(&self) -> Option<PathBuf> {
+        self.installation()?.own_path()
     }
 
     /// See [`Installation::find_unapplied_flags`].
@@ -171,11 +177,10 @@ impl ChosenLauncher {
         self.installation()?.find_unapplied_flags()
     }
 
-    /// Takes the folders from a pod's manifest or from another tool's unit, which is what really starts etcd.
-    pub(crate) fn follow_manifest(self) -> Self {
+    /// Takes the folders from runner's own manifest, which is what really starts etcd.
+    pub(crate) fn follow_own_manifest(self) -> Self {
         match self {
-            Self::StaticPod(config) => Self::StaticPod(follow_manifest(config)),
-            Self::ForeignUnit(config) => Self::ForeignUnit(config.follow_files()),
+            Self::StaticPod(config) => Self::StaticPod(follow_own_manifest(config)),
             other => other,
         }
     }

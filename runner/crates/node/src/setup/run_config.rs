@@ -43,6 +43,9 @@ const NEW_ENOUGH: Duration = Duration::from_secs(10 * 60);
 pub struct RunConfig {
     pub trust: Trust,
     pub launcher: ChosenLauncher,
+    /// Whether another tool has written the member's unit or manifest, so that runner never writes one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_adopted: bool,
     pub plugins: Vec<ChosenPlugin>,
     #[serde(default)]
     pub plugin_input: PluginInput,
@@ -109,6 +112,7 @@ impl RunConfig {
         Self {
             trust,
             launcher,
+            is_adopted: false,
             plugins: Vec::new(),
             plugin_input: PluginInput::default(),
             plugin_cache: None,
@@ -313,6 +317,7 @@ pub fn run_config(
     kubernetes: Option<KubernetesSettings>,
 ) -> RunConfig {
     RunConfig {
+        is_adopted: false,
         trust,
         launcher,
         plugins: chosen.plugins,

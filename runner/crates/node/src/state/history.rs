@@ -66,16 +66,29 @@ impl MemberState {
         Ok(self.member_runs()?.first().and_then(|run| run.state.member()))
     }
 
-    /// Returns the runs of the newest member of this name, the newest first.
+    /// Whether a run in this folder has started a member itself.
+    pub(crate) fn has_started_member(&self) -> bool {
+        let paths = self.archived_names().into_iter().map(|name| self.folder.join(name)).chain([self.journal_path()]);
+        paths.filter_map(|path| Journal::skim(&path)).any(|run| run.start_intended && !run.was_running && has_member(&run))
+    }
+
+    /// Returns the runs of the newest member of this name, the newest first. A playbook may repeat a join every day, so a large set-up is
+    /// read only for the first and the last run that have found the member running, and for the first and the last other run.
     pub(crate) fn member_runs(&self) -> Result<Vec<MemberRun>, Failure> {
         let newest = self.peek()?.map(|seen| MemberRun { state: seen.state, path: self.journal_path() });
         let archived = self.archived_names().into_iter().rev().filter_map(|name| {
             let path = self.folder.join(name);
-            Some(MemberRun { state: Journal::peek(&path).ok()??.state, path })
+            Some(MemberRun { state: Journal::skim(&path)?, path })
         });
         let mut runs: Vec<_> = newest.into_iter().chain(archived).filter(|run| has_member(&run.state)).collect();
         let identity = runs.first().and_then(|run| run.state.identity());
         runs.retain(|run| run.state.identity() == identity);
+        for was_running in [false, true] {
+            let mut alike = runs.iter_mut().filter(|run| run.state.was_running == was_running);
+            for run in [alike.next(), alike.last()].into_iter().flatten().filter(|run| run.state.begun.is_none()) {
+                run.state.begun = Journal::peek(&run.path).ok().flatten().and_then(|seen| seen.state.begun);
+            }
+        }
         Ok(runs)
     }
 

@@ -59,6 +59,16 @@ impl StateDir {
         names
     }
 
+    /// Returns the member of this name, or any, whose join is unfinished.
+    pub(crate) fn find_unfinished_join(&self, name: Option<&str>) -> Result<Option<String>, Failure> {
+        for member in self.members().into_iter().filter(|member| name.is_none_or(|name| name == member)) {
+            if self.member(&member).peek()?.is_some_and(|seen| seen.state.unfinished()) {
+                return Ok(Some(member));
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the member of this name, or the only member on this node that has a journal.
     pub fn the_member(&self, name: Option<String>) -> Result<String, Failure> {
         let folder = self.path.display();
@@ -249,6 +259,7 @@ fn unusable(error: &JournalError) -> Failure {
             "check who created it (`ls -ld`); if runner wrote it, compare it with `etcdctl member list`, then make sure that only you own \
              and can write to it and its directory (chown, chmod go-w)",
         ),
+        JournalError::Io { error, .. } if error.kind() == std::io::ErrorKind::FileTooLarge => failure,
         JournalError::Io { .. } => failure.hint("give another --state-dir, or run as root"),
         JournalError::Damaged { .. } => failure.hint(
             "compare `etcdctl member list` with the readable lines, finish or undo by hand what the run left unfinished, then move the \

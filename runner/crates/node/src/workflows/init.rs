@@ -23,15 +23,16 @@ use runner_tls::pki::Pki;
 use super::record::{complete_problem, keep_record};
 use super::start;
 use crate::host::Host;
-use crate::member::found::FoundMember;
+use crate::member::evidence::Evidence;
 use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
 use crate::member::neighbours::Restart;
+use crate::member::node_member::{StartedBy, list_labels};
 use crate::paths::absolute;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::planned::{self, Planned, RunLimits};
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::{Trust, pki_failure};
-use crate::state::MemberState;
+use crate::state::{MemberState, StateDir};
 
 const DATA_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -112,7 +113,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
     }
     launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
     if known.is_none() && installation.as_ref().and_then(Installation::own_path).is_none() {
-        refuse_other_tools_member(planned, launcher, host).await?;
+        refuse_other_tools_member(planned, launcher, &state, host).await?;
     }
     if has_data && pki.as_ref().is_some_and(|pki| !pki.ca_cert().exists() && !pki.has_given_files()) {
         let text = format!("{} holds a member's data, and its cluster would not trust a new CA", launcher.data_dir_name());
@@ -249,21 +250,30 @@ async fn read_settled_data(launcher: &dyn Launcher, timeout: Duration) -> Result
 }
 
 /// Fails if another tool's member has this data directory or this address.
-async fn refuse_other_tools_member(planned: &Planned, launcher: &dyn Launcher, host: &dyn Host) -> Result<(), Failure> {
-    let mut found = FoundMember::find_all(host.defaults()).await.unwrap_or_else(|failure| {
-        host.warn(&format!("not checked whether another tool has a member on this node: {}", failure.message));
-        Vec::new()
-    });
-    // The process of a killed `init` has no journal yet.
+async fn refuse_other_tools_member(
+    planned: &Planned,
+    launcher: &dyn Launcher,
+    state: &MemberState,
+    host: &dyn Host,
+) -> Result<(), Failure> {
+    let folder = StateDir { path: state.folder().parent().unwrap_or(state.folder()).to_owned() };
+    let unused = |_: Option<&Trust>| Trust { insecure: true, ca: None, cert: None, key: None, user: None };
+    let mut evidence = Evidence::default();
+    let mut found = evidence.look(&folder, &unused, host.defaults()).await;
+    evidence.warnings.iter().for_each(|warning| host.warn(warning));
+    let address = |url: &String| url.split_once("://").map(|(_, address)| address.trim_end_matches('/').to_owned());
     found.retain(|member| {
-        member.collides_with(&launcher.data_dir_path(), &planned.peer_urls)
-            && !member.is_process_of(&planned.name, &planned.peer_urls)
+        let has_address =
+            member.plan.peer_urls.iter().any(|own| planned.peer_urls.iter().any(|url| address(url) == address(own)));
+        // A killed `init` leaves a process or data without a journal.
+        let is_earlier_attempt = matches!(member.started_by, StartedBy::Process(_) | StartedBy::Nothing)
+            && (&member.plan.name, &member.plan.peer_urls) == (&planned.name, &planned.peer_urls);
+        (has_address || member.data_dir() == Some(runner_launch::resolved(&launcher.data_dir_path()))) && !is_earlier_attempt
     });
     if found.is_empty() {
         return Ok(());
     }
-    let text =
-        format!("this node has the member {}: runner does not found a second cluster", FoundMember::list_labels(&found));
+    let text = format!("this node has the member {}: runner does not found a second cluster", list_labels(&found));
     Err(Failure::bad_input(text)
         .hint(format!("{} shows its cluster, and the next step", runner!("status")))
         .hint(format!("if its quorum is lost for good, run {}", runner!("recover"))))

@@ -1,9 +1,10 @@
 //! Takes this node out of its cluster.
 
 use async_trait::async_trait;
+use futures::future::join_all;
 use runner_core::Problem;
-use runner_core::cluster::{Member, MemberId, MemberList};
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
+use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
+use runner_core::pipeline::{Failure, Identity, Journal, Membership, Outcome, Record};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
 use runner_core::workflow::check_membership;
@@ -12,31 +13,16 @@ use runner_launch::{Installation, PodRestart, describe_seal, is_sealed};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
-use crate::member::MANUAL_STEPS;
-use crate::member::choice::{Source, choose_source};
 use crate::member::elsewhere::{find_original, refuse_copy, refuse_unproved_copy};
-use crate::member::found::Action;
-use crate::member::installed::{choose_launcher, forbid_bootstraps};
-use crate::member::known::{KnownMember, record_member};
-use crate::member::own_member::read_stored_members;
-use crate::member::seal::check_no_manifest_copy;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::member::evidence::Evidence;
+use crate::member::installed::forbid_bootstraps;
+use crate::member::node_member::StartedBy;
+use crate::member::record::record_member;
+use crate::member::seal::check_stays_stopped;
+use crate::member::supervisor::Action;
+use crate::member::{MANUAL_STEPS, NodeMember};
 use crate::setup::trust::{Connection, Trust};
-use crate::state::{MemberJournal, MemberState, StateDir};
-
-/// This node's member, as the state folder describes it.
-struct OwnMember {
-    identity: Identity,
-    plan: JoinPlan,
-    config: RunConfig,
-    is_founder: bool,
-    /// `None` if something other than runner starts it.
-    installation: Option<Installation>,
-    recoveries: Vec<Recovery>,
-    /// Whether the operator gives up writes that only this member has.
-    ignores_newer: bool,
-}
+use crate::state::{MemberJournal, StateDir};
 
 /// The cluster that the member leaves, as the command line names it.
 #[async_trait(?Send)]
@@ -72,11 +58,13 @@ pub enum Parting {
 
 /// A member that is about to leave. No other command works on it meanwhile.
 pub struct Leaving {
-    state: MemberState,
-    held: MemberJournal,
-    member: OwnMember,
-    /// A member without a journal, and one in memory that describes it.
-    sketch: Option<(KnownMember, Journal)>,
+    member: NodeMember,
+    identity: Identity,
+    /// `None` if the operator starts it.
+    installation: Option<Installation>,
+    /// Whether the operator gives up writes that only this member has.
+    ignores_newer: bool,
+    held: Option<MemberJournal>,
 }
 
 impl Leaving {
@@ -88,33 +76,25 @@ impl Leaving {
         connection: Connection<'_>,
         host: &dyn Host,
     ) -> Result<Option<Self>, Failure> {
-        refuse_unfinished(folder, name.as_deref())?;
-        let found = match choose_source(folder, name, host.defaults()).await? {
-            Source::Journal(name) => return Self::open_journal(folder, name, ignores_newer),
-            Source::Files(found) => found,
-            Source::Left(other) => {
-                host.warn(&format!("{}; {}", other.message, other.hints.join("; ")));
-                return Ok(None);
-            }
+        if let Some(other) = folder.find_unfinished_join(name.as_deref())? {
+            return Err(refuse_unfinished(&other));
+        }
+        let mut evidence = Evidence::collect(folder, name.as_deref(), connection, host.defaults()).await;
+        let Some(member) = evidence.choose()? else {
+            evidence.stranger.iter().for_each(|other| host.warn(&format!("{}; {}", other.message, other.hints.join("; "))));
+            return check_has_left(folder, name).map(|()| None).map_err(|failure| evidence.explain(failure));
         };
-        let known = KnownMember::adopt(&found, Action::Leave, connection, host)?;
-        let Some(identity) = found.read_identity() else {
-            return Err(refuse_unknown(format!("{} has no data that says which member it is", known.plan.name)));
+        member.check_can(Action::Leave)?;
+        let Some(identity) = member.identity else {
+            return Err(refuse_unknown(format!("{} has no data that says which member it is", member.plan.name)));
         };
-        let (state, journal) = (folder.member(&known.plan.name), known.sketch_journal(identity)?);
-        let (plan, config) = RunConfig::of_journal(&journal)?;
-        let installation = config.launcher.installation();
-        // Its files may say that the cluster is new.
-        let member =
-            OwnMember { identity, plan, config, is_founder: true, installation, recoveries: Vec::new(), ignores_newer };
-        Ok(Some(Self { held: state.member_journal()?, state, member, sketch: Some((known, journal)) }))
-    }
-
-    fn open_journal(folder: &StateDir, name: Option<String>, ignores_newer: bool) -> Result<Option<Self>, Failure> {
-        let Some(state) = choose_member(folder, name)? else { return Ok(None) };
-        let held = state.member_journal()?;
-        let member = OwnMember::read(&state, &held.journal, ignores_newer)?;
-        Ok(Some(Self { state, held, member, sketch: None }))
+        let held = member.state.member_journal()?;
+        if member.is_recorded() && held.journal.state().identity() != Some(identity) {
+            return Err(
+                Failure::bad_input("another runner process has just changed this member").hint("run the same command again")
+            );
+        }
+        Ok(Some(Self { installation: member.installation(), member, identity, ignores_newer, held: Some(held) }))
     }
 
     /// Returns the connection that the member was set up with.
@@ -123,117 +103,63 @@ impl Leaving {
     }
 
     /// Removes the member, and then cleans up this node. Returns [`Outcome::Removed`] if both are done.
-    pub async fn run(self, cluster: &mut dyn Departure, parting: Parting, host: &dyn Host) -> Result<Outcome, CommandError> {
-        let Self { state, mut held, member, mut sketch } = self;
-        check_no_manifest_copy(member.installation.as_ref(), &member.plan.peer_urls)?;
-        let journal = sketch.as_mut().map_or(&mut held.journal, |(_, journal)| journal);
-        if member.config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
+    pub async fn run(
+        mut self,
+        cluster: &mut dyn Departure,
+        parting: Parting,
+        host: &dyn Host,
+    ) -> Result<Outcome, CommandError> {
+        let mut held = self.held.take().map_or_else(|| self.member.state.member_journal(), Ok)?;
+        let NodeMember { plan, config, state, started_by, .. } = &self.member;
+        check_stays_stopped(&self.member, host.defaults()).await?;
+        if config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );
         }
+        let is_described = self.member.is_recorded() && !matches!(started_by, StartedBy::Tool(_));
+        let mut sketch = (!is_described).then(|| self.member.sketch_journal(self.identity)).transpose()?;
+        let journal = sketch.as_mut().unwrap_or(&mut held.journal);
         let removed = match parting {
-            Parting::AfterRecovery => member.check_superseded(cluster, journal, host).await,
-            Parting::OnlyHere => member.check_runs_elsewhere(cluster, journal).await,
-            Parting::Removal => member.remove(cluster, journal, host).await,
+            Parting::AfterRecovery => self.check_superseded(cluster, journal, host).await,
+            Parting::OnlyHere => self.check_runs_elsewhere(cluster, journal).await,
+            Parting::Removal => self.remove(cluster, journal, host).await,
         };
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
-        if let Some((known, journal)) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
+        if let Some(journal) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
             drop(held);
             let members = journal.state().members.clone().unwrap_or_default();
-            record_member(&state, &known.plan, &known.setup, member.identity, members)?;
+            record_member(state, plan, &self.member.serialize_config()?, self.identity, members)?;
             held = state.member_journal()?;
         }
         let left = match removed {
             Ok(Outcome::Removed) => {
-                member.uninstall(&state, parting, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
+                self.uninstall(parting, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
             }
             other => other,
         };
         if left != Ok(Outcome::Removed) {
-            forbid_bootstraps(&state, (&member.plan, &member.config), PodRestart::Never, host).await;
+            forbid_bootstraps(state, (plan, config), PodRestart::Never, host).await;
             return left;
         }
 
         state.mark_left(held)?;
         left
     }
-}
 
-fn refuse_unfinished(folder: &StateDir, name: Option<&str>) -> Result<(), Failure> {
-    for other in folder.members().into_iter().filter(|other| name.is_none_or(|name| name == other)) {
-        if folder.member(&other).peek()?.is_some_and(|seen| seen.state.unfinished()) {
-            return Err(Failure::bad_input(format!("a join of {other} is unfinished on this node"))
-                .hint(format!("undo it with {}, or finish it with {}", runner!("rollback"), runner!("resume")))
-                .hint(format!(
-                    "if its member is a voter that cannot run, close the run with {}, then leave",
-                    runner!("rollback --abandon")
-                )));
-        }
-    }
-    Ok(())
-}
-
-/// Says how to take a member away that runner cannot identify.
-fn refuse_unknown(text: String) -> Failure {
-    Failure::bad_input(text)
-        .hint("if a disk of this node is not mounted, mount it")
-        .hint(format!("otherwise remove the member with {} on another member's node", runner!("remove MEMBER").elsewhere()))
-        .hint(format!("once the member is no longer listed, {MANUAL_STEPS}"))
-}
-
-/// Returns the folder of the member that is to leave, or `None` if it has left.
-fn choose_member(folder: &StateDir, name: Option<String>) -> Result<Option<MemberState>, Failure> {
-    let is_meant = |other: &String| name.as_ref().is_none_or(|name| name == other);
-    let installed = folder.installed_members();
-    if !installed.iter().any(is_meant) && folder.former_members().iter().any(is_meant) {
-        return Ok(None);
-    }
-    if installed.is_empty() {
-        let text = format!(
-            "runner has set up no member on this node ({}), and finds none in a manifest or a unit",
-            folder.path.display()
-        );
-        return Err(Failure::bad_input(text)
-            .hint(format!(
-                "if it has, give the --state-dir that it used; if {} was killed, repeat that first",
-                runner!("init").mentioned()
-            ))
-            .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
-            .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")));
-    }
-    Ok(Some(folder.member(&folder.the_member(name)?)))
-}
-
-impl OwnMember {
-    fn read(state: &MemberState, journal: &Journal, ignores_newer: bool) -> Result<Self, Failure> {
-        let (mut plan, config) = RunConfig::of_journal(journal)?;
-        plan.endpoints.extend(state.last_endpoints()?);
-        let identity = journal.state().identity().ok_or_else(|| Failure::bad_input("the journal names no member"))?;
-        let runs = state.member_runs()?;
-        // Only `init` finishes without the steps of a join.
-        let is_founder = runs.iter().any(|run| !run.state.start_intended && run.state.finished == Some(Outcome::Joined));
-        // A recovered member is alone on purpose, and has the data that counts.
-        let is_founder = is_founder && Recovery::list_files(state.folder()).is_empty();
-        let installation =
-            choose_launcher(&runs).map(ChosenLauncher::follow_manifest).and_then(|launcher| launcher.installation());
-        Ok(Self {
-            identity,
-            plan,
-            config,
-            is_founder,
-            installation,
-            recoveries: Recovery::list_recovered(state.folder()),
-            ignores_newer,
-        })
+    /// Whether the member may have founded a second cluster by itself.
+    fn may_have_founded(&self) -> bool {
+        // Only `init` finishes without the steps of a join. A recovered member is alone on purpose, and has the data that counts.
+        let is_founder = self.member.runs.iter().any(|run| !run.start_intended && run.finished == Some(Outcome::Joined));
+        !self.member.is_recorded() || (is_founder && Recovery::list_files(self.member.state.folder()).is_empty())
     }
 
     fn describe_as_former(&self, journal: &Journal) -> FormerMember<'_> {
-        let installation = self.installation.as_ref();
-        let mut members = installation.map(read_stored_members).unwrap_or_default();
+        let mut members = self.installation.as_ref().map(|_| self.member.read_stored_members()).unwrap_or_default();
         members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
-        let holdings = installation.and_then(|installation| read_holdings(installation, &self.recoveries, true));
-        FormerMember { identity: self.identity, plan: &self.plan, members, holdings }
+        let recoveries = Recovery::list_recovered(self.member.state.folder());
+        let holdings = self.installation.as_ref().and_then(|installation| read_holdings(installation, &recoveries, true));
+        FormerMember { identity: self.identity, plan: &self.member.plan, members, holdings }
     }
 
     /// Checks that the cluster at the given endpoints was recovered without this member.
@@ -244,13 +170,12 @@ impl OwnMember {
         host: &dyn Host,
     ) -> Result<Outcome, CommandError> {
         let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
-        // A refused run may have been given another cluster's endpoints.
-        let member = FormerMember { plan: &RunConfig::of_journal(journal)?.0, ..self.describe_as_former(journal) };
+        let member = self.describe_as_former(journal);
         let client = cluster.trust().cluster()?;
         if let Some(sides) = runner_recovery::check_superseded(&*client, &endpoints, &member, self.ignores_newer).await? {
             host.say_cleaned(&sides);
         }
-        cluster.report_gone(format!("{} is not in the recovered cluster", self.plan.name));
+        cluster.report_gone(format!("{} is not in the recovered cluster", self.member.plan.name));
         Ok(Outcome::Removed)
     }
 
@@ -259,11 +184,12 @@ impl OwnMember {
         let (Some(installation), Some(listed)) = (&self.installation, list.get(self.identity.member_id)) else {
             return Ok(None);
         };
-        Ok(find_original(&*cluster.trust().cluster()?, installation, self.identity, listed, &self.plan.peer_urls).await)
+        Ok(find_original(&*cluster.trust().cluster()?, installation, self.identity, listed, &self.member.plan.peer_urls)
+            .await)
     }
 
     async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Outcome, CommandError> {
-        let name = &self.plan.name;
+        let name = &self.member.plan.name;
         if let Some(installation) = &self.installation
             && installation.is_data_in_use().await
         {
@@ -289,9 +215,9 @@ impl OwnMember {
         };
         let Membership { list, endpoints, .. } = self.find_cluster(cluster, journal).await?;
         if let Some(url) = self.find_elsewhere(cluster, &list).await? {
-            return Err(refuse_copy(&self.plan.name, &url).into());
+            return Err(refuse_copy(&self.member.plan.name, &url).into());
         }
-        if let Some(other) = list.using_peer_url(&self.plan.peer_urls).filter(|other| other.id != id)
+        if let Some(other) = list.using_peer_url(&self.member.plan.peer_urls).filter(|other| other.id != id)
             && !has_data
             && self.installation.as_ref().and_then(Installation::own_path).is_none()
         {
@@ -316,10 +242,10 @@ impl OwnMember {
             host.warn(&error.to_string());
         }
         if !is_listed {
-            cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.plan.name));
+            cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.member.plan.name));
             return Ok(Outcome::Removed);
         }
-        cluster.remove(id, &self.plan.peer_urls, endpoints).await
+        cluster.remove(id, &self.member.plan.peer_urls, endpoints).await
     }
 
     /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.
@@ -327,8 +253,9 @@ impl OwnMember {
         let given =
             if cluster.has_endpoints() || cluster.requires_kubernetes() { cluster.find().await? } else { Vec::new() };
         let client = cluster.trust().cluster()?;
-        let known = self.known_endpoints(journal);
-        let read = async |given: &[String]| check_membership(&*client, self.identity, self.is_founder, given, &known).await;
+        let known = self.find_known_endpoints(&*client, journal).await;
+        let read =
+            async |given: &[String]| check_membership(&*client, self.identity, self.may_have_founded(), given, &known).await;
 
         let mut found = read(&given).await;
         if found.is_err()
@@ -340,6 +267,10 @@ impl OwnMember {
         found.map_err(|mut failure| {
             failure.message.push_str("; the member may still have a vote, so runner did not stop it");
             if failure.outcome() == Outcome::Unreachable {
+                failure.hints.push(format!(
+                    "if the cluster was recovered on another node, run {}",
+                    runner!("leave --after-recovery --endpoints RECOVERED_MEMBERS_URL")
+                ));
                 failure.hints.push(format!("only if the whole cluster is gone for good, {MANUAL_STEPS}"));
             }
             failure
@@ -347,18 +278,25 @@ impl OwnMember {
     }
 
     /// Returns the client URLs in the journal and in the member's database. Only the database has
-    /// the members that joined later.
-    fn known_endpoints(&self, journal: &Journal) -> Vec<String> {
-        let stored = self.installation.as_ref().map(read_stored_members);
-        let mut urls: Vec<String> = stored.into_iter().flatten().flat_map(|member| member.client_urls).collect();
-        urls.extend(journal.state().endpoints().chain(&self.plan.endpoints).chain(&self.plan.client_urls).cloned());
+    /// the members that joined later. If it cannot be read, the peer ports of the first members tell.
+    async fn find_known_endpoints(&self, cluster: &dyn Cluster, journal: &Journal) -> Vec<String> {
+        let stored = self.member.read_stored_members();
+        let mut urls = self.member.guess_client_urls(&stored);
+        let first = self.member.first_members.iter().filter(|_| stored.is_empty()).flat_map(|member| &member.peer_urls);
+        let lists = join_all(first.map(|url| cluster.peer_members(url))).await;
+        urls.extend(lists.into_iter().flatten().flat_map(|list| list.members).flat_map(|member| member.client_urls));
+        urls.extend(stored.into_iter().flat_map(|member| member.client_urls));
+        urls.extend(self.member.state.last_endpoints().unwrap_or_default());
+        urls.extend(
+            journal.state().endpoints().chain(&self.member.plan.endpoints).chain(&self.member.plan.client_urls).cloned(),
+        );
         urls.sort();
         urls.dedup();
         urls
     }
 
-    async fn uninstall(&self, state: &MemberState, parting: Parting, host: &dyn Host) -> Result<(), Failure> {
-        let name = &self.plan.name;
+    async fn uninstall(&self, parting: Parting, host: &dyn Host) -> Result<(), Failure> {
+        let name = &self.member.plan.name;
         let Some(installation) = &self.installation else {
             host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
             return Ok(());
@@ -366,8 +304,8 @@ impl OwnMember {
 
         let file = installation.own_path();
         host.end_run();
-        let (kept, kubelet) = (state.kept_manifest(&self.plan.run), host.defaults().locate_kubelet());
-        let uninstall = retire(installation, &self.identity, &kept, &kubelet);
+        let (kept, kubelet) = (self.member.state.kept_manifest(&self.member.plan.run), host.defaults().locate_kubelet());
+        let uninstall = retire(installation, &self.identity, self.member.started_by == StartedBy::Runner, &kept, &kubelet);
         let uninstalled = tokio::select! {
             uninstalled = uninstall => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
             () = host.wait_for_interrupt() => Err(Failure::interrupted()),
@@ -405,6 +343,44 @@ impl OwnMember {
         }
         Ok(())
     }
+}
+
+fn refuse_unfinished(name: &str) -> Failure {
+    Failure::bad_input(format!("a join of {name} is unfinished on this node"))
+        .hint(format!("undo it with {}, or finish it with {}", runner!("rollback"), runner!("resume")))
+        .hint(format!(
+            "if its member is a voter that cannot run, close the run with {}, then leave",
+            runner!("rollback --abandon")
+        ))
+}
+
+/// Says how to take a member away that runner cannot identify.
+fn refuse_unknown(text: String) -> Failure {
+    Failure::bad_input(text)
+        .hint("if a disk of this node is not mounted, mount it")
+        .hint(format!("otherwise remove the member with {} on another member's node", runner!("remove MEMBER").elsewhere()))
+        .hint(format!("once the member is no longer listed, {MANUAL_STEPS}"))
+}
+
+/// Fails unless the member that was not found has left before.
+fn check_has_left(folder: &StateDir, name: Option<String>) -> Result<(), Failure> {
+    if folder.former_members().iter().any(|other| name.as_ref().is_none_or(|name| name == other)) {
+        return Ok(());
+    }
+    if !folder.installed_members().is_empty() {
+        folder.the_member(name)?;
+    }
+    let text = format!(
+        "runner has set up no member on this node ({}), and finds none in a manifest or a unit",
+        folder.path.display()
+    );
+    Err(Failure::bad_input(text)
+        .hint(format!(
+            "if it has, give the --state-dir that it used; if {} was killed, repeat that first",
+            runner!("init").mentioned()
+        ))
+        .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
+        .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")))
 }
 
 fn refuse_successor(other: &Member) -> Refusal {

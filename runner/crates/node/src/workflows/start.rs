@@ -6,15 +6,20 @@ use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
-use runner_core::serving::wait_until_serving;
-use runner_launch::PodRestart;
+use runner_core::serving::wait_until_serving_this_client;
+use runner_launch::recovery::find_hold;
+use runner_launch::{Installation, PodRestart};
 
 use crate::host::Host;
-use crate::member::choice::{Source, choose_source};
-use crate::member::found::{Action, FoundMember};
+use crate::member::NodeMember;
+use crate::member::elsewhere::{find_original, refuse_copy};
+use crate::member::evidence::Evidence;
+use crate::member::faults::find_damage;
 use crate::member::installed::forbid_bootstraps;
-use crate::member::known::{KnownMember, adopt_restored};
 use crate::member::neighbours::Restart;
+use crate::member::node_member::{StartedBy, read_identity};
+use crate::member::record::adopt_restored;
+use crate::member::supervisor::Action;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::StateDir;
@@ -36,14 +41,25 @@ pub struct StartOrder<'a> {
 
 /// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
 pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), CommandError> {
-    let name = match choose_source(folder, order.name.clone(), host.defaults()).await? {
-        Source::Files(found) => return Ok((found.spec.name.clone(), start_found(&found, folder, &order, host).await?)),
-        Source::Journal(name) => folder.the_member(name)?,
-        Source::Left(failure) => return Err(failure.into()),
+    let mut evidence = Evidence::collect(folder, order.name.as_deref(), order.connection, host.defaults()).await;
+    let member = evidence.choose()?;
+    let name = match (&member, evidence.stranger.take()) {
+        (Some(member), _) => member.plan.name.clone(),
+        (None, Some(failure)) => return Err(failure.into()),
+        // A run that has added no member may still have started one.
+        (None, None) => folder.the_member(order.name.clone()).map_err(|failure| evidence.explain(failure))?,
     };
     let state = folder.member(&name);
-    if order.is_restored {
-        adopt_restored(&state, host)?;
+    if let Some(member) = &member {
+        state.refuse_during_recovery()?;
+        member.check_can(Action::Start).map_err(|failure| evidence.explain(failure))?;
+        check_data_is_here(member).await?;
+        if matches!(member.started_by, StartedBy::Tool(_)) {
+            return Ok((name, start_adopted(member, folder, &order, host).await?));
+        }
+        if order.is_restored {
+            adopt_restored(member, host.defaults())?;
+        }
     }
     let held = state.member_journal()?;
     let (plan, run_config) = RunConfig::of_journal(&held.journal)?;
@@ -51,21 +67,38 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
     Ok((name, start(&held.journal, folder, &order, host).await?))
 }
 
-/// Starts a member that another tool has set up, from whatever data it has.
-async fn start_found(
-    found: &FoundMember,
+/// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
+async fn check_data_is_here(member: &NodeMember) -> Result<(), CommandError> {
+    if let Some(hold) = member.data_dir().and_then(|data_dir| find_hold(&data_dir)) {
+        return Err(Failure::bad_input(format!(
+            "etcd does not start while {} is there: a recovery is unfinished",
+            hold.display()
+        ))
+        .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
+        .hint("only if that state folder is lost, remove the file")
+        .into());
+    }
+    let (Some(installation), Some(identity)) = (member.installation(), member.identity) else { return Ok(()) };
+    let Some(listed) = member.read_stored_members().into_iter().find(|it| it.id == identity.member_id) else {
+        return Ok(());
+    };
+    let cluster = member.config.cluster_without_quorum()?;
+    match find_original(&*cluster, &installation, identity, &listed, &member.plan.peer_urls).await {
+        Some(url) => Err(refuse_copy(&member.plan.name, &url).into()),
+        None => Ok(()),
+    }
+}
+
+/// Starts a member that another tool's file starts, from whatever data it has.
+async fn start_adopted(
+    member: &NodeMember,
     folder: &StateDir,
     order: &StartOrder<'_>,
     host: &dyn Host,
 ) -> Result<bool, CommandError> {
-    let known = KnownMember::adopt(found, Action::Start, order.connection, host)?;
-    folder.member(&known.plan.name).refuse_during_recovery()?;
-    let Some(identity) = found.read_identity() else {
-        let text = format!(
-            "{} has no whole data, and {} might found a second cluster without it",
-            known.plan.name,
-            found.describe_starter()
-        );
+    let _no_other_command = member.is_recorded().then(|| member.state.member_journal()).transpose()?;
+    let Some(identity) = member.installation().as_ref().and_then(read_identity) else {
+        let text = format!("{} has no whole data, and might found a second cluster without it", member.label());
         return Err(Failure::bad_input(text)
             .hint("if a disk of this node is not mounted, mount it")
             .hint(format!(
@@ -75,24 +108,25 @@ async fn start_found(
             .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE")))
             .into());
     };
-    start(&known.sketch_journal(identity)?, folder, order, host).await
+    start(&member.sketch_journal(identity)?, folder, order, host).await
 }
 
 async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, CommandError> {
     let (plan, run_config) = RunConfig::of_journal(journal)?;
-    let name = &plan.name;
-    let cluster = run_config.cluster_without_quorum()?;
-    let is_kubelets = run_config.launcher.has_foreign_manifest();
-    let launcher = run_config.launcher.follow_manifest().build(None, host.announcer());
-    // Only the kubelet can start such a pod, and it does so by itself.
-    let has_data = launcher
-        .data_dir()
-        .await
-        .is_ok_and(|data| matches!(data, DataDir::Member { member_id, .. } if Some(member_id) == journal.state().member()));
-    let is_waiting = is_kubelets && has_data && launcher.running().await != Running::Yes;
+    let (name, cluster) = (&plan.name, run_config.cluster_without_quorum()?);
+    let chosen = run_config.launcher.follow_own_manifest();
+    let (launcher, installation) = (chosen.build(None, host.announcer()), chosen.installation());
     let folder = &folder.member(name);
     let restart = Restart { launcher: &*launcher, cluster: &*cluster, plan: &plan, state: journal.state(), folder };
-    let is_started = !is_waiting && from_data(&restart, &order.ignored_members, host).await?;
+    // Only the kubelet can start another tool's pod, and it does so by itself.
+    let pod = installation.as_ref().filter(|it| run_config.is_adopted && matches!(it, Installation::StaticPod(_)));
+    let is_waiting = pod.is_some() && launcher.running().await != Running::Yes;
+    if let Some(pod) = pod {
+        let hint = format!("the kubelet starts this member by itself: to prevent that, {}", pod.manual_stop());
+        let warnings = restart.check_neighbours(&order.ignored_members).await.map_err(|refusal| refusal.hint(hint))?;
+        warnings.iter().for_each(|warning| host.warn(warning));
+    }
+    let is_started = pod.is_none() && from_data(&restart, &order.ignored_members, host).await?;
     match is_started {
         false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
@@ -100,16 +134,25 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
     }
     let interrupt = host.listen();
     let client = plan.client_urls.first().cloned().unwrap_or_default();
-    match wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt).await {
+    let served = wait_until_serving_this_client(&*launcher, &*cluster, &client, order.timeout, &interrupt).await;
+    // etcd has the last word on its database, so damage only explains a start that has failed.
+    if let Some(installation) = installation.as_ref().filter(|_| served.is_err())
+        && let Some(damage) = find_damage(installation).await
+    {
+        return Err(damage.into());
+    }
+    let is_running = launcher.running().await == Running::Yes;
+    match served {
         Ok(()) => host.say(&format!("{name} serves at {client}")),
-        Err(mut failure) if failure.outcome == Outcome::TimedOut && launcher.running().await != Running::Yes => {
+        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure.into()),
+        Err(mut failure) if failure.outcome == Outcome::TimedOut && !is_running => {
             failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
             host.warn(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
         }
         Err(failure) if failure.outcome == Outcome::TimedOut => {
             host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
-        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure.into()),
+        Err(failure) if is_running => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
         Err(failure) => {
             return Err(failure
                 .hint(format!(

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::Member;
 use runner_core::diagnosis::Origin;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
 use runner_core::stored_key::LaterKey;
@@ -71,8 +70,12 @@ impl Node for SimulatedNode {
         Duration::from_secs(1)
     }
 
-    fn list_initial_members(&self) -> Vec<Member> {
-        Vec::new()
+    async fn listens_at(&self, _: &str) -> bool {
+        false
+    }
+
+    fn lift_hold(&self) -> Result<(), Problem> {
+        Ok(())
     }
 
     fn read_data(&self) -> Result<StoredData, Problem> {

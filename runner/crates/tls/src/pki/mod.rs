@@ -435,6 +435,12 @@ pub fn read_common_name(path: &Path) -> Option<String> {
     Some(cert.subject().iter_common_name().next()?.as_str().ok()?.to_owned())
 }
 
+/// Whether the file's first certificate can be read, and may serve a client.
+#[doc(hidden)]
+pub fn is_for_clients(path: &Path) -> bool {
+    pem::certificates(path).is_ok_and(|certs| pem::is_for_clients(&certs[0]))
+}
+
 /// Whether the file's first certificate names this host name or address, or `None` if the file cannot be used.
 pub fn names_host(path: &Path, host: &str) -> Option<bool> {
     let certs = pem::certificates(path).ok()?;

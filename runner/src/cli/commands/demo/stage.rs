@@ -109,8 +109,8 @@ impl Stage {
         let members = self.nodes.iter().filter(|node| node.data_dir().exists());
         let endpoints: Vec<String> = members.map(Node::client_url).collect();
         let tls = ClientTls::from_pki_dir(&first.pki());
-        let path = |path: Option<PathBuf>| path.unwrap_or_default().display().to_string();
-        let folder = self.folder().display();
+        let path = |path: Option<PathBuf>| crate::text::quote_for_shell(&path.unwrap_or_default().to_string_lossy());
+        let folder = path(Some(self.folder().to_owned()));
         format!(
             "\nThe cluster keeps running. To use it with etcdctl and {}:\n\
              \x20   export ETCDCTL_API=3 ETCDCTL_ENDPOINTS={}\n\

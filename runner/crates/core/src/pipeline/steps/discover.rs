@@ -47,7 +47,7 @@ impl Action for Discover {
             severity: Severity::Warning,
             code: "endpoint-silent".to_owned(),
             message: format!("a given endpoint cannot be used: {error}"),
-            remedy: crate::cluster::advice(error.reason).map(str::to_owned),
+            remedy: error.advise().map(str::to_owned),
             member: None,
         });
         findings::tell_all(run, &unusable.collect::<Vec<_>>(), &mut Counts::default());

@@ -46,6 +46,7 @@ impl StaticPodLauncher {
     /// Removes the manifest and waits for the pod's end, whatever the state of its data.
     pub(crate) async fn uninstall(&self, whose: &Identity) -> Result<(), Problem> {
         match self.found()? {
+            Some((_, Found::Foreign { .. })) if self.locate_manifest().is_none() => {}
             Some((folder, Found::Foreign { what })) => {
                 let text = format!("{} is {what}, so the kubelet keeps starting etcd", folder.manifest().display());
                 return Err(Problem::new(text).hint(self.manual_stop()));

@@ -8,20 +8,23 @@ use tokio::time::timeout;
 
 use crate::defaults::Defaults;
 use crate::discovery::discovered;
-use crate::member::known::KnownMember;
+use crate::member::NodeMember;
 use crate::paths::absolute;
-use crate::state::MemberState;
 
 /// Without a quorum, an API server answers from its cache or not at all.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) async fn collect(state: &MemberState, known: &KnownMember, defaults: &Defaults) -> Clues {
-    let mut clues = Clues { remembered: known.remembered.clone(), ..Clues::default() };
-    for run in state.member_runs().unwrap_or_default() {
-        clues.mentioned.extend(run.state.members.into_iter().flat_map(|list| list.members));
-        clues.endpoints.extend(run.state.begun.into_iter().flat_map(|(plan, _)| plan.endpoints));
+pub(super) async fn collect(member: &NodeMember, defaults: &Defaults) -> Clues {
+    let newest = member.runs.first().filter(|_| member.is_recorded()).and_then(|run| run.members.clone());
+    let mut clues = Clues { remembered: newest.unwrap_or_default().members, ..Clues::default() };
+    for run in member.runs.iter().cloned() {
+        clues.mentioned.extend(run.members.into_iter().flat_map(|list| list.members));
+        clues.endpoints.extend(run.begun.into_iter().flat_map(|(plan, _)| plan.endpoints));
     }
-    clues.mentioned.extend(Recovery::list_recovered(state.folder()).pop().into_iter().flat_map(|last| last.former_members));
+    clues
+        .mentioned
+        .extend(Recovery::list_recovered(member.state.folder()).pop().into_iter().flat_map(|last| last.former_members));
+    clues.mentioned.extend(member.first_members.iter().cloned());
 
     // Any other kubeconfig may be that of another cluster.
     if defaults.kubeconfig.is_file() {
@@ -33,7 +36,7 @@ pub(super) async fn collect(state: &MemberState, known: &KnownMember, defaults: 
             taints: None,
             required: false,
         };
-        match timeout(KUBERNETES_TIMEOUT, discovered(Some(&settings), known.is_insecure)).await {
+        match timeout(KUBERNETES_TIMEOUT, discovered(Some(&settings), member.config.trust.insecure)).await {
             Ok(Ok(found)) => clues.endpoints.extend(found.endpoints),
             _ => clues
                 .silent_sources

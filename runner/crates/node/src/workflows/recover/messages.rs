@@ -10,7 +10,7 @@ use runner_core::refusal::CommandError;
 use runner_recovery::{Phase, Recovery};
 
 use crate::host::Host;
-use crate::member::known::record_member;
+use crate::member::record::record_member;
 use crate::state::MemberState;
 use crate::workflows::record::{complete_problem, keep_record};
 

@@ -4,11 +4,16 @@ use std::time::Duration;
 
 use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
+use runner_core::runner;
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
 use self::messages::Messages;
 use crate::host::Host;
-use crate::member::known::{KnownMember, connect, use_connection};
+use crate::member::NodeMember;
+use crate::member::evidence::Evidence;
+use crate::member::record::{connect, use_connection};
+use crate::member::seal::check_stays_stopped;
+use crate::member::supervisor::Action;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
@@ -55,25 +60,69 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
         return Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?);
     }
 
-    let known = KnownMember::find(folder, args.name.clone(), args.connection, host).await?;
-    let state = folder.member(&known.plan.name);
+    let member = find_member(folder, args.name.as_deref(), args.connection, host).await?;
+    let (state, setup) = (member.state.clone(), member.serialize_config()?);
     let no_join_meanwhile = state.journal()?;
     let journal = RecoveryJournal::lock(state.folder())?;
-    let local = connect(&known.plan, &known.setup)?;
+    let local = connect(&member.plan_run(host.defaults()), &setup)?;
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, snapshot.as_ref()).await? {
         let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
         return Ok(Ending { recovery: done, is_changed: false, ended: settled.map_err(CommandError::from) });
     }
 
     let urls = args.request.endpoints.iter().filter(|url| !url.trim().is_empty());
-    let endpoints = urls.map(|url| endpoint(url, known.is_insecure)).collect::<Result<_, _>>()?;
+    let endpoints = urls.map(|url| endpoint(url, member.config.trust.insecure)).collect::<Result<_, _>>()?;
     let request = Request { endpoints, ..args.request };
-    let clues = clues::collect(&state, &known, host.defaults()).await;
+    let clues = clues::collect(&member, host.defaults()).await;
     let proposal = Proposal::make(&local, request, args.programs, &clues, &journal).await?;
+    check_stays_stopped(&member, host.defaults()).await?;
     (args.confirm)(&proposal)?;
-    let recovery = proposal.accept(&local, &journal, known.setup).await?;
+    let recovery = proposal.accept(&local, &journal, setup).await?;
     drop(no_join_meanwhile);
     Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?)
+}
+
+async fn find_member(
+    folder: &StateDir,
+    name: Option<&str>,
+    connection: Connection<'_>,
+    host: &dyn Host,
+) -> Result<NodeMember, Failure> {
+    if let Some(member) = folder.find_unfinished_join(name)? {
+        return Err(Failure::bad_input(format!("a join of {member} is unfinished on this node"))
+            .hint("recover on another survivor, if there is one")
+            .hint(format!("if the quorum is lost for good, close that run with {}", runner!("rollback --abandon"))));
+    }
+    let mut evidence = Evidence::collect(folder, name, connection, host.defaults()).await;
+    if let Some(mut member) = evidence.choose()?.filter(|member| member.installation().is_some()) {
+        member.check_can(Action::Recover).map_err(|failure| evidence.explain(failure))?;
+        member.config.trust = connection(Some(&member.config.trust));
+        return Ok(member);
+    }
+    if let Some(failure) = evidence.stranger {
+        return Err(failure);
+    }
+    if !folder.installed_members().is_empty() {
+        folder.the_member(name.map(str::to_owned))?;
+    } else if !folder.former_members().is_empty() {
+        return Err(Failure::bad_input("this node's member has left its cluster, so there is nothing to recover here")
+            .hint("run this on a surviving member's node"));
+    }
+    let member = name.map_or_else(|| "member".to_owned(), |name| format!("member {name}"));
+    let text = format!(
+        "runner starts no {member} on this node ({}), and finds no manifest or unit that does",
+        folder.path.display()
+    );
+    Err(evidence
+        .explain(Failure::bad_input(text))
+        .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
+        .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
+        .hint(format!(
+            "only if the quorum is lost for good, and this node has a member's data: stop its etcd, run {} with the old CA and \
+             another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
+            runner!("init")
+        ))
+        .hint(format!("if no node is left: run {} here with the old CA, and recover with --snapshot", runner!("init"))))
 }
 
 /// Returns the folder of the member whose recovery is unfinished, if there is one.

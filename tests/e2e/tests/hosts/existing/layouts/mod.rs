@@ -5,18 +5,22 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use runner_core::refusal::Code;
 use runner_harness::{
-    Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, find_etcdutl, newest,
-    write_ca, write_member,
+    Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, find_etcdutl, is_full_tier,
+    newest, write_ca, write_member,
 };
 use serde_json::json;
 
 // The harness reads the registers of system calls on this architecture only.
+mod causes;
+mod evidence;
 #[cfg(target_arch = "x86_64")]
 mod faults;
 mod other_members;
 mod other_users;
 mod seals;
+mod table;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Layout {
@@ -36,6 +40,7 @@ struct Server {
     folder: PathBuf,
     systemd: Systemd,
     kubelet: Kubelet,
+    unit: &'static str,
     /// The tool's files, with what it has written.
     files: Vec<(PathBuf, String)>,
 }
@@ -50,7 +55,14 @@ impl Server {
             Layout::Kubeadm | Layout::Kubespray | Layout::Script => {}
         }
         let kubelet = Kubelet::start(KubeletOptions::under(&folder, name));
-        Self { node, layout, systemd: Systemd::under(&folder.join("systemd")), kubelet, folder, files: Vec::new() }
+        let unit = match layout {
+            Layout::K3s => "k3s.service",
+            Layout::Rke2 => "rke2-server.service",
+            Layout::Script => "rc-local.service",
+            _ => "etcd.service",
+        };
+        let start_systemd = if is_full_tier() { Systemd::real_under } else { Systemd::under };
+        Self { node, layout, systemd: start_systemd(&folder.join("systemd")), kubelet, folder, unit, files: Vec::new() }
     }
 
     fn write(&mut self, path: PathBuf, text: String) {
@@ -59,15 +71,27 @@ impl Server {
         self.files.push((path, text));
     }
 
-    fn unit(&self) -> &'static str {
-        match self.layout {
-            Layout::K3s => "k3s.service",
-            Layout::Rke2 => "rke2-server.service",
-            _ => "etcd.service",
+    fn set_up(&mut self, cluster: &str) {
+        self.draft_files(cluster);
+        self.install();
+    }
+
+    /// Writes the drafted files, and starts the member.
+    fn install(&mut self) {
+        for (path, text) in std::mem::take(&mut self.files) {
+            self.write(path, text);
+        }
+        if self.layout != Layout::Kubeadm {
+            self.systemd.systemctl(&["enable", self.unit]);
+            self.start_unit();
         }
     }
 
-    fn set_up(&mut self, cluster: &str) {
+    fn start_unit(&self) {
+        self.systemd.systemctl(&["start", "--no-block", self.unit]);
+    }
+
+    fn draft_files(&mut self, cluster: &str) {
         let (node, folder) = (self.node.clone(), self.folder.display().to_string());
         let file = |name: &str| format!("{folder}/tls/{name}");
         let (etcd, data) = (node.binary.path.display(), node.data_dir.display().to_string());
@@ -115,18 +139,19 @@ impl Server {
                         ],
                     },
                 });
-                return self.write(self.kubelet.manifests.join("etcd.yaml"), format!("{pod:#}"));
+                return self.files.push((self.kubelet.manifests.join("etcd.yaml"), format!("{pod:#}")));
             }
             Layout::Kubespray => {
-                self.write(self.folder.join("etcd.env"), variables(""));
+                self.files.push((self.folder.join("etcd.env"), variables("")));
                 format!("Type=notify\nEnvironmentFile={folder}/etcd.env\nExecStart={etcd}\nRestart=always")
             }
             Layout::Script => {
-                self.write(self.folder.join("etcd.sh"), format!("set -a\n{}exec {etcd}\n", variables("'")));
-                format!("EnvironmentFile=/dev/null\nExecStart=/bin/sh {folder}/etcd.sh")
+                let script = format!("set -a\n{}(exec -a {folder}/etcd {etcd})\nexit\n", variables("'"));
+                self.files.push((self.folder.join("etcd.sh"), script));
+                format!("EnvironmentFile=/dev/null\nExecStart=/bin/bash {folder}/etcd.sh")
             }
             Layout::Debian => {
-                self.write(self.folder.join("default/etcd"), variables("\""));
+                self.files.push((self.folder.join("default/etcd"), variables("\"")));
                 format!(
                     "Environment=DAEMON_ARGS=\nEnvironment=ETCD_NAME=%H\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/default\n\
                      EnvironmentFile=-{folder}/default/%p\nType=notify\nExecStart={etcd} $DAEMON_ARGS"
@@ -138,26 +163,28 @@ impl Server {
                     let [cert, key_file] = ["crt", "key"].map(|end| file(&format!("{pair}.{end}")));
                     config[key] = json!({ "cert-file": cert, "key-file": key_file, "trusted-ca-file": file("ca.crt") });
                 }
-                self.write(node.data_dir.join("config"), format!("{config:#}"));
+                self.files.push((node.data_dir.join("config"), format!("{config:#}")));
                 format!("EnvironmentFile=/dev/null\nExecStart={etcd} --config-file={data}/config")
             }
         };
-        self.write(self.systemd.units.join(self.unit()), format!("[Service]\n{service}\n"));
-        self.systemd.systemctl(&["enable", self.unit()]);
-        self.systemd.systemctl(&["start", self.unit()]);
+        self.files.push((self.systemd.units.join(self.unit), describe_unit(&service)));
     }
 
     async fn stop(&self) {
         if self.layout != Layout::Kubeadm {
-            self.systemd.systemctl(&["stop", self.unit()]);
+            self.systemd.systemctl(&["stop", self.unit]);
             return;
         }
         self.kubelet.go_down();
-        for (pid, _) in runner_harness::running_on(&self.node.data_dir) {
+        let config = format!("--config-file={}", self.folder.join("tls/etcd.yml").display());
+        let found = [runner_harness::running_on(&self.node.data_dir), runner_harness::running::running_with(&config)];
+        for (pid, _) in found.concat() {
             Command::new("kill").args(["-KILL", &pid.to_string()]).status().unwrap();
         }
-        let is_gone = async || runner_harness::running_on(&self.node.data_dir).is_empty().then_some(()).ok_or("it runs");
+        let is_gone =
+            async || std::net::TcpStream::connect(self.node.peer_url().split_once("://").unwrap().1).err().ok_or("it runs");
         eventually("etcd to end", SOON, is_gone).await;
+        runner_harness::running::ended(&self.node.data_dir).await;
     }
 
     async fn run(&self, line: &str) -> Finished {
@@ -169,7 +196,10 @@ impl Server {
         let (manifests, data) = (&self.kubelet.manifests, &self.node.data_dir);
         let mut profile =
             format!("apiVersion = \"runner.dev/v1alpha1\"\nname = \"test\"\n[paths]\nmanifests = {manifests:?}\n");
-        profile.extend(matches!(self.layout, Layout::K3s | Layout::Rke2).then(|| format!("data = {data:?}\n")));
+        profile.extend(
+            matches!(self.layout, Layout::K3s | Layout::Rke2 | Layout::Kubeadm).then(|| format!("data = {data:?}\n")),
+        );
+        profile += &format!("pki = {:?}\n", self.node.pki_dir);
         if self.layout == Layout::Script {
             profile += &format!("[ports]\nclient = {}\n", self.node.client_url().rsplit_once(':').unwrap().1);
         }
@@ -224,13 +254,29 @@ impl Server {
     }
 }
 
+fn describe_unit(service: &str) -> String {
+    format!("[Install]\nWantedBy=default.target\n[Service]\n{service}\n")
+}
+
 async fn start_servers<const N: usize>(scratch: &Scratch, layout: Layout, names: [&str; N]) -> [Server; N] {
+    start_varied(scratch, layout, names, |_| {}).await
+}
+
+/// `vary` may change a server's drafted files.
+async fn start_varied<const N: usize>(
+    scratch: &Scratch,
+    layout: Layout,
+    names: [&str; N],
+    vary: fn(&mut Server),
+) -> [Server; N] {
     let ca = write_ca(&scratch.join("ca"));
     let mut servers = names.map(|name| Server::plan(scratch, name, layout));
     let cluster = servers.each_ref().map(|server| format!("{}={}", server.node.name, server.node.peer_url())).join(",");
     for server in &mut servers {
         write_member(&ca, &server.folder.join("tls"), &server.node.name);
-        server.set_up(&cluster);
+        server.draft_files(&cluster);
+        vary(server);
+        server.install();
     }
     for server in &servers {
         server.await_health().await;
@@ -275,7 +321,7 @@ async fn survive_a_bad_day(layout: Layout) {
     if layout != Layout::Kubeadm {
         // Its tool may have added it again, and its disk may be missing.
         fs::remove_file(third.node.data_dir.join("member")).unwrap();
-        third.systemd.systemctl(&["enable", third.unit()]);
+        third.systemd.systemctl(&["enable", third.unit]);
         third.run("leave --yes").await.expect_code(2);
         third.assert_init_is_refused().await;
     }
@@ -322,7 +368,7 @@ async fn be_sent_to_the_supervisor(layout: Layout, program: &str) {
     let [first, second, third] = make_cluster(&scratch, layout).await;
 
     third.stop().await;
-    let unit = third.unit().trim_end_matches(".service");
+    let unit = third.unit.trim_end_matches(".service");
     let mut advice = first.await_status(&format!("`systemctl start {unit}` on its node")).await;
     assert!(third.run("start").await.expect_code(2).stderr.contains(&format!("`systemctl start {unit}`")));
     let refusal = second.run("leave --yes").await.expect_code(2).stderr;
@@ -332,7 +378,7 @@ async fn be_sent_to_the_supervisor(layout: Layout, program: &str) {
 
     second.stop().await;
     advice += &first.await_status(&format!("`systemctl stop {unit} && {program} server --cluster-reset`")).await;
-    assert!(advice.contains("server/db"), "{advice}");
+    assert!(advice.contains("server/db") && advice.contains("`server` URL"), "{advice}");
     for refusing in ["start", "leave", "recover", "join", "replace"] {
         assert!(!advice.contains(&format!("`runner {refusing}")), "{advice}");
     }
@@ -379,7 +425,8 @@ async fn of_two_members_none_is_guessed() {
     server.set_up(&format!("events={}", server.node.peer_url()));
     server.await_health().await;
     let add_unit = |server: &mut Server, settings: &str| {
-        server.write(server.systemd.units.join("main-etcd.service"), format!("[Service]\n{settings}\n"));
+        server.write(server.systemd.units.join("main-etcd.service"), describe_unit(settings));
+        server.systemd.systemctl(&["daemon-reload"]);
     };
 
     // A leftover that nothing starts is no member, even if it is broken.
@@ -415,7 +462,5 @@ async fn of_two_members_none_is_guessed() {
 
     let twin = format!("ExecStart=/bin/etcd --name main --data-dir {}", server.node.data_dir.display());
     add_unit(&mut server, &twin);
-    assert!(
-        server.run("leave --yes --name events").await.expect_code(2).stderr.contains("share a name or a data directory")
-    );
+    server.run("leave --yes --name events").await.expect_refusal(Code::OldStarterRemains);
 }

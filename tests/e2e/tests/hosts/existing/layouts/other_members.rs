@@ -36,6 +36,7 @@ async fn clean_a_clone(layout: Layout) {
 
     let refused = clone.run("leave --yes").await.expect_refusal(Code::MemberRunsElsewhere);
     assert!(refused.suggests("leave --only-here"), "{refused:?}");
+    clone.run("start").await.expect_refusal(Code::MemberRunsElsewhere);
     third.run("leave --only-here").await.expect_refusal(Code::MemberMayBeHere);
     clone.run("leave --only-here").await.expect_code(0);
     assert!(clone.is_sealed());

@@ -77,7 +77,7 @@ async fn root_runs_no_program_of_a_unit_that_another_user_can_replace() {
     fs::write(&program, format!("#!/bin/sh\n[ \"$1\" != --version ] || touch {}\nexec {real} \"$@\"\n", trace.display()))
         .unwrap();
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
-    let unit = first.systemd.units.join(first.unit());
+    let unit = first.systemd.units.join(first.unit);
     first.write(unit.clone(), fs::read_to_string(&unit).unwrap().replace(&real, program.to_str().unwrap()));
 
     let refused = first.run("recover --yes").await.expect_code(2).stderr;
@@ -104,11 +104,18 @@ async fn another_users_etcd_is_this_nodes_member_only_if_a_unit_has_started_it()
     fs::set_permissions(&server.folder, fs::Permissions::from_mode(0o711)).unwrap();
     server.node.binary.path = as_other_user.into();
     server.node.state_dir = scratch.join("state");
-    server.set_up(&format!("etcd1={}", server.node.peer_url()));
+    server.unit = "etcd.service";
+    server.draft_files(&format!("etcd1={}", server.node.peer_url()));
+    server.replace("(exec -a", "exec -a");
+    server.replace(")\nexit", "");
+    server.install();
     server.await_health().await;
 
-    // The process goes on, but systemd no longer knows a unit for it.
-    fs::remove_file(server.systemd.units.join(server.unit())).unwrap();
+    server.stop().await;
+    let mut by_hand = Command::new("bash");
+    by_hand.arg(&server.files[0].0);
+    let _etcd = Spawned::start(by_hand);
+    eventually("its port", SOON, async || std::net::TcpStream::connect(("127.0.0.1", server.node.client_port))).await;
     server.run("status").await.expect_code(2);
 }
 

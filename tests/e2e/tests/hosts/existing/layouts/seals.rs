@@ -55,9 +55,10 @@ fn give_ca(scratch: &Scratch, server: &Server) {
 async fn a_unit_that_another_one_wants_founds_nothing_and_a_join_lifts_the_seal() {
     let scratch = Scratch::new();
     let [first, second] = leave_as_founder(&scratch, Layout::Kubespray, |_| {}).await;
-    first.systemd.systemctl(&["start", first.unit()]);
-    let has_failed =
-        async || first.systemd.own_log(first.unit()).contains("status=1/FAILURE").then_some(()).ok_or("it runs");
+    first.start_unit();
+    let has_failed = async || {
+        first.systemd.systemctl(&["show", first.unit]).contains("ExecMainStatus=1\n").then_some(()).ok_or("it runs")
+    };
     eventually("etcd to exit", SOON, has_failed).await;
     assert!(first.is_sealed());
     first.run("leave --yes").await.expect_code(0);
@@ -102,7 +103,7 @@ async fn a_copy_of_the_manifest_stops_leave_and_a_later_one_stops_the_join() {
 async fn a_drop_in_of_the_old_unit_stops_a_join_with_a_unit_of_that_name() {
     let scratch = Scratch::new();
     let [first, second] = leave_as_founder(&scratch, Layout::Kubespray, |_| {}).await;
-    let (unit, folder) = (first.systemd.units.join(first.unit()), first.systemd.units.join("etcd.service.d"));
+    let (unit, folder) = (first.systemd.units.join(first.unit), first.systemd.units.join("etcd.service.d"));
     fs::create_dir(&folder).unwrap();
     fs::rename(unit, folder.join("override.conf")).unwrap();
 

@@ -1,0 +1,297 @@
+//! A member on this node: whose data it has, what starts it, and how to reach it.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use runner_core::close::record_founding;
+use runner_core::cluster::{Member, MemberId, MemberList};
+use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, Journal, JournalState};
+use runner_core::runner;
+use runner_core::text::quote_for_shell;
+use runner_launch::foreign::Described;
+use runner_launch::recovery::Staging;
+use runner_launch::{Installation, resolved};
+use runner_seed::Contents;
+
+use super::MANUAL_STEPS;
+use super::certificates::derive_trust;
+use super::installed::choose_launcher;
+use super::supervisor::{Action, Supervisor};
+use crate::defaults::Defaults;
+use crate::setup::launcher::ChosenLauncher;
+use crate::setup::planned::{self, Planned, RunLimits};
+use crate::setup::run_config::RunConfig;
+use crate::setup::trust::Connection;
+use crate::state::{MemberState, StateDir};
+
+/// What starts a member.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum StartedBy {
+    /// runner's own process, unit or manifest.
+    Runner,
+    /// The operator, as with the external launcher.
+    Operator,
+    /// Another tool's unit or manifest, with its name.
+    Tool(String),
+    Supervisor(Supervisor),
+    /// Something that runner does not know has started this process.
+    Process(u32),
+    /// Nothing that runner can find. The data is another tool's.
+    Nothing,
+}
+
+/// A member on this node, from a running process, its data, what would start it, and its journal.
+#[derive(Clone, Debug)]
+pub struct NodeMember {
+    /// Has its name and its URLs.
+    pub(crate) plan: JoinPlan,
+    /// Has the connection, and the launcher, which says where its files are.
+    pub(crate) config: RunConfig,
+    pub(crate) started_by: StartedBy,
+    /// `None` if neither its data nor a journal names it.
+    pub(crate) identity: Option<Identity>,
+    /// Its folder in the state folder, which need not exist.
+    pub(crate) state: MemberState,
+    /// The runs in that folder, the newest first.
+    pub(crate) runs: Vec<JournalState>,
+    /// The members in its `--initial-cluster`, without ids.
+    pub(crate) first_members: Vec<Member>,
+}
+
+impl NodeMember {
+    /// Returns the member as the journals in this folder describe it, or `None` if they have none.
+    pub(super) fn from_journal(state: MemberState) -> Result<Option<Self>, Failure> {
+        let runs = state.member_runs()?;
+        let Some(newest) = runs.first() else { return Ok(None) };
+        let (plan, mut config) = RunConfig::of_state(&newest.state)?;
+        let launcher = choose_launcher(&runs);
+        let started_by = match &launcher {
+            None => StartedBy::Operator,
+            Some(ChosenLauncher::ForeignUnit(_)) => StartedBy::Nothing,
+            // Earlier releases did not mark a member that they had taken over.
+            Some(launcher @ ChosenLauncher::StaticPod(pod))
+                if launcher.own_path().is_none()
+                    && (config.is_adopted || (pod.member.cluster_token.is_none() && !state.has_started_member())) =>
+            {
+                StartedBy::Nothing
+            }
+            Some(_) => StartedBy::Runner,
+        };
+        config.launcher = launcher.unwrap_or(config.launcher).follow_own_manifest();
+        let (identity, runs) = (newest.state.identity(), runs.into_iter().map(|run| run.state).collect());
+        Ok(Some(Self { plan, config, started_by, identity, state, runs, first_members: Vec::new() }))
+    }
+
+    /// Returns the member with these options. Its database supplies the name and the URLs that the options leave open.
+    pub(super) fn from_options(
+        described: Described,
+        (launcher, started_by): (ChosenLauncher, StartedBy),
+        folder: &StateDir,
+        connection: Connection<'_>,
+        defaults: &Defaults,
+    ) -> Self {
+        let (mut spec, installation) = (described.spec, launcher.installation());
+        let identity = installation.as_ref().and_then(read_identity);
+        if spec.name.is_empty() || spec.peer_urls.is_empty() || spec.client_urls.is_empty() {
+            let mut stored = read_members_in(&described.member.data_dir).into_iter();
+            let own = stored.find(|member| identity.is_some_and(|own| own.member_id == member.id));
+            let (name, peer_urls, client_urls) =
+                own.map(|own| (own.name, own.peer_urls, own.client_urls)).unwrap_or_default();
+            spec.name = if spec.name.is_empty() { name } else { spec.name };
+            spec.peer_urls = if spec.peer_urls.is_empty() { peer_urls } else { spec.peer_urls };
+            spec.client_urls = if spec.client_urls.is_empty() { client_urls } else { spec.client_urls };
+        }
+        if let Some(identity) = identity.filter(|_| spec.name.is_empty()) {
+            spec.name = identity.member_id.to_string();
+        }
+
+        let trust = derive_trust(&spec, launcher.tls(), described.client_files, connection);
+        let config = RunConfig { is_adopted: true, ..RunConfig::of(trust, launcher) };
+        let first_members = spec.initial_cluster.into_iter().map(|(name, url)| Member {
+            id: MemberId(0),
+            name,
+            peer_urls: vec![url],
+            client_urls: Vec::new(),
+            learner: false,
+        });
+        let (state, plan) = (folder.member(&spec.name), make_plan(spec.name, spec.peer_urls, spec.client_urls, defaults));
+        Self { plan, config, started_by, identity, state, runs: Vec::new(), first_members: first_members.collect() }
+    }
+
+    /// Whether this is the member of that journal, or its successor. Names do not tell: two clusters on a node may share them.
+    pub(super) fn continues(&self, recorded: &Self) -> bool {
+        let has_same_starter = match (&self.config.launcher, &recorded.config.launcher) {
+            (ChosenLauncher::ForeignUnit(now), ChosenLauncher::ForeignUnit(then)) => now.unit == then.unit,
+            (ChosenLauncher::StaticPod(_), ChosenLauncher::StaticPod(_)) => self.plan.peer_urls == recorded.plan.peer_urls,
+            _ => false,
+        };
+        has_same_starter || self.identity == recorded.identity || self.data_dir() == recorded.data_dir()
+    }
+
+    /// Adds what only a journal knows: the connection, the policy, and the members of the past.
+    pub(super) fn learn_from(&mut self, recorded: Self) {
+        let (mut trust, launcher) = (self.config.trust.clone(), self.config.launcher.clone());
+        match recorded.config.trust {
+            stored if stored.insecure == trust.insecure && stored.lost().is_none() => trust = stored,
+            stored => trust.user = trust.user.or(stored.user),
+        }
+        self.config.trust = trust.clone();
+        if recorded.plan.name == self.plan.name {
+            self.identity = self.identity.or(recorded.identity);
+            self.runs = recorded.runs;
+        }
+        if self.is_recorded() {
+            self.config = RunConfig { trust, launcher, is_adopted: true, ..recorded.config };
+            self.plan.endpoints.extend(recorded.plan.endpoints);
+        }
+    }
+
+    /// Whether its newest journal is about the data that it has now.
+    pub(crate) fn is_recorded(&self) -> bool {
+        self.runs.first().is_some_and(|run| run.identity() == self.identity)
+    }
+
+    /// Returns its name with what starts it.
+    pub fn label(&self) -> String {
+        let name = &self.plan.name;
+        match &self.started_by {
+            StartedBy::Runner | StartedBy::Operator | StartedBy::Nothing => name.clone(),
+            StartedBy::Tool(starter) => format!("{name} (of {starter})"),
+            StartedBy::Supervisor(supervisor) => format!("{name} (of {})", supervisor.program),
+            StartedBy::Process(pid) => format!("{name} (of process {pid})"),
+        }
+    }
+
+    /// Returns k3s or RKE2, if one of them starts the member.
+    pub fn supervisor(&self) -> Option<Supervisor> {
+        if let StartedBy::Supervisor(supervisor) = self.started_by { Some(supervisor) } else { None }
+    }
+
+    pub(crate) fn data_dir(&self) -> Option<PathBuf> {
+        self.config.launcher.data_dir().map(resolved)
+    }
+
+    /// Returns its process, unit or manifest with its data, or `None` if the operator starts it.
+    pub(crate) fn installation(&self) -> Option<Installation> {
+        self.config.launcher.installation().filter(|_| self.started_by != StartedBy::Operator)
+    }
+
+    /// Returns the members in its database, or none if that cannot be read.
+    pub(crate) fn read_stored_members(&self) -> Vec<Member> {
+        self.config.launcher.member().map(|member| read_members_in(&member.data_dir)).unwrap_or_default()
+    }
+
+    /// Guesses the client URLs of the members that are known only by their peer URLs: the first ones if the database cannot be read, and
+    /// those that joined later, in the database of older 3.5 releases.
+    pub(crate) fn guess_client_urls(&self, stored: &[Member]) -> Vec<String> {
+        let guess = |peer_url: &String| {
+            let (own, (host, _)) = (self.plan.client_urls.first()?, peer_url.split_once("://")?.1.rsplit_once(':')?);
+            Some(format!("{}://{host}:{}", own.split_once("://")?.0, own.rsplit_once(':')?.1))
+        };
+        let members = if stored.is_empty() { &self.first_members } else { stored };
+        members
+            .iter()
+            .filter(|member| member.client_urls.is_empty())
+            .flat_map(|it| &it.peer_urls)
+            .filter_map(guess)
+            .collect()
+    }
+
+    /// Returns its plan for a new run.
+    pub(crate) fn plan_run(&self, defaults: &Defaults) -> JoinPlan {
+        let JoinPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
+        make_plan(name, peer_urls, client_urls, defaults)
+    }
+
+    pub(crate) fn serialize_config(&self) -> Result<serde_json::Value, Failure> {
+        serde_json::to_value(&self.config).map_err(|error| Failure::bad_input(error.to_string()))
+    }
+
+    /// Returns a journal in memory with these ids and with the members that it knows, for the checks that go by a journal.
+    pub(crate) fn sketch_journal(&self, identity: Identity) -> Result<Journal, Failure> {
+        let remembered = self.runs.first().filter(|_| self.is_recorded()).and_then(|run| run.members.clone());
+        let list = remembered
+            .unwrap_or_else(|| MemberList { cluster_id: identity.cluster_id, members: self.read_stored_members() });
+        let mut journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
+        record_founding(&mut journal, self.plan.clone(), self.serialize_config()?, list, identity).map(|()| journal)
+    }
+
+    /// Fails, with the way on, if runner cannot do this to the member.
+    pub(crate) fn check_can(&self, action: Action) -> Result<(), Failure> {
+        let name = &self.plan.name;
+        // A successor on another machine may have the member's name.
+        let argument = self.identity.map_or_else(|| quote_for_shell(name), |identity| identity.member_id.to_string());
+        match (&self.started_by, action) {
+            (StartedBy::Supervisor(supervisor), _) => Err(supervisor.refuse(action, name, &argument)),
+            (StartedBy::Process(pid), _) => Err(self.refuse_process(action, *pid, &argument)),
+            (StartedBy::Nothing, Action::Start | Action::Recover) => Err(self.refuse_without_starter()),
+            // The name becomes that of a folder.
+            _ if name.starts_with('.') || name.contains('/') => {
+                Err(Failure::bad_input(format!("runner cannot keep a journal for a member named {name:?}")))
+            }
+            (StartedBy::Tool(starter), Action::Start | Action::Recover)
+                if name.is_empty() || self.plan.peer_urls.is_empty() || self.plan.client_urls.is_empty() =>
+            {
+                let text = format!(
+                    "{starter} takes etcd's name or URLs from a variable that runner cannot read, and the data lacks them"
+                );
+                Err(Failure::bad_input(text)
+                    .hint("write the values themselves into that file, and run the same command again"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn refuse_without_starter(&self) -> Failure {
+        let (name, data) = (&self.plan.name, self.data_dir().unwrap_or_default());
+        Failure::bad_input(format!("runner finds no unit or manifest that starts {name} from {}", data.display()))
+            .hint("if you have moved its manifest out of the kubelet's folder, or masked its unit, undo that: runner writes none for another tool's member")
+            .hint(format!("a manifest that runner has moved is below {}", self.state.folder().display()))
+            .hint("if runner has set up this member, give the --state-dir that it has used")
+    }
+
+    fn refuse_process(&self, action: Action, pid: u32, argument: &str) -> Failure {
+        let text = format!("{} runs as process {pid}, but runner knows no manifest or unit that starts it", self.plan.name);
+        let failure =
+            Failure::bad_input(text).hint("if runner has started it, give the --state-dir that it was started with");
+        match action {
+            Action::Start => failure.hint("it needs no start; after it has stopped, start it as you did before"),
+            Action::Leave => failure
+                .hint(format!("if the cluster that counts still lists it, run {}", runner!("remove {argument}")))
+                .hint(format!("once that cluster does not list it, {MANUAL_STEPS}")),
+            Action::Recover => failure
+                .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
+                .hint(format!(
+                    "otherwise save its data with {}, and stop it for good; then give it an enabled unit that runs etcd itself, with \
+                     the same options and --data-dir={}, and run the same command again",
+                    runner!("snapshot FILE"),
+                    quote_for_shell(&self.data_dir().unwrap_or_default().to_string_lossy())
+                )),
+        }
+    }
+}
+
+/// Returns the members' names, each with what starts it.
+pub(crate) fn list_labels(members: &[NodeMember]) -> String {
+    members.iter().map(NodeMember::label).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns whose data is there, or `None` if the data directory names nobody.
+pub(crate) fn read_identity(installation: &Installation) -> Option<Identity> {
+    match Staging::of(installation).inspect_live().ok()? {
+        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
+        _ => None,
+    }
+}
+
+/// Returns the members in a data directory's database, or none if it cannot be read.
+pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
+    let database = File::open(data_dir.join("member/snap/db"));
+    database.ok().and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
+}
+
+fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {
+    let endpoints = client_urls.clone();
+    planned::plan(Planned { name, peer_urls, client_urls, sans: Default::default() }, endpoints, RunLimits::of(defaults))
+}

@@ -1,0 +1,76 @@
+//! Writes this node's member into a journal, and makes it again from a journal's set-up.
+
+use runner_core::close::record_founding;
+use runner_core::cluster::MemberList;
+use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::refusal::CommandError;
+use runner_core::runner;
+use runner_launch::Installation;
+use runner_recovery::LocalMember;
+use runner_tls::pki;
+
+use super::NodeMember;
+use crate::defaults::Defaults;
+use crate::setup::run_config::RunConfig;
+use crate::setup::trust::Connection;
+use crate::state::MemberState;
+
+/// Returns the configuration in a journal's set-up.
+pub fn read_config(setup: &serde_json::Value) -> Result<RunConfig, Failure> {
+    serde_json::from_value(setup.clone())
+        .map_err(|error| Failure::bad_input(format!("the journal was written by another version of runner: {error}")))
+}
+
+/// Creates the launcher and the client of a member.
+pub(crate) fn connect(plan: &JoinPlan, setup: &serde_json::Value) -> Result<LocalMember, Failure> {
+    let config = read_config(setup)?;
+    let trust = &config.trust;
+    let user = trust.user.as_ref().filter(|user| user.password().is_ok()).map(|user| user.name().to_owned());
+    let client_name = user.or_else(|| pki::read_common_name(trust.cert.as_ref()?));
+    Ok(LocalMember::new(plan.clone(), find_installation(&config)?, config.cluster_without_quorum()?, client_name))
+}
+
+fn find_installation(config: &RunConfig) -> Result<Installation, Failure> {
+    config.launcher.installation().ok_or_else(|| Failure::bad_input("runner does not start this member"))
+}
+
+/// Lets the flags for the connection take the place of those in a journal's set-up.
+pub(crate) fn use_connection(setup: &mut serde_json::Value, connection: Connection<'_>) -> Result<(), Failure> {
+    setup["trust"] = serde_json::json!(connection(Some(&read_config(setup)?.trust)));
+    Ok(())
+}
+
+/// Writes a finished run, so that later commands know the member. Can be repeated.
+pub(crate) fn record_member(
+    state: &MemberState,
+    plan: &JoinPlan,
+    setup: &serde_json::Value,
+    identity: Identity,
+    members: MemberList,
+) -> Result<(), Failure> {
+    let Some(empty) = state.journal_for_founding(&plan.run)? else { return Ok(()) };
+    state.replace_journal(empty, |journal| record_founding(journal, plan.clone(), setup.clone(), members, identity))
+}
+
+/// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
+pub(crate) fn adopt_restored(member: &NodeMember, defaults: &Defaults) -> Result<(), CommandError> {
+    let held = member.state.member_journal()?;
+    if held.journal.state().unfinished() {
+        return Err(Failure::bad_input("a join is unfinished on this node")
+            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon")))
+            .into());
+    }
+    let installation = member.installation();
+    let installation = installation
+        .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
+    let mut plan = member.plan_run(defaults);
+    let (identity, members) = runner_recovery::adopt_restored(&installation, &plan)?;
+    if held.journal.state().identity() == Some(identity) {
+        return Ok(());
+    }
+
+    plan.endpoints
+        .extend(held.journal.state().members.iter().flat_map(|list| &list.members).flat_map(|it| it.client_urls.clone()));
+    drop(held);
+    Ok(record_member(&member.state, &plan, &member.serialize_config()?, identity, members)?)
+}

@@ -1,0 +1,71 @@
+//! `status` and `start` name the true cause.
+
+use std::fs;
+use std::io::Write;
+
+use runner_core::refusal::Code;
+use runner_harness::{Scratch, write_ca};
+use serde_json::Value;
+
+use super::{Layout, Server, start_servers, start_varied};
+
+impl Server {
+    async fn list_causes(&self) -> Vec<String> {
+        let status: Value = serde_json::from_str(&self.run("status --output=json").await.stdout).unwrap();
+        status["problems"].as_array().unwrap().iter().map(|cause| cause["code"].as_str().unwrap().to_owned()).collect()
+    }
+}
+
+#[tokio::test]
+async fn a_damaged_database_is_named_and_its_node_can_leave() {
+    let scratch = Scratch::new();
+    let [_first, _second, third] = start_servers(&scratch, Layout::Kubeadm, ["etcd1", "etcd2", "etcd3"]).await;
+    third.stop().await;
+    let database = fs::OpenOptions::new().write(true).open(third.node.data_dir.join("member/snap/db"));
+    database.unwrap().write_all(&[0; 16 << 10]).unwrap();
+
+    let causes = third.list_causes().await;
+    assert!(causes.iter().any(|code| code == Code::DatabaseDamaged.name()), "{causes:?}");
+    third.run("start --start-timeout=1s").await.expect_refusal(Code::DatabaseDamaged);
+    third.run("leave --yes").await.expect_code(0);
+}
+
+#[tokio::test]
+async fn a_certificate_without_the_members_address_is_named() {
+    let scratch = Scratch::new();
+    let [only] = start_servers(&scratch, Layout::Kubespray, ["etcd1"]).await;
+    only.stop().await;
+    let (file, text) = &only.files[0];
+    fs::write(file, text.replace("CLIENT_URLS=https://127.0.0.1", "CLIENT_URLS=https://127.0.0.2")).unwrap();
+    only.start_unit();
+
+    let status = only.await_status("is not valid for 127.0.0.2").await;
+    assert!(!status.contains("--cacert"), "{status}");
+    assert!(only.list_causes().await.contains(&"certificate-lacks-address".to_owned()));
+}
+
+#[tokio::test]
+async fn the_api_servers_expired_certificate_is_an_error() {
+    let scratch = Scratch::new();
+    let vary = |server: &mut Server| {
+        let (old, new) = (server.folder.join("tls"), server.node.pki_dir.join("etcd"));
+        fs::create_dir_all(&server.node.pki_dir).unwrap();
+        fs::rename(&old, &new).unwrap();
+        server.replace(old.to_str().unwrap(), new.to_str().unwrap());
+    };
+    let [only] = start_varied(&scratch, Layout::Kubeadm, ["etcd1"], vary).await;
+    fs::copy(only.node.pki_dir.join("etcd/peer.key"), only.node.pki_dir.join("apiserver-etcd-client.key")).unwrap();
+    write_ca(&scratch.join("other")).expire(&only.node.pki_dir, "apiserver-etcd-client");
+
+    assert!(only.run("status --check").await.expect_code(5).stdout.contains("apiserver-etcd-client.crt"));
+}
+
+#[tokio::test]
+async fn a_pod_that_waits_for_its_kubelet_is_checked_before_its_start() {
+    let scratch = Scratch::new();
+    let [first, second] = start_servers(&scratch, Layout::Kubeadm, ["etcd1", "etcd2"]).await;
+    let restore = first.prepare_restore().await;
+    second.stop().await;
+    first.run(&restore).await.expect_code(0);
+    second.run("start --start-timeout=1s").await.expect_refusal(Code::RecoveredWithoutMember);
+}
