@@ -168,10 +168,11 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
 
     start(&c).await;
     let leave = format!("`runner leave --after-recovery --endpoints={}` on", c.client_url());
-    for node in [&c, &a] {
+    let on_its_node = leave.replace("` on", &format!(" --state-dir={}` on", a.state_dir.display()));
+    for (node, leave) in [(&c, &leave), (&a, &on_its_node)] {
         let shown = expect_problems(|| node.command("status"), &["former-member"], 4).await;
         assert!(shown["problems"][0]["message"].as_str().unwrap().starts_with("a runs with old data"), "{shown:#}");
-        assert!(get_step(&shown, 0).contains(&leave), "{shown:#}");
+        assert!(get_step(&shown, 0).contains(leave), "{shown:#}");
     }
 
     let refused = start(&b).await.expect_refusal(Code::RecoveredWithoutMember);

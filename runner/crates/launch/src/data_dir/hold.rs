@@ -12,7 +12,7 @@ use runner_core::Problem;
 pub(super) const NAME: &str = "proxy";
 
 const TEXT: &str = "A recovery by runner works on this data, and etcd does not start while this file is here.\n\
-    `runner resume` finishes the recovery, and `runner rollback` undoes it. Both remove this file.\n";
+    runner's command `resume` finishes the recovery, and `rollback` undoes it. Both remove this file.\n";
 
 /// Returns the hold's file, if the data directory has one.
 pub fn find_hold(data_dir: &Path) -> Option<PathBuf> {

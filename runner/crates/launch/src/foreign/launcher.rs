@@ -8,7 +8,6 @@ use runner_core::Problem;
 use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 use serde::{Deserialize, Serialize};
 
-use super::options::Described;
 use super::units::UnitReading;
 use crate::data_dir::locks;
 use crate::installation::quote;
@@ -64,9 +63,8 @@ impl ForeignUnit {
         format!("run `systemctl disable --now {}`", self.quote_name())
     }
 
-    /// Returns the options of the unit's next start, if runner can tell them. Fails unless they, and the etcd that systemd runs, use this
-    /// member's data.
-    pub(crate) async fn check_files(&self) -> Result<Option<Described>, Problem> {
+    /// Returns what systemd says of the unit. Fails unless its next start, and the etcd that it runs, use this member's data.
+    pub(crate) async fn check_files(&self) -> Result<UnitReading, Problem> {
         let (unit, data) = (&self.config.unit, self.data_dir_name());
         let mut reading = UnitReading::take(unit).await?;
         // A start would reload them.
@@ -74,8 +72,7 @@ impl ForeignUnit {
             systemctl::reload().await?;
             reading = UnitReading::take(unit).await?;
         }
-        let next = reading.next.and_then(Result::ok).map(|(_, next)| next);
-        if next.as_ref().is_some_and(|next| next.member.directories() != self.config.member.directories()) {
+        if matches!(&reading.next, Some(Ok((_, next))) if next.member.directories() != self.config.member.directories()) {
             return Err(Problem::new(format!("the files of {unit} no longer start etcd from {data}")).hint(format!(
                 "see `systemctl cat {}`; if they were edited by mistake, undo that before any restart, which might found an empty cluster",
                 self.quote_name()
@@ -85,7 +82,7 @@ impl ForeignUnit {
             return Err(Problem::new(format!("{unit} runs, but not from {data}"))
                 .hint("if its files were edited since its start, undo that; do not restart the unit, which might found an empty cluster"));
         }
-        Ok(next)
+        Ok(reading)
     }
 
     /// Looks several times: a removed member's etcd ends by itself, and lets go of its data before systemd knows.
@@ -169,7 +166,7 @@ impl Launcher for ForeignUnit {
         if !matches!(self.data_dir().await?, DataDir::Member { .. }) {
             return Err(Problem::new(format!("{unit} was not started: {} has no member's data", self.data_dir_name())));
         }
-        if self.check_files().await?.is_some_and(|next| next.is_forced) {
+        if self.check_files().await?.is_forced() {
             return Err(Problem::new(format!("{unit} was not started: it has the option force-new-cluster"))
                 .hint("take that setting out: with it, each start of etcd removes all other members"));
         }

@@ -11,6 +11,9 @@ use serde_json::Value;
 use super::command_line::{UNKNOWN, Variables, takes_value};
 use crate::{MemberConfig, MemberTls, flags};
 
+/// The peer URL of an etcd that nobody has configured.
+pub const DEFAULT_PEER_URL: &str = "http://localhost:2380";
+
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// Returns where a path that etcd is given is on this node.
@@ -35,11 +38,6 @@ impl Described {
     pub fn of_data(data_dir: PathBuf) -> Self {
         let member = MemberConfig { data_dir, ..MemberConfig::default() };
         Self { spec: MemberSpec::default(), member, client_files: None, is_forced: false }
-    }
-
-    /// Whether etcd has its default peer URL, as in a package that nobody has configured.
-    pub fn has_default_address(&self) -> bool {
-        self.spec.peer_urls == ["http://localhost:2380"]
     }
 
     /// Returns what a running process says of itself, with what this description says about the next start.
@@ -143,8 +141,13 @@ fn describe(read: &dyn Fn(&str) -> Option<String>, locate: Locate<'_>) -> Result
         ..MemberConfig::default()
     };
     member.make_absolute();
-    let is_forced = given("force-new-cluster").is_some_and(|value| !["0", "f", "false"].contains(&&*value.to_lowercase()));
+    let is_forced = given("force-new-cluster").is_some_and(|value| is_on(&value));
     Ok(Described { spec, member, client_files: None, is_forced })
+}
+
+/// What Go does not read as false counts as true.
+pub(super) fn is_on(value: &str) -> bool {
+    !["", "0", "f", "false"].contains(&&*value.to_lowercase())
 }
 
 /// One side may do without files, with plain HTTP or with certificates that etcd makes itself. It gets the other side's.
@@ -169,7 +172,7 @@ mod tests {
     #[test]
     fn only_a_missing_option_has_etcds_default() {
         let found = read("--name a --wal-dir=").unwrap();
-        assert!(found.has_default_address() && found.member.wal_dir().is_none());
+        assert!(found.spec.peer_urls == [DEFAULT_PEER_URL] && found.member.wal_dir().is_none());
         assert_eq!(found.member.data_dir, Path::new("/srv/a.etcd"));
 
         let found = read("--name \0 --data-dir=/d --initial-advertise-peer-urls=http://\0:2380").unwrap();

@@ -34,7 +34,7 @@ pub(super) fn find_pods(kubelet: &StaticPodConfig) -> Vec<Starter> {
             Ok(found) => found.map(|(image, described, is_running)| {
                 let pod = StaticPodConfig { image, member: described.member.clone(), ..kubelet.clone() };
                 let member = Ok((Launch::Pod(pod), described));
-                Starter { label: path.display().to_string(), path, member, is_running, is_off: false }
+                Starter { label: path.display().to_string(), path, member, is_running, is_off: false, hides_file: false }
             }),
             Err(problem) => Some(starter(Unread { text: Some(text), ..Unread::of_etcd(problem) })),
         }

@@ -38,9 +38,7 @@ pub async fn retire(
     installation.check_owner(whose).await?;
     let has_moved_manifest = set_manifest_aside(installation, kept).await?;
     let joins_existing = match installation {
-        Installation::ForeignUnit(unit) => {
-            unit.check_files().await.is_ok_and(|next| next.is_some_and(|it| it.spec.existing))
-        }
+        Installation::ForeignUnit(unit) => unit.check_files().await.is_ok_and(|unit| unit.joins_existing()),
         _ => read_manifest(&fs::read_to_string(kept).unwrap_or_default()).is_some_and(|(_, it)| it.spec.existing),
     };
     // kubespray adds a voter before it starts that voter's etcd, so a needless seal could cost the cluster its quorum.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
 
-use super::options::{Described, read_text};
+use super::options::{DEFAULT_PEER_URL, Described, read_text};
 use super::{ForeignUnitConfig, pods, units};
 use crate::installation::quote;
 use crate::systemd::drop_ins;
@@ -24,6 +24,8 @@ pub struct Starter {
     pub is_running: bool,
     /// Whether it is a unit that is stopped and disabled. Another unit may still want it.
     pub is_off: bool,
+    /// Whether another of systemd's folders has a unit of this name.
+    pub(super) hides_file: bool,
 }
 
 /// The settings of the launcher for a starter.
@@ -88,7 +90,7 @@ pub async fn find_rivals(installation: &Installation, peer_urls: &[String], kube
     let is_rival = |starter: &Starter| match &starter.member {
         _ if Some(&starter.label) == own.as_ref() => false,
         Ok((_, its)) if its.member.data_dir == data_dir => true,
-        Ok((_, its)) => !starter.is_off && its.spec.peer_urls.iter().any(|url| peer_urls.contains(url)),
+        Ok((_, its)) => its.spec.peer_urls.iter().any(|url| peer_urls.contains(url) && url != DEFAULT_PEER_URL),
         Err(unread) => unread.text.as_ref().is_some_and(|text| names_path(text, &data_dir)),
     };
     find_starters(kubelet, &[]).await.into_iter().filter(is_rival).map(Starter::into_rival).collect()
@@ -104,7 +106,7 @@ pub async fn find_founding_drop_ins(unit: &str) -> Vec<Rival> {
 
 impl Starter {
     pub(super) fn unread(label: String, path: PathBuf, unread: Unread) -> Self {
-        Self { label, path, member: Err(unread), is_running: false, is_off: false }
+        Self { label, path, member: Err(unread), is_running: false, is_off: false, hides_file: false }
     }
 
     /// systemd cannot mask a unit whose file is in the administrator's folder, and an upgrade brings back a package's file. A template's
@@ -115,6 +117,10 @@ impl Starter {
             Some(above_manifests) => format!("mv -b {name} {}", quote(above_manifests)),
             None if !file.ends_with(&self.label) || file.starts_with("/lib") || file.starts_with("/usr") => {
                 format!("systemctl mask --now {name}")
+            }
+            // The package's unit of that name would take its place.
+            None if self.hides_file => {
+                format!("systemctl stop {name} && {} && systemctl mask {name}", describe_renaming(file))
             }
             None => format!("systemctl stop {name} && {} && systemctl daemon-reload", describe_renaming(file)),
         };

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use runner_core::Problem;
 
 use super::command_line::{Command, UNKNOWN, Variables, is_name, read_command, substitute, takes_value};
-use super::options::{Described, read_start};
+use super::options::{Described, is_on, read_start};
 use super::running::{describe_process, list_control_groups, list_etcds, locate_process};
 use super::{ForeignUnitConfig, Launch, Starter, Unread, environment_file};
 use crate::systemd::systemctl::{self, Properties};
@@ -21,7 +21,7 @@ const USUAL_FOLDERS: [&str; 4] =
     ["/run/systemd/system", "/etc/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system"];
 
 /// A unit as systemd has it now.
-pub(super) struct UnitReading {
+pub(crate) struct UnitReading {
     pub(super) properties: Properties,
     /// The program and the options of its next start, or `None` if it starts no member.
     pub(super) next: Option<Result<(PathBuf, Described), Unread>>,
@@ -82,6 +82,19 @@ impl UnitReading {
         self.properties.get("NeedDaemonReload") == "yes"
     }
 
+    /// Whether each start forces a new cluster. Of a script, only its variables and the etcd that it has started tell.
+    pub(crate) fn is_forced(&self) -> bool {
+        if let Some(Ok((_, next))) = &self.next {
+            return next.is_forced;
+        }
+        self.running.as_ref().is_some_and(|(_, running)| running.is_forced)
+            || read_environment(&self.properties).0.get("ETCD_FORCE_NEW_CLUSTER").is_some_and(|value| is_on(value))
+    }
+
+    pub(super) fn joins_existing(&self) -> bool {
+        matches!(&self.next, Some(Ok((_, next))) if next.spec.existing)
+    }
+
     fn into_starter(self, folders: &[PathBuf]) -> Option<Starter> {
         let (name, state) = (self.properties.get("Id").to_owned(), self.properties.to_unit());
         let (path, is_running) = (PathBuf::from(&state.file), self.running.is_some());
@@ -107,7 +120,9 @@ impl UnitReading {
             };
             (Launch::Unit(config), described)
         });
-        Some(Starter { label: name, path, member, is_running, is_off: state.is_disabled && state.is_stopped() })
+        let mut files = folders.iter().filter_map(|folder| folder.join(&name).canonicalize().ok());
+        let hides_file = files.next().is_some_and(|first| files.any(|other| other != first));
+        Some(Starter { label: name, path, member, is_running, is_off: state.is_disabled && state.is_stopped(), hides_file })
     }
 }
 
@@ -122,7 +137,7 @@ fn read_next_start(unit: &Properties) -> Option<Result<(PathBuf, Described), Unr
     let is_job = unit.get("Type") == "oneshot" && unit.get("RemainAfterExit") != "yes";
     let (etcd, arguments) = match read_command(&words, &mut variables) {
         Command::Etcd(etcd, arguments) => (etcd, arguments),
-        Command::Other(program) if !may_start_etcd(&program) => return None,
+        Command::Other(program) if !may_start_etcd(&program, line) => return None,
         Command::Script | Command::Other(_) => return (!is_job).then(|| Err(Unread::of_script(&words[0]))),
     };
     let folder = Path::new("/").join(unit.get("WorkingDirectory").trim_start_matches(['!', '-']));
@@ -135,10 +150,13 @@ fn read_next_start(unit: &Properties) -> Option<Result<(PathBuf, Described), Unr
     Some(described.map(|described| (etcd, described)).map_err(Unread::of_etcd))
 }
 
-/// Whether this is a script or a container engine.
-fn may_start_etcd(program: &Path) -> bool {
+/// Whether this is a script, a container engine, an etcd with its version in its name, or a program such as `nice` that is given etcd.
+fn may_start_etcd(program: &Path, arguments: &str) -> bool {
     let mut magic = [0; 2];
-    ["docker", "podman", "nerdctl", "ctr"].iter().any(|engine| program.ends_with(engine))
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    name.strip_prefix("etcd").is_some_and(|rest| rest.trim_start_matches(['-', 'v']).starts_with('3'))
+        || arguments.split(' ').any(|word| word == "etcd" || (word.ends_with("/etcd") && Path::new(word).is_file()))
+        || ["docker", "podman", "nerdctl", "ctr"].iter().any(|engine| program.ends_with(engine))
         || (program.is_file()
             && fs::File::open(program).and_then(|mut file| file.read_exact(&mut magic)).is_ok()
             && magic == *b"#!")
@@ -222,7 +240,9 @@ WorkingDirectory=!/srv"#;
             assert!(read(command, more).unwrap().is_err_and(|unread| unread.is_etcd), "{command} {more}");
         }
         assert!(read("/bin/etcd", "EnvironmentFiles=/no/such/*.env (ignore_errors=yes)").unwrap().is_ok());
-        assert!(read("/bin/sh /opt/etcd.sh", "").unwrap().is_err_and(|unread| !unread.is_etcd));
+        for command in ["/bin/sh /opt/etcd.sh", "/no/ionice -c 2 etcd --name=a", "/no/etcd-3.5.16"] {
+            assert!(read(command, "").unwrap().is_err_and(|unread| !unread.is_etcd), "{command}");
+        }
     }
 
     #[test]

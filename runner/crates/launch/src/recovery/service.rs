@@ -24,7 +24,7 @@ pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
         Installation::Process(_) => Vec::new(),
         Installation::StaticPod(launcher) => Vec::from_iter(launcher.read_manifest()?),
         Installation::Systemd(launcher) => launcher.list_files()?,
-        Installation::ForeignUnit(launcher) if launcher.check_files().await?.is_some_and(|next| next.is_forced) => {
+        Installation::ForeignUnit(launcher) if launcher.check_files().await?.is_forced() => {
             return Err(refuse_forcing(&launcher.config().unit));
         }
         Installation::ForeignUnit(_) => Vec::new(),

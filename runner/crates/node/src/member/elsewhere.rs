@@ -1,11 +1,50 @@
-//! Tells a member's own machine from a copy of that machine, on which `leave` must not remove the member.
+//! Tells a member's own machine from a copy of that machine, on which no command may act for the member.
 
 use runner_core::cluster::{Cluster, Member};
 use runner_core::pipeline::Identity;
-use runner_core::refusal::{Code, Refusal};
+use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::{Installation, listens_here};
+
+use super::NodeMember;
+
+/// Fails if the member answers although no etcd uses its data here.
+pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), CommandError> {
+    let (Some(installation), Some(identity)) = (member.installation(), member.identity) else { return Ok(()) };
+    let Some(listed) = member.read_stored_members().into_iter().find(|it| it.id == identity.member_id) else {
+        return Ok(());
+    };
+    // The database of older 3.5 releases has no client URLs.
+    let listed = Member { client_urls: [listed.client_urls, member.plan.client_urls.clone()].concat(), ..listed };
+    let cluster = member.config.cluster_without_quorum()?;
+    match find_original(&*cluster, &installation, identity, &listed, &member.plan.peer_urls).await {
+        Some(url) => Err(refuse_copy(&member.plan.name, &url).into()),
+        None => Ok(()),
+    }
+}
+
+/// Refuses unless this machine has one of the addresses under which the cluster lists the member. A copy of its machine has none,
+/// whether the original runs or not.
+pub(crate) async fn check_has_address(listed: &Member) -> Result<(), Refusal> {
+    for url in &listed.peer_urls {
+        if !is_other_machine(url).await {
+            return Ok(());
+        }
+    }
+    Err(refuse_other_address(listed))
+}
+
+fn refuse_other_address(listed: &Member) -> Refusal {
+    let text =
+        format!("{} is listed at {}, which is not an address of this machine", listed.label(), listed.peer_urls.join(", "));
+    Refusal::new(Code::MemberRunsElsewhere, text)
+        .hint(format!("if this machine is a copy, stop its etcd, and run {} while the original runs", runner!("leave --only-here")))
+        .hint(format!(
+            "only if this is the member's own machine, with a new address or behind NAT, run {}, and then the same command again",
+            runner!("remove {}", listed.id)
+        ))
+}
 
 /// Returns where the member answers, if that is on another machine. `listed` is the member as its cluster knows it, and `own_peer_urls`
 /// are those in this machine's files.
@@ -17,7 +56,8 @@ pub(crate) async fn find_original(
     own_peer_urls: &[String],
 ) -> Option<String> {
     // A copy that was given its own address may be running, too.
-    for url in listed.peer_urls.iter().filter(|_| !listed.has_peer_urls(own_peer_urls)) {
+    let may_be_copy = !listed.has_peer_urls(own_peer_urls) || !installation.is_data_in_use().await;
+    for url in listed.peer_urls.iter().filter(|_| may_be_copy) {
         if is_other_machine(url).await && cluster.peer_members(url).await.is_ok_and(|list| list.get(listed.id).is_some()) {
             return Some(url.clone());
         }
@@ -65,6 +105,23 @@ mod tests {
         // The range is kept for documentation, and nothing is sent to it.
         assert!(is_other_machine("https://192.0.2.77:2380/").await);
         assert!(!is_other_machine("https://127.0.0.1:2380").await && !is_other_machine("no port").await);
+    }
+
+    #[tokio::test]
+    async fn a_member_that_is_listed_at_another_address_does_not_leave_from_here() {
+        let at = |url: &str| Member {
+            id: runner_core::cluster::MemberId(0xa1),
+            name: "m1".to_owned(),
+            peer_urls: vec![url.to_owned()],
+            client_urls: Vec::new(),
+            learner: false,
+        };
+        check_has_address(&at("http://127.0.0.1:2380")).await.unwrap();
+        insta::assert_snapshot!(check_has_address(&at("http://192.0.2.77:2380")).await.unwrap_err(), @r"
+        m1 is listed at http://192.0.2.77:2380, which is not an address of this machine [member-runs-elsewhere]
+        hint: if this machine is a copy, stop its etcd, and run `runner leave --only-here` while the original runs
+        hint: only if this is the member's own machine, with a new address or behind NAT, run `runner remove a1`, and then the same command again
+        ");
     }
 
     #[test]

@@ -2,7 +2,9 @@
 //! none of these. It adds the connection, and it says which member a state folder is about.
 
 use runner_core::pipeline::Failure;
-use runner_launch::foreign::{Described, Launch, Starter, find_processes, find_starters, read_config_file};
+use runner_launch::foreign::{
+    DEFAULT_PEER_URL, Described, Launch, Starter, find_processes, find_starters, read_config_file,
+};
 use runner_launch::{ProcessConfig, StaticPodConfig, is_sealed, resolved};
 
 use super::node_member::{NodeMember, StartedBy, list_labels};
@@ -96,42 +98,36 @@ impl Evidence {
         let mut sightings = self.collect_sightings(defaults).await;
         // A starter that only fails at the seal starts no member.
         sightings.retain(|sighting| !is_sealed(&sighting.described.member.data_dir));
-        let is_configured = |it: &Sighting| it.started_by != StartedBy::Nothing && !it.described.has_default_address();
-        let has_configured = sightings.iter().any(is_configured);
-        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let running: Vec<_> =
+            sightings.iter().filter(|it| it.is_running).map(|it| it.described.member.data_dir.clone()).collect();
 
         let mut ranked = Vec::new();
-        for Sighting { described, launcher, started_by, is_running, is_off } in sightings {
-            // A package that was installed for its etcdctl, or a developer's etcd.
-            let is_unconfigured = has_configured && described.has_default_address();
+        for Sighting { described, launcher, started_by, is_off, .. } in sightings {
+            // A container engine runs its unit's etcd outside of that unit.
+            let is_running = running.contains(&described.member.data_dir);
             let member = NodeMember::from_options(described, (launcher, started_by), folder, connection, defaults);
-            let is_stray = match member.started_by {
-                StartedBy::Process(_) => member.identity.is_none() || is_unconfigured,
-                StartedBy::Nothing => member.identity.is_none() || member.is_data_in_use().await,
-                _ => is_off && member.identity.is_none(),
+            let (is_stray, has_starter) = match member.started_by {
+                StartedBy::Process(_) => (member.identity.is_none(), false),
+                StartedBy::Nothing => (member.identity.is_none() || member.is_data_in_use().await, false),
+                _ => (is_off && member.identity.is_none(), true),
             };
-            if !is_stray && is_unconfigured && !is_running && [&host, "default"].contains(&&*member.plan.name) {
-                self.warnings
-                    .push(format!("passed over {}, which has etcd's default address and does not run", member.label()));
-            } else if !is_stray {
-                let rank = match member.started_by {
-                    StartedBy::Supervisor(_) => 0,
-                    StartedBy::Process(_) | StartedBy::Nothing => 2,
-                    _ => 1,
-                };
-                ranked.push(((rank, !is_running, member.identity.is_none(), is_off), member));
-            }
+            let rank = (member.supervisor().is_none(), !is_running, member.identity.is_none(), !has_starter, is_off);
+            ranked.extend((!is_stray).then_some((rank, is_running, member)));
         }
+        ranked.sort_by_key(|(rank, ..)| *rank);
 
-        // Further starters for the same data or the same address start no further member.
-        ranked.sort_by_key(|(rank, _)| *rank);
+        let has_configured = ranked.iter().any(|(.., member)| !member.has_default_address());
+        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let mut members: Vec<NodeMember> = Vec::new();
-        for (_, member) in ranked {
-            let is_same = |other: &NodeMember| {
-                other.data_dir() == member.data_dir()
-                    || other.plan.peer_urls.iter().any(|url| member.plan.peer_urls.contains(url))
-            };
-            if !members.iter().any(is_same) && (members.is_empty() || member.started_by != StartedBy::Nothing) {
+        for (_, is_running, member) in ranked {
+            // A package that was installed for its etcdctl, or a developer's etcd.
+            let is_idle_package = !is_running && [&host, "default"].contains(&&*member.plan.name);
+            if has_configured
+                && member.has_default_address()
+                && (is_idle_package || matches!(member.started_by, StartedBy::Process(_)))
+            {
+                self.warnings.push(format!("passed over {}, which has etcd's default address", member.label()));
+            } else if !members.iter().any(|other| other.overlaps(&member)) {
                 members.push(member);
             }
         }
@@ -214,10 +210,10 @@ impl Evidence {
         }
         let labels = list_labels(&self.members);
         match self.members.as_slice() {
-            [one, other, ..] if one.plan.name == other.plan.name => {
-                Err(Failure::bad_input(format!("members of this node share a name: {labels}"))
-                    .hint("take away the manifest, or mask the unit, of the one that is not in use"))
-            }
+            [one, other, ..] if one.plan.name == other.plan.name => Err(Failure::bad_input(format!(
+                "members of this node share a name: {labels}"
+            ))
+            .hint("for the one that is not in use, take away its manifest or mask its unit, and move its data aside")),
             [_, _, ..] => {
                 Err(Failure::bad_input(format!("this node has several members: {labels}")).hint("choose one with --name"))
             }
@@ -245,6 +241,17 @@ impl NodeMember {
             StartedBy::Process(_) => !is_own,
             StartedBy::Runner | StartedBy::Operator | StartedBy::Nothing => false,
         }
+    }
+
+    /// Whether both have the same data, ids or address. A further starter or a copy of the data is no further member.
+    fn overlaps(&self, other: &Self) -> bool {
+        self.data_dir() == other.data_dir()
+            || (self.identity.is_some() && self.identity == other.identity)
+            || self.plan.peer_urls.iter().any(|url| other.plan.peer_urls.contains(url))
+    }
+
+    fn has_default_address(&self) -> bool {
+        self.plan.peer_urls == [DEFAULT_PEER_URL]
     }
 
     fn has_unit(&self, name: &str) -> bool {

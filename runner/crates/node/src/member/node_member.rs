@@ -106,6 +106,12 @@ impl NodeMember {
             spec.name = identity.member_id.to_string();
         }
 
+        // The database of older 3.5 releases has no client URLs.
+        if started_by == StartedBy::Nothing && spec.client_urls.is_empty() {
+            let hosts = spec.peer_urls.iter().filter_map(|url| url.rsplit_once(':'));
+            spec.client_urls = hosts.map(|(host, _)| format!("{host}:{}", defaults.client_port)).collect();
+        }
+
         let trust = derive_trust(&spec, launcher.tls(), described.client_files, connection);
         let config = RunConfig { is_adopted: true, ..RunConfig::of(trust, launcher) };
         let first_members = spec.initial_cluster.into_iter().map(|(name, url)| Member {
@@ -156,7 +162,8 @@ impl NodeMember {
     pub fn label(&self) -> String {
         let name = &self.plan.name;
         match &self.started_by {
-            StartedBy::Runner | StartedBy::Operator | StartedBy::Nothing => name.clone(),
+            StartedBy::Runner | StartedBy::Operator => name.clone(),
+            StartedBy::Nothing => format!("{name} (of the data in {})", self.data_dir().unwrap_or_default().display()),
             StartedBy::Tool(starter) => format!("{name} (of {starter})"),
             StartedBy::Supervisor(supervisor) => format!("{name} (of {})", supervisor.program),
             StartedBy::Process(pid) => format!("{name} (of process {pid})"),
@@ -248,6 +255,7 @@ impl NodeMember {
         Failure::bad_input(format!("runner finds no unit or manifest that starts {name} from {}", data.display()))
             .hint("if you have moved its manifest out of the kubelet's folder, or masked its unit, undo that: runner writes none for another tool's member")
             .hint(format!("a manifest that runner has moved is below {}", self.state.folder().display()))
+            .hint("if a unit or a manifest names another data directory by mistake, correct that file")
             .hint("if runner has set up this member, give the --state-dir that it has used")
     }
 

@@ -13,7 +13,7 @@ use runner_launch::{Installation, PodRestart, describe_seal, is_sealed};
 use runner_recovery::{FormerMember, Recovery, read_holdings};
 
 use crate::host::Host;
-use crate::member::elsewhere::{find_original, refuse_copy, refuse_unproved_copy};
+use crate::member::elsewhere::{check_has_address, find_original, refuse_copy, refuse_unproved_copy};
 use crate::member::evidence::Evidence;
 use crate::member::installed::forbid_bootstraps;
 use crate::member::node_member::StartedBy;
@@ -224,6 +224,10 @@ impl Leaving {
             return Err(refuse_successor(other).into());
         }
 
+        if let Some(listed) = list.get(id).filter(|_| self.installation.is_some()) {
+            check_has_address(listed).await?;
+        }
+
         let is_listed = list.get(id).is_some();
         if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
             let member = self.describe_as_former(journal);
@@ -335,9 +339,10 @@ impl Leaving {
         });
         let data_dir = installation.launcher().data_dir_path();
         if is_sealed(&data_dir) {
-            for founder in find_founders(&data_dir, &kubelet).await.iter().filter(|founder| founder.is_read) {
+            for founder in find_founders(&data_dir, &kubelet).await {
                 let file = founder.path.display();
-                host.say(&format!("{file} would found a cluster without the seal; `{}` takes it away", founder.removal));
+                let verb = if founder.is_read { "would" } else { "might" };
+                host.say(&format!("{file} {verb} found a cluster without the seal; `{}` takes it away", founder.removal));
             }
             host.say(&describe_seal(&data_dir));
         }

@@ -12,7 +12,7 @@ use runner_launch::{Installation, PodRestart};
 
 use crate::host::Host;
 use crate::member::NodeMember;
-use crate::member::elsewhere::{find_original, refuse_copy};
+use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::faults::find_damage;
 use crate::member::installed::forbid_bootstraps;
@@ -75,18 +75,10 @@ async fn check_data_is_here(member: &NodeMember) -> Result<(), CommandError> {
             hold.display()
         ))
         .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
-        .hint("only if that state folder is lost, remove the file")
+        .hint("only if that state folder is lost, and the folder `member` is beside the file, remove the file")
         .into());
     }
-    let (Some(installation), Some(identity)) = (member.installation(), member.identity) else { return Ok(()) };
-    let Some(listed) = member.read_stored_members().into_iter().find(|it| it.id == identity.member_id) else {
-        return Ok(());
-    };
-    let cluster = member.config.cluster_without_quorum()?;
-    match find_original(&*cluster, &installation, identity, &listed, &member.plan.peer_urls).await {
-        Some(url) => Err(refuse_copy(&member.plan.name, &url).into()),
-        None => Ok(()),
-    }
+    check_runs_here(member).await
 }
 
 /// Starts a member that another tool's file starts, from whatever data it has.

@@ -20,7 +20,7 @@ fn a_command_gets_the_flags_that_it_accepts_and_never_a_yes() {
     assert!(commands.spell(&runner!("join")).contains(" --name=m4"));
     assert_eq!(commands.spell(&runner!("status --endpoints c")), "`runner status --endpoints c --profile=/p`");
     assert_eq!(commands.spell(&runner!("leave").elsewhere()), "`runner leave`");
-    assert_eq!(commands.spell(&runner!("resume")), "`runner resume`");
+    assert_eq!(commands.spell(&runner!("resume")), "`runner resume --profile=/p`");
 }
 
 #[test]

@@ -10,6 +10,7 @@ use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Reques
 use self::messages::Messages;
 use crate::host::Host;
 use crate::member::NodeMember;
+use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::record::{connect, use_connection};
 use crate::member::seal::check_stays_stopped;
@@ -74,6 +75,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let endpoints = urls.map(|url| endpoint(url, member.config.trust.insecure)).collect::<Result<_, _>>()?;
     let request = Request { endpoints, ..args.request };
     let clues = clues::collect(&member, host.defaults()).await;
+    check_runs_here(&member).await?;
     let proposal = Proposal::make(&local, request, args.programs, &clues, &journal).await?;
     check_stays_stopped(&member, host.defaults()).await?;
     (args.confirm)(&proposal)?;

@@ -69,6 +69,15 @@ async fn a_second_starter_is_reported_and_stops_a_recovery() {
 
     assert!(only.run("status --check --output=json").await.expect_code(4).stdout.contains(Code::OldStarterRemains.name()));
     only.run(&restore).await.expect_refusal(Code::OldStarterRemains);
+    // Another unit may want a disabled one, which would found a cluster at the member's address.
+    let old = format!(
+        "EnvironmentFile={}\nExecStart=/bin/etcd --data-dir={}/old",
+        only.files[0].0.display(),
+        only.folder.display()
+    );
+    fs::write(only.systemd.units.join("etcd-old.service"), describe_unit(&old)).unwrap();
+    only.systemd.systemctl(&["daemon-reload"]);
+    only.run("leave --yes").await.expect_refusal(Code::OldStarterRemains);
     assert!(!only.systemd.calls().iter().any(|call| call.starts_with("stop")));
 }
 
@@ -114,18 +123,17 @@ async fn no_etcd_gets_at_the_data_during_a_recovery_and_an_undo_leaves_the_unit_
     only.await_health().await;
 }
 
+fn wrap_in_script(server: &mut Server) {
+    let (folder, etcd) = (server.folder.display().to_string(), server.node.binary.path.display().to_string());
+    server.files[1].1 = describe_unit(&format!("EnvironmentFile={folder}/etcd.env\nExecStart=/bin/bash {folder}/start"));
+    server.files.push((server.folder.join("start"), format!("exec -a {folder}/etcd {etcd}\n")));
+}
+
 /// The unit's script is opaque to runner, and takes other data at its next start.
 #[tokio::test]
 async fn a_recovery_fails_if_the_member_comes_up_on_other_data() {
     let scratch = Scratch::new();
-    let vary = |server: &mut Server| {
-        let folder = server.folder.display().to_string();
-        server.files[1].1 = describe_unit(&format!("EnvironmentFile={folder}/etcd.env\nExecStart=/bin/bash {folder}/start"));
-        server
-            .files
-            .push((server.folder.join("start"), format!("exec -a {folder}/etcd {}\n", server.node.binary.path.display())));
-    };
-    let [only] = start_varied(&scratch, Layout::Kubespray, ["etcd1"], vary).await;
+    let [only] = start_varied(&scratch, Layout::Kubespray, ["etcd1"], wrap_in_script).await;
     let restore = only.prepare_restore().await;
     let (script, text) = &only.files[2];
     fs::write(script, format!("export ETCD_DATA_DIR={}/other\n{text}", only.folder.display())).unwrap();
@@ -157,4 +165,42 @@ async fn old_journals_are_not_read_whole() {
     shell.envs(status.get_envs().filter_map(|(name, value)| Some((name, value?))));
     let read: u64 = Spawned::start(shell).finish(SOON).await.expect_code(0).stdout.trim().parse().unwrap();
     assert!(read < 50 << 20, "{read} bytes");
+}
+
+/// The data was copied to a new disk, and etcd was started from there by hand.
+#[tokio::test]
+async fn a_running_process_outweighs_a_stopped_unit_with_stale_data() {
+    let scratch = Scratch::new();
+    let [only] = start_servers(&scratch, Layout::Kubespray, ["etcd1"]).await;
+    let restore = only.prepare_restore().await;
+    only.stop().await;
+    let script = r#"cp -a "$1" "$1.new"; set -a; . "$2"; unset ETCD_DATA_DIR; exec "$3" --data-dir="$1.new""#;
+    let mut by_hand = std::process::Command::new("sh");
+    by_hand.args(["-c", script, "sh"]).args([&only.node.data_dir, &only.files[0].0, &only.node.binary.path]);
+    let _etcd = Spawned::start(by_hand);
+    only.await_status("healthy").await;
+
+    only.run(&restore).await.expect_refusal(Code::MemberRunsElsewhere);
+}
+
+#[tokio::test]
+async fn another_clusters_unit_does_not_hide_data_without_a_starter() {
+    let scratch = Scratch::new();
+    let [only] = start_servers(&scratch, Layout::Kubeadm, ["etcd1"]).await;
+    only.move_manifest_away().await;
+    let events = format!("ExecStart=/bin/etcd --name=events --data-dir={}/events", only.folder.display());
+    fs::write(only.systemd.units.join("etcd-events.service"), describe_unit(&events)).unwrap();
+    only.systemd.systemctl(&["enable", "etcd-events.service"]);
+
+    for line in ["snapshot saved.db", "leave --yes", "start"] {
+        assert!(only.run(line).await.expect_code(2).stderr.contains("several members"), "{line}");
+    }
+}
+
+#[tokio::test]
+async fn a_script_that_forces_a_new_cluster_is_not_recovered() {
+    let scratch = Scratch::new();
+    let [only] = start_varied(&scratch, Layout::Kubespray, ["etcd1"], wrap_in_script).await;
+    fs::write(&only.files[0].0, format!("{}ETCD_FORCE_NEW_CLUSTER=true\n", only.files[0].1)).unwrap();
+    assert!(only.run(&only.prepare_restore().await).await.expect_code(2).stderr.contains("force-new-cluster"));
 }

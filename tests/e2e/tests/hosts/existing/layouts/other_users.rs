@@ -79,6 +79,7 @@ async fn root_runs_no_program_of_a_unit_that_another_user_can_replace() {
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
     let unit = first.systemd.units.join(first.unit);
     first.write(unit.clone(), fs::read_to_string(&unit).unwrap().replace(&real, program.to_str().unwrap()));
+    first.systemd.systemctl(&["daemon-reload"]);
 
     let refused = first.run("recover --yes").await.expect_code(2).stderr;
     assert!(refused.contains("--etcd") && refused.contains(home.to_str().unwrap()), "{refused}");

@@ -135,6 +135,7 @@ async fn cross(layout: Layout, vary: fn(&mut Server), refusals: Refusals) {
 }
 
 /// Only the real systemd can say what these units mean.
+#[expect(clippy::print_stderr, reason = "the log must show that nothing was tried")]
 async fn cross_with_real_systemd(vary: fn(&mut Server), refusals: Refusals) {
     let scratch = Scratch::new();
     if runner_harness::is_full_tier() && Systemd::real_under(scratch.path()).is_real() {
