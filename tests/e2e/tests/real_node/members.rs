@@ -114,3 +114,12 @@ async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
     eventually("the copy's etcd to exit on the seal", SOON, has_exited).await;
     assert!(node.path("/var/lib/etcd/member").is_file());
 }
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn kubeadm_join_lifts_a_seal() {
+    let plane = begun(NEWEST, 2).await;
+    plane.nodes[1].write("/var/lib/etcd/member", "This file is runner's seal, version 1.\n");
+    assert!(plane.runner_join(1, &[]).await.stderr.contains("DirAvailable"));
+    plane.assert_voters(&[0, 1]).await;
+}

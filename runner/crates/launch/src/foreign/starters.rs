@@ -118,6 +118,8 @@ impl Starter {
             None if !file.ends_with(&self.label) || file.starts_with("/lib") || file.starts_with("/usr") => {
                 format!("systemctl mask --now {name}")
             }
+            // systemd remembers a unit whose file is gone until its next reload.
+            None if !file.exists() => format!("systemctl stop {name} && systemctl daemon-reload"),
             // The package's unit of that name would take its place.
             None if self.hides_file => {
                 format!("systemctl stop {name} && {} && systemctl mask {name}", describe_renaming(file))

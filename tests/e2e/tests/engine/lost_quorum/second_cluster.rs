@@ -166,7 +166,7 @@ async fn an_unfinished_join_is_not_resumed_and_its_hints_clean_the_node() {
     let refused = run(b.command("resume"), &[]).await.expect_code(16);
     assert_eq!(running_on(&b.data_dir), []);
     run(b.stateless("rollback"), &find_printed(&refused, "runner rollback ")).await.expect_code(0);
-    run(b.command("leave"), &find_printed(&refused, "runner leave ")).await.expect_code(0);
+    run(b.stateless("leave"), &find_printed(&refused, "runner leave ")).await.expect_code(0);
     assert!(!b.data_dir.join("member").exists());
 }
 

@@ -6,7 +6,7 @@ use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use runner_core::runner;
 use runner_launch::kubeadm::{
-    CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
+    CommandLine, DO_NOT_RESET, Done, Driver, Folder, KubeadmError, Part, Plan, PlanInput, Program, Secrets, shell,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -188,10 +188,26 @@ impl NodeJoin<'_> {
         let listener = tokio::spawn(listen(interrupt.clone(), self.host.announcer()));
         let (secrets, announce) = (self.secrets, self.host.announcer());
         let tell = move |words: &str| announce(format!("kubeadm: {}", secrets.redact(words)));
-        let ended = Driver { tell: &tell, interrupt }.run(line).await;
+        let driver = Driver { tell: &tell, interrupt };
+        let mut ended = driver.run(line).await;
+        if let Some(retry) = ended.as_ref().err().and_then(|error| self.excuse_seal(line, error)) {
+            self.host
+                .say("kubeadm takes the seal in etcd's data directory for data: repeating its preflight without that check");
+            ended = driver.run(&retry).await;
+        }
         listener.abort();
         let again = format!("runner kubeadm-join {}", shell(&self.typed));
         ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
+    }
+
+    /// Returns the command that gets kubeadm's preflight past a sealed data directory, which runner's own check judges. The flag cannot be
+    /// given at once, because kubeadm refuses it beside `all`.
+    fn excuse_seal(&self, line: &CommandLine, error: &KubeadmError) -> Option<CommandLine> {
+        let data_dir = layered(&self.defaults, &self.documents).data_dir;
+        let is_preflight = matches!(error, KubeadmError::Failed { phase: Some(phase), .. } if phase == "preflight");
+        let flag = format!("--ignore-preflight-errors=DirAvailable-{}", data_dir.to_string_lossy().replace('/', "-"));
+        (is_preflight && runner_launch::is_sealed(&data_dir))
+            .then(|| CommandLine { words: [line.words.clone(), vec![flag]].concat(), part: line.part })
     }
 
     async fn check(&mut self) -> Result<Outcome, Failure> {

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write;
 
 use runner_core::refusal::Code;
-use runner_harness::{Scratch, write_ca};
+use runner_harness::{ClientFiles, Scratch, connect, write_ca};
 use serde_json::Value;
 
 use super::{Layout, Server, start_servers, start_varied};
@@ -68,4 +68,29 @@ async fn a_pod_that_waits_for_its_kubelet_is_checked_before_its_start() {
     second.stop().await;
     first.run(&restore).await.expect_code(0);
     second.run("start --start-timeout=1s").await.expect_refusal(Code::RecoveredWithoutMember);
+}
+
+#[tokio::test]
+async fn a_pod_that_exits_at_each_start_fails_the_start() {
+    let scratch = Scratch::new();
+    let [only] = start_servers(&scratch, Layout::Kubeadm, ["etcd1"]).await;
+    let (manifest, text) = &only.files[0];
+    fs::write(manifest, text.replace("--initial-cluster-state=", "--no-such-flag=")).unwrap();
+    runner_harness::running::ended(&only.node.data_dir).await;
+    assert_ne!(only.run("start --start-timeout=1m").await.code(), Some(0));
+}
+
+#[tokio::test]
+async fn start_names_a_missing_login() {
+    let scratch = Scratch::new();
+    let [only] = start_servers(&scratch, Layout::Kubespray, ["etcd1"]).await;
+    let file = |name: &str| only.folder.join("tls").join(name);
+    let files = ClientFiles { ca: file("ca.crt"), cert: file("server.crt"), key: file("server.key") };
+    let mut client = connect(&[only.node.client_url()], Some(&files)).await.unwrap();
+    client.user_add("root", "secret", None).await.unwrap();
+    client.user_grant_role("root", "root").await.unwrap();
+    client.auth_enable().await.unwrap();
+
+    let said = only.run("start").await.expect_code(0).stderr;
+    assert!(said.contains("--user") && !said.contains("majority"), "{said}");
 }

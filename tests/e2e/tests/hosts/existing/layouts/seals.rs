@@ -106,6 +106,7 @@ async fn a_drop_in_of_the_old_unit_stops_a_join_with_a_unit_of_that_name() {
     let (unit, folder) = (first.systemd.units.join(first.unit), first.systemd.units.join("etcd.service.d"));
     fs::create_dir(&folder).unwrap();
     fs::rename(unit, folder.join("override.conf")).unwrap();
+    first.systemd.systemctl(&["daemon-reload"]);
 
     give_ca(&scratch, &first);
     let mut join = first.node.join(&[second.node.client_url()]);
