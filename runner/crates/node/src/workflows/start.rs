@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::{Member, MemberId};
+use runner_core::cluster::{Class, Cluster as _, Member, MemberId};
 use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
@@ -134,6 +134,9 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
         return Err(damage.into());
     }
     let is_running = launcher.running().await == Running::Yes;
+    // An etcd that exits again and again may be running just now, so only its answer shows that it has refused.
+    let is_refused = served.as_ref().is_err_and(|failure| failure.outcome == Outcome::RolledBack)
+        && cluster.linearizable_read(&client).await.is_err_and(|error| error.class() == Class::Fatal);
     match served {
         Ok(()) => host.say(&format!("{name} serves at {client}")),
         Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure.into()),
@@ -144,7 +147,7 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
         Err(failure) if failure.outcome == Outcome::TimedOut => {
             host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
-        Err(failure) if is_running => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
+        Err(failure) if is_refused => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
         Err(failure) => {
             return Err(failure
                 .hint(format!(

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write;
 
 use runner_core::refusal::Code;
-use runner_harness::{ClientFiles, Scratch, connect, write_ca};
+use runner_harness::{ClientFiles, SOON, Scratch, Spawned, connect, write_ca};
 use serde_json::Value;
 
 use super::{Layout, Server, start_servers, start_varied};
@@ -77,7 +77,13 @@ async fn a_pod_that_exits_at_each_start_fails_the_start() {
     let (manifest, text) = &only.files[0];
     fs::write(manifest, text.replace("--initial-cluster-state=", "--no-such-flag=")).unwrap();
     runner_harness::running::ended(&only.node.data_dir).await;
-    assert_ne!(only.run("start --start-timeout=1m").await.code(), Some(0));
+    // The kubelet's configuration leads to the pod's logs.
+    let (start, config) = (only.make_command("start --start-timeout=1m"), only.folder.join("kubelet.yaml"));
+    only.kubelet.write_config(&config);
+    let mut profile = fs::OpenOptions::new().append(true).open(only.folder.join("profile.toml")).unwrap();
+    writeln!(profile, "kubeletConfig = {config:?}").unwrap();
+    let started = Spawned::start(start).finish(SOON).await;
+    assert!(started.code() != Some(0) && started.stderr.contains("has stopped"), "{started:?}");
 }
 
 #[tokio::test]
