@@ -71,18 +71,22 @@ async fn a_pod_that_waits_for_its_kubelet_is_checked_before_its_start() {
 }
 
 #[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_pod_that_exits_at_each_start_fails_the_start() {
     let scratch = Scratch::new();
     let [only] = start_servers(&scratch, Layout::Kubeadm, ["etcd1"]).await;
     let (manifest, text) = &only.files[0];
     fs::write(manifest, text.replace("--initial-cluster-state=", "--no-such-flag=")).unwrap();
     runner_harness::running::ended(&only.node.data_dir).await;
-    // The kubelet's configuration leads to the pod's logs.
+    // Only the kubelet's configuration, at its usual path, leads to the pod's logs.
     let (start, config) = (only.make_command("start --start-timeout=1m"), only.folder.join("kubelet.yaml"));
     only.kubelet.write_config(&config);
-    let mut profile = fs::OpenOptions::new().append(true).open(only.folder.join("profile.toml")).unwrap();
-    writeln!(profile, "kubeletConfig = {config:?}").unwrap();
-    let started = Spawned::start(start).finish(SOON).await;
+    let script = r#"mount -t tmpfs tmpfs /var/lib && install -D "$0" /var/lib/kubelet/config.yaml && exec "$@""#;
+    let mut with_config = std::process::Command::new("unshare");
+    with_config.args(["--map-root-user", "--mount", "sh", "-c", script]).arg(config);
+    with_config.arg(start.get_program()).args(start.get_args());
+    with_config.envs(start.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let started = Spawned::start(with_config).finish(SOON).await;
     assert!(started.code() != Some(0) && started.stderr.contains("has stopped"), "{started:?}");
 }
 
