@@ -86,7 +86,7 @@ async fn kubeadms_own_member_leaves() {
     let left = node.runner(&["leave", "--yes"]).await.expect_code(0);
     assert!(left.stderr.contains("moved its manifest to /var/lib/runner/n2/"), "{}", left.stderr);
     plane.assert_voters(&[0]).await;
-    assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member/snap"));
+    assert!(node.processes("etcd").is_empty() && !node.has("/var/lib/etcd/member"));
     assert!(node.runner(&["leave", "--yes"]).await.expect_code(0).stderr.contains("has already left"));
 }
 
