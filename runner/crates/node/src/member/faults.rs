@@ -14,6 +14,7 @@ use runner_tls::pki;
 use super::NodeMember;
 use super::node_member::StartedBy;
 use crate::defaults::Defaults;
+use crate::urls::host;
 
 /// Returns a finding for a damaged database, for each second starter, and for each certificate that lacks the member's address.
 pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Finding> {
@@ -44,7 +45,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
     let mut served = member.list_served();
     served.dedup_by_key(|(file, _)| *file);
     for (file, urls) in served {
-        let hosts: Vec<&str> = urls.iter().filter_map(|url| find_host(url)).collect();
+        let hosts: Vec<&str> = urls.iter().map(|url| host(url)).collect();
         if !hosts.is_empty() && hosts.iter().all(|host| pki::names_host(file, host) == Some(false)) {
             let message = format!("{} does not name {}, where {name} is reached", file.display(), hosts.join(" or "));
             let remedy = "issue this node a certificate with that address: another node's does not fit, and a renewal keeps the old names";
@@ -52,10 +53,6 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
         }
     }
     findings
-}
-
-fn find_host(url: &str) -> Option<&str> {
-    Some(url.split_once("://")?.1.rsplit_once(':')?.0.trim_matches(['[', ']']))
 }
 
 /// Says so if no etcd uses the database, and it cannot be read. etcd makes a missing or empty one by itself if it can.
