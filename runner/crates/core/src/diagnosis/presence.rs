@@ -57,9 +57,9 @@ impl Survey {
             return if *has_quorum { Presence::Serves(status.clone()) } else { Presence::Answers(status.clone()) };
         }
 
-        let client_ports = join_all(list_client_urls(member).map(|url| cluster.listens(url)));
-        let peer_ports = join_all(member.peer_urls.iter().map(|url| cluster.listens(url)));
-        let (client_ports, peer_ports) = join(client_ports, peer_ports).await;
+        let look_at_client_ports = || join_all(list_client_urls(member).map(|url| cluster.listens(url)));
+        let look_at_peer_ports = || join_all(member.peer_urls.iter().map(|url| cluster.listens(url)));
+        let (client_ports, peer_ports) = join(look_at_client_ports(), look_at_peer_ports()).await;
         let is_client_port_open = client_ports.contains(&true);
         if witness.is_none() && !is_client_port_open && !peer_ports.contains(&true) {
             return Presence::Silent;
@@ -68,6 +68,11 @@ impl Survey {
             && join_all(member.peer_urls.iter().map(|url| cluster.is_recovering(url, false))).await.contains(&true)
         {
             return Presence::Recovering;
+        }
+        // An etcd that exits at each start has its ports for a moment. The question above has waited for its end.
+        if witness.is_none() && !look_at_peer_ports().await.contains(&true) && !look_at_client_ports().await.contains(&true)
+        {
+            return Presence::Silent;
         }
 
         let mut errors = list_client_urls(member).filter_map(|url| self.errors.get(url));

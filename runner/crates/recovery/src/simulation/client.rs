@@ -139,7 +139,11 @@ impl Cluster for Client {
     }
 
     async fn listens(&self, url: &str) -> bool {
-        self.connect(url).await.is_ok()
+        let is_open = self.connect(url).await.is_ok();
+        match &mut self.world.lock().hosts[find_host(url)].crash_loop {
+            Some(is_starting) if url.ends_with(":2380") => std::mem::replace(is_starting, !*is_starting),
+            _ => is_open,
+        }
     }
 
     async fn connected(&self, _: &str, _: MemberId) -> Result<Option<bool>> {

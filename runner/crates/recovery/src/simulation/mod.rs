@@ -109,6 +109,13 @@ fn the_plain_case_takes_one_command() {
 }
 
 #[test]
+fn an_etcd_that_exits_at_each_start_is_no_running_member() {
+    let crash = |world: &World, _: &mut Operator| world.lock().hosts[1].crash_loop = Some(true);
+    let world = play(&make_case(Own::Running, &[Other::Gone; 2], Source::OwnData), crash).unwrap();
+    assert_eq!(world.count_commands(), 1, "{}", world.tell_story());
+}
+
+#[test]
 fn of_two_recoveries_at_once_exactly_one_proceeds_at_the_first_try() {
     let others = [Other::Working, Other::Gone, Other::Gone, Other::Gone];
     for source in [Source::OwnData, Source::Snapshot] {

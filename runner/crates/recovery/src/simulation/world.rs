@@ -102,6 +102,8 @@ pub(super) struct Host {
     pub(super) process: Process,
     pub(super) is_cut_off: bool,
     pub(super) asks_for_login: bool,
+    /// Whether its etcd exits at each start, and if so, whether the next look finds its peer port open.
+    pub(super) crash_loop: Option<bool>,
     pub(super) staged: Option<Data>,
     /// The old data, by the time in its name.
     pub(super) archives: BTreeMap<String, Option<Data>>,
