@@ -86,15 +86,20 @@ async fn every_version_is_understood() {
     }
 }
 
-/// Asserts that a proposal adds an entry to the log, which the member that answers has applied, and changes no
-/// revision.
+/// Asserts that a proposal adds an entry to the log, and changes no revision. etcd answers right before it counts the entry
+/// as applied.
 async fn a_proposal_is_an_entry(etcd: &EtcdCluster, cluster: &mut RealCluster, at: &str) {
     let revision =
         async |cluster: &RealCluster| cluster.client_of(0).await.get("k", None).await.unwrap().header().unwrap().revision();
     let (before, revised) = (etcd.status(at).await.unwrap(), revision(cluster).await);
     etcd.propose(at).await.unwrap();
     let after = etcd.status(at).await.unwrap();
-    assert!(after.raft_applied_index > before.raft_applied_index, "{before:?} {after:?}");
+    assert!(after.raft_index > before.raft_index, "{before:?} {after:?}");
+    let is_applied = async || {
+        let now = etcd.status(at).await.unwrap();
+        if now.raft_applied_index >= after.raft_index { Ok(()) } else { Err(format!("{now:?}")) }
+    };
+    runner_harness::eventually("the entry to be applied", runner_harness::SOON, is_applied).await;
     assert_eq!(revision(cluster).await, revised);
 }
 
