@@ -26,7 +26,7 @@ pub use mock_server::{MockServer, Reply};
 pub use monitoring::{Alertmanager, Prometheus, run_promtool};
 pub use node::Node;
 #[cfg(target_arch = "x86_64")]
-pub use node_faults::{NodeFault, Struck, strike, try_each_call};
+pub use node_faults::{NodeFault, Struck, strike, try_each_call, try_each_call_with};
 pub use own_process::in_a_process_of_its_own;
 pub use ports::free_port;
 pub use registry::Registry;

@@ -61,8 +61,13 @@ pub struct Struck {
 
 /// Calls `attempt` with each fault and the numbers of the calls, until `attempt` returns false because there is no such call.
 pub fn try_each_call(attempt: impl AsyncFn(NodeFault, usize) -> bool + Sync) {
+    try_each_call_with(&[NodeFault::Fail, NodeFault::Kill], attempt);
+}
+
+/// As [`try_each_call`], with only these faults. A command with many calls needs a test for each fault to end in time.
+pub fn try_each_call_with(faults: &[NodeFault], attempt: impl AsyncFn(NodeFault, usize) -> bool + Sync) {
     let (stride, lanes) = if is_full_tier() { (LANES, LANES) } else { (DEFAULT_STRIDE, 1) };
-    let starts = (0..lanes).flat_map(|lane| [(NodeFault::Fail, lane + 1), (NodeFault::Kill, lane + 1)]);
+    let starts = (0..lanes).flat_map(|lane| faults.iter().map(move |fault| (*fault, lane + 1)));
     crate::at_once(starts, async |(fault, first)| {
         let mut number = first;
         while attempt(fault, number).await {

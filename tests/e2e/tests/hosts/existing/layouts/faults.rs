@@ -1,6 +1,6 @@
 //! Fails and kills `leave` of another tool's member at each of its calls on the node.
 
-use runner_harness::{NodeFault, Scratch, running_on, strike, try_each_call};
+use runner_harness::{NodeFault, Scratch, running_on, strike, try_each_call_with};
 
 use super::{Layout, start_servers};
 
@@ -26,14 +26,30 @@ async fn leave_with_fault(layout: Layout, fault: NodeFault, number: usize) -> bo
     true
 }
 
+fn try_leaving(layout: Layout, fault: NodeFault) {
+    try_each_call_with(&[fault], async |fault, number| leave_with_fault(layout, fault, number).await);
+}
+
 #[test]
 #[ignore = "cargo xtask test --full"]
 fn another_tools_unit_leaves_whichever_call_fails() {
-    try_each_call(async |fault, number| leave_with_fault(Layout::Kubespray, fault, number).await);
+    try_leaving(Layout::Kubespray, NodeFault::Fail);
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_unit_leaves_wherever_runner_is_killed() {
+    try_leaving(Layout::Kubespray, NodeFault::Kill);
 }
 
 #[test]
 #[ignore = "cargo xtask test --full"]
 fn another_tools_pod_leaves_whichever_call_fails() {
-    try_each_call(async |fault, number| leave_with_fault(Layout::Kubeadm, fault, number).await);
+    try_leaving(Layout::Kubeadm, NodeFault::Fail);
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
+fn another_tools_pod_leaves_wherever_runner_is_killed() {
+    try_leaving(Layout::Kubeadm, NodeFault::Kill);
 }
