@@ -110,8 +110,9 @@ pub(super) fn last(text: &str, lines: usize) -> Vec<String> {
     let mut in_noise = false;
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         // After a panic Go prints a page of stack, and after an unknown flag the usage of all flags. Only the line
-        // before that is useful.
-        in_noise = (in_noise && !line.starts_with('{')) || line.starts_with("goroutine ") || line == "Usage:";
+        // before that is useful. An entry of the log is JSON, or begins with the date in etcd 3.4.
+        let is_log_entry = line.starts_with(|first: char| first == '{' || first.is_ascii_digit());
+        in_noise = (in_noise && !is_log_entry) || line.starts_with("goroutine ") || line == "Usage:";
         if !in_noise {
             shown.push(readable(line));
         }
@@ -175,6 +176,15 @@ mod tests {
     fn a_flag_that_it_does_not_know_is_its_last_word() {
         let text = "{\"level\":\"info\",\"msg\":\"starts\"}\nflag provided but not defined: -no-such-flag\nUsage:\n\n  etcd [flags]\n    Start\n";
         assert_eq!(last(text, 5), ["info: starts", "flag provided but not defined: -no-such-flag"]);
+    }
+
+    /// The journal's last lines can begin anywhere, and etcd 3.4 does not log JSON.
+    #[test]
+    fn a_stack_ends_where_a_text_log_goes_on() {
+        let stack = "goroutine 1 [running]:\nmain.main()\n\t/x.go:1\n";
+        let start = "2026-01-01 10:00:00.000000 I | etcdmain: etcd Version: 3.4.23";
+        let text = format!("{stack}{start}\npanic: unknown level\n\n{stack}");
+        assert_eq!(last(&text, 5), [start, "panic: unknown level"]);
     }
 
     #[test]
