@@ -198,6 +198,7 @@ fn run(distribution: Distribution) -> ExitCode {
         ExitCode::from(error.outcome().exit_status())
     };
     let defaults = active_profile::defaults(&distribution, cli.profile).and_then(|defaults| {
+        args::cluster::refuse_passwords(&matches)?;
         if let Some(profile) = &defaults.profile {
             active_profile::refuse_banned(profile, &command, &matches)?;
         }

@@ -123,6 +123,22 @@ impl Plain {
     }
 }
 
+/// Refuses a password among the arguments, before any command can print or store it.
+pub(crate) fn refuse_passwords(matches: &clap::ArgMatches) -> Result<(), Failure> {
+    let has = |id: &str, character: char| {
+        let mut values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
+        values.any(|value| value.to_string_lossy().contains(character))
+    };
+    let text = if has("user", ':') {
+        "--user: give only the name: everybody on this machine can read a password in the arguments"
+    } else if has("endpoints", '@') {
+        "--endpoints: a URL cannot have a user or a password"
+    } else {
+        return matches.subcommand().map_or(Ok(()), |(_, inner)| refuse_passwords(inner));
+    };
+    Err(Failure::bad_input(text).hint("give the name as --user, and the password in ETCDCTL_PASSWORD or --password-file"))
+}
+
 impl ClusterArgs {
     /// Returns the arguments for one cluster of a list. Of these arguments, only `--insecure` applies to it.
     pub(crate) fn of_entry(&self, entry: &ClusterEntry) -> Self {
@@ -191,7 +207,9 @@ impl ClusterArgs {
 impl TrustArgs {
     /// Takes what the arguments do not say from the connection that a journal has kept.
     pub(crate) fn fall_back_to(&mut self, stored: &Trust) {
-        if let (None, Some(user)) = (User::named(self.user.as_deref(), None), &stored.user) {
+        // The `recover` of 0.1.0 has stored `NAME:PASSWORD` as a name, and only if etcd asked for no login.
+        let stored_user = stored.user.as_ref().filter(|user| !user.name().contains(':'));
+        if let (None, Some(user)) = (User::named(self.user.as_deref(), None), stored_user) {
             self.user = Some(user.name().to_owned());
             self.password_file.clone_from(&user.password_file);
         }
