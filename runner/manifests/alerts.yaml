@@ -54,6 +54,13 @@ groups:
         annotations:
           summary: "{{ $labels.etcd_cluster }} has raised the alarm {{ $labels.alarm }}"
           description: "etcd refuses writes until it is disarmed. `runner status` shows what to do first."
+      # A member that the fence stops runs for a moment at each of its restarts.
+      - alert: RunnerOldMemberRuns
+        expr: max without (instance, pod) (max_over_time(runner_old_members_running[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "An old member of {{ $labels.etcd_cluster }} runs, and may be a second cluster"
+          description: "A recovery has left that member behind. `runner status` shows how to clean its node."
   - name: runner-watchers
     rules:
       - alert: RunnerWatcherDown

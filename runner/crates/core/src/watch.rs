@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 pub use self::news::LoadNotifiers;
+pub use self::old_members::{OldMemberCount, follow_old_members};
 pub use self::policy_alert::alert_on_policy;
 pub use self::probes::{ClusterHealth, MemberHealth};
 use self::voters::Sighting;
@@ -23,6 +24,7 @@ use crate::pipeline::{
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
 mod news;
+mod old_members;
 mod policy_alert;
 mod probes;
 mod voters;

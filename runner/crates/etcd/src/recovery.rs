@@ -1,5 +1,6 @@
 //! The calls that only a diagnosis and a recovery make.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use etcd_client::{
     AlarmAction, AlarmOptions, AlarmType, Channel, Client, Compare, CompareOp, ConnectOptions, GetOptions, Txn, TxnOp,
 };
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
-use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
+use runner_core::diagnosis::{OldMembers, Origin, OriginsError, RecoveryClient};
 use runner_core::stored_key::{self, KeyError, show_key};
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
@@ -17,6 +18,9 @@ use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
 
 const MAX_ORIGINS: usize = 1000;
 const MAX_ORIGINS_MEBIBYTES: usize = 1;
+
+/// An old member whose key is not read stays on the list.
+const MAX_CLEANED_KEYS: usize = 4000;
 
 /// How long an etcd that has just started may take to check a password.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,6 +40,12 @@ impl EtcdCluster {
         let reason = Reason::from_message(status.message())?;
         matches!(reason, Reason::Unauthenticated | Reason::PermissionDenied)
             .then(|| ClusterError::new(reason, status.message(), ""))
+    }
+
+    async fn put_unless_present(&self, endpoint: &str, key: String, value: String) -> Result<()> {
+        let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
+        let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);
+        self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)
     }
 }
 
@@ -80,11 +90,17 @@ impl RecoveryClient for EtcdCluster {
     }
 
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
-        let key = format!("{}{}", Origin::KEY_PREFIX, origin.run);
-        let value = stored_key::encode(origin);
-        let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
-        let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);
-        self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)
+        self.put_unless_present(endpoint, format!("{}{}", Origin::KEY_PREFIX, origin.run), stored_key::encode(origin)).await
+    }
+
+    async fn list_cleaned(&self, endpoint: &str) -> Result<Vec<String>> {
+        let pairs =
+            self.read_prefix(endpoint, OldMembers::KEY_PREFIX, MAX_CLEANED_KEYS, MAX_ORIGINS_MEBIBYTES << 20).await?;
+        Ok(pairs.into_iter().flatten().map(|pair| String::from_utf8_lossy(&pair.key).into_owned()).collect())
+    }
+
+    async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()> {
+        self.put_unless_present(endpoint, key.to_owned(), stored_key::encode(&BTreeMap::<(), ()>::new())).await
     }
 
     async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()> {

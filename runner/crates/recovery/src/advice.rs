@@ -4,10 +4,11 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use runner_core::cluster::{Alarm, AlarmKind, Member, quorum};
-use runner_core::diagnosis::{Fact, Presence};
+use runner_core::diagnosis::{Fact, Presence, Separation};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
+use crate::separation::Gap;
 use crate::survey::{Survey, Survivor};
 use crate::{Clues, LocalMember, Recovery, Request};
 
@@ -49,11 +50,7 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
         ),
     });
     if survey.is_foreign_snapshot() {
-        lines.push(
-            "The snapshot may be another cluster's: none of its members was at an address of this one. If this is a copy of a \
-             cluster that must go on working, follow none of the advice below on that cluster's nodes or against its API servers."
-                .to_owned(),
-        );
+        lines.push("The snapshot may be another cluster's: none of its members was at an address of this one.".to_owned());
     }
     if !is_bumped {
         let cause = match request.revision_bump {
@@ -72,11 +69,48 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
             name_alarm(*alarm, members)
         ));
     }
-    lines.extend(describe_missing_members(survey, is_bumped));
     lines
 }
 
-fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
+/// Returns the lines that say what becomes of the old members, and what to do about them first.
+pub(crate) fn describe_separation(survey: &Survey, separation: &Separation, gap: Option<Gap>) -> Vec<String> {
+    let mut lines = Vec::new();
+    if separation.is_copy {
+        lines.push(
+            "This is a copy: it gets a new cluster id, and stops no member of the snapshot's cluster. Give it no client of that \
+             cluster."
+                .to_owned(),
+        );
+    } else if survey.is_from_file {
+        lines
+            .push("If this is a drill, and the snapshot's cluster must go on working, answer no and add --copy.".to_owned());
+    }
+    lines.extend(describe_missing_members(survey));
+
+    let left = separation.left_behind.iter().flat_map(|left| &left.members);
+    let names = join_labels(survey.others.iter().filter(|other| left.clone().any(|member| *member == other.member)));
+    let reason = match gap {
+        _ if names.is_empty() => return lines,
+        _ if separation.is_copy => "a copy has none",
+        Some(Gap::UnknownId) => "runner cannot find the id of the old cluster",
+        Some(Gap::UnknownAddress) => "the old members do not know this node's address",
+        Some(Gap::TwoIds) => "this node's cluster is not the snapshot's",
+        None => {
+            lines.push(format!(
+                "The fence: etcd stops each of {names} that reaches this node. That also holds if they are only cut off, and have \
+                 newer writes. Their data stays."
+            ));
+            return lines;
+        }
+    };
+    let mut line =
+        format!("There is no fence, because {reason}. If {names} come back, they may go on beside the new cluster.");
+    line.extend(separation.fence.as_ref().map(|_| " etcd may still stop some of them, even if they have newer writes."));
+    lines.push(line);
+    lines
+}
+
+fn describe_missing_members(survey: &Survey) -> Vec<String> {
     if survey.others.is_empty() {
         let text = "runner knows of no other member, and has asked nobody. If this cluster has had others, give them as --endpoints.";
         return vec![text.to_owned()];
@@ -92,15 +126,9 @@ fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
     )];
     let needed = quorum(survey.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
     if survey.list_left_behind().filter(is_voter).count() >= needed {
-        // A restore gives the cluster another id, and members of different clusters ignore each other.
-        let fate = if is_bumped {
-            ""
-        } else {
-            " etcd shuts its members down for good once they reach this one, whatever writes they have."
-        };
         lines.push(format!(
             "First make sure that {names} cannot come back with their old data: power them off, and keep their disks until \
-             the new cluster works. A majority of the old voters would be a second cluster, whose clients see other data.{fate}"
+             the new cluster works. A majority of the old voters would be a second cluster, whose clients see other data."
         ));
     }
     lines
@@ -110,8 +138,9 @@ fn describe_missing_members(survey: &Survey, is_bumped: bool) -> Vec<String> {
 pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<String> {
     let endpoints = quote_for_shell(&recovery.plan.client_urls.join(","));
     let mut steps = Vec::new();
-    // Only --ignore-member lets a snapshot be restored beside its working source, whose nodes look like "old nodes".
-    let may_be_copy = recovery.request.snapshot.is_some() && !recovery.request.ignored_members.is_empty();
+    // Scripts also make copies with --ignore-member, and the nodes of such a source look like old nodes.
+    let may_be_copy =
+        recovery.separation.is_copy || (recovery.request.snapshot.is_some() && !recovery.request.ignored_members.is_empty());
     let may_have_old_nodes = !may_be_copy || !recovery.former_members.is_empty();
     if may_be_copy {
         steps.push(
@@ -120,39 +149,44 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
                 .to_owned(),
         );
     }
+    steps.push(match method {
+        JoinMethod::Kubeadm => "restart this node's control plane, whose caches may have lost writes: \
+                                `pkill -x kube-apiserver; pkill -x kube-controller; pkill -x kube-scheduler`"
+            .to_owned(),
+        _ => "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
+    });
+    if may_have_old_nodes {
+        steps.push(format!(
+            "run {} on each old node that still has its data, and power on only one of them at a time; the command needs \
+             --ignore-newer where writes are given up",
+            runner!("leave --after-recovery --endpoints {endpoints}").elsewhere()
+        ));
+    }
     match method {
-        JoinMethod::Runner(_) | JoinMethod::OtherTool => {
-            steps.push("restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned());
-            if may_have_old_nodes {
-                steps.push(format!(
-                    "run {} on each old node that still has its state; it needs --ignore-newer where writes are given up",
-                    runner!("leave --after-recovery --endpoints {endpoints}").elsewhere()
-                ));
-            }
-            steps.push(match method {
-                JoinMethod::Runner(flags) => format!(
-                    "run {} on each further node, one at a time, with its own --name \
-                     and --advertise-address and the CA's files as for any join", runner!("join --endpoints {endpoints}{flags}").elsewhere()),
-                _ => "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
-                      cluster; do not start its old unit before that"
-                    .to_owned(),
-            });
-        }
+        JoinMethod::Runner(flags) => steps.push(format!(
+            "run {} on each further node, one at a time, with its own --name and --advertise-address and the CA's files as for \
+             any join",
+            runner!("join --endpoints {endpoints}{flags}").elsewhere()
+        )),
+        JoinMethod::OtherTool => steps.push(
+            "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
+             cluster; do not start its old unit before that"
+                .to_owned(),
+        ),
         JoinMethod::Kubeadm => {
+            if may_have_old_nodes {
+                steps.push(
+                    "only after that command has succeeded on a node, and you have copied out any data that it has kept inside etcd's \
+                     data directory, run `kubeadm reset` there"
+                        .to_owned(),
+                );
+            }
             let names = recovery.former_members.iter().filter(|member| member.started() && !member.peer_urls.is_empty());
             // An old source may have this node's name at another address.
             let names = names.filter(|member| member.name != recovery.plan.name);
             let names: Vec<_> = names.map(|member| quote_for_shell(&member.name)).collect();
-            steps.push(
-                "restart this node's control plane, whose caches may have lost writes: \
-                 `pkill -x kube-apiserver; pkill -x kube-controller; pkill -x kube-scheduler`"
-                    .to_owned(),
-            );
             if !names.is_empty() {
                 steps.push(format!("delete the old nodes: `kubectl delete node --ignore-not-found -- {}`", names.join(" ")));
-            }
-            if may_have_old_nodes {
-                steps.push("run `kubeadm reset` on each old node that is to be used again".to_owned());
             }
             steps.extend([
                 "get a key here with `kubeadm init phase upload-certs --upload-certs`, and a line for it with \
@@ -207,5 +241,41 @@ fn describe_state(survivor: &Survivor) -> String {
         (presence, Some(data)) if presence.has_quorum() != Fact::No => format!("{role}works, {data}"),
         (_, Some(data)) => format!("{role}runs without a quorum, {data}"),
         (_, None) => format!("{role}runs, but does not say how new its data is"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::simulation::{make_member, make_plan};
+
+    /// The guide's commands are those in its blocks, and those between backquotes.
+    #[test]
+    fn the_guide_has_the_printed_commands_in_their_order_and_no_others() {
+        let guide =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guides/lost-quorum.md")).unwrap();
+        let section = guide.split("\n## ").find(|section| section.starts_with("Bring the cluster back")).unwrap();
+        let section = section.replace("https://10.0.0.3:2379", "http://m0:2379").replace("cp-", "m");
+        let recovery: Recovery = serde_json::from_value(json!({
+            "plan": make_plan(0, 1), "setup": null, "member": make_member(0, 1, false),
+            "formerMembers": [make_member(1, 2, false), make_member(2, 3, false)], "request": Request::default(),
+            "sourceIndex": 1, "wasRunning": true, "programs": { "etcd": "etcd" }, "phase": "recovered",
+            "startedAt": "2026-01-01T00:00:00Z", "updatedAt": "2026-01-01T00:00:00Z", "oldData": [],
+        }))
+        .unwrap();
+
+        let mut printed = Vec::new();
+        for method in [JoinMethod::Kubeadm, JoinMethod::Runner(" --launcher systemd"), JoinMethod::OtherTool] {
+            let mut rest = section.as_str();
+            for command in list_next_steps(&recovery, method).join("\n").split('`').skip(1).step_by(2) {
+                rest = rest.split_once(command).unwrap_or_else(|| panic!("{method:?}: `{command}` is not in:\n{rest}")).1;
+                printed.push(command.to_owned());
+            }
+        }
+        for line in section.split("```sh\n").skip(1).flat_map(|block| block.split("```").next().unwrap().lines()) {
+            assert!(printed.iter().any(|command| line.starts_with(command)), "`{line}` is not printed");
+        }
     }
 }

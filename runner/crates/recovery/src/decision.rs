@@ -17,6 +17,8 @@ use crate::survey::{Survey, Survivor};
 #[cfg(test)]
 mod tests;
 
+const COPY_HINT: &str = "only to make a separate copy, which that cluster's clients will never use: add --copy";
+
 /// A survey, and what the operator has asked for.
 #[derive(Clone, Copy)]
 pub(crate) struct Case<'a> {
@@ -57,7 +59,8 @@ impl<'a> Case<'a> {
         self.survey.others.iter().filter(move |other| {
             // What a member of this cluster says by itself always counts.
             let may_be_ignored = !other.is_listed || other.presence.has_quorum() == Fact::Unknown;
-            !(may_be_ignored && other.is_named_in(&self.request.ignored_members))
+            let is_named = other.is_named_in(&self.request.ignored_members) || (self.request.is_copy && !other.is_listed);
+            !(may_be_ignored && is_named) || self.survey.is_own_working_source(other)
         })
     }
 
@@ -140,7 +143,8 @@ impl<'a> Case<'a> {
         }
         let urls = working.member.client_urls.join(",");
         let endpoints = quote_for_shell(&urls);
-        let is_other_cluster = !self.survey.is_own(working) && working.shares_log == Fact::No;
+        let is_own_source = self.survey.is_own_working_source(working);
+        let is_other_cluster = !self.survey.is_own(working) && working.shares_log == Fact::No && !is_own_source;
         let code = match is_other_cluster {
             _ if self.survey.is_in_copied_cluster(working) => Code::SnapshotSourceWorks,
             true => Code::OtherClusterHasQuorum,
@@ -159,7 +163,7 @@ impl<'a> Case<'a> {
         if code == Code::SnapshotSourceWorks {
             return Err(failure
                 .hint("to take that cluster back to the snapshot, recover on one of its own nodes")
-                .hint(suggest_copy(&flags)));
+                .hint(COPY_HINT));
         }
         if self.survey.is_unrelated_snapshot() && !working.is_listed {
             failure = failure
@@ -180,7 +184,7 @@ impl<'a> Case<'a> {
         } else if self.request.snapshot.is_some() {
             failure = failure.hint(STOP_OTHERS_HINT);
         }
-        if working.is_listed {
+        if working.is_listed || is_own_source {
             return Err(failure);
         }
         Err(failure.hint(format!("only if that is another cluster, whose clients will never use this node: add {flags}")))
@@ -264,7 +268,7 @@ impl<'a> Case<'a> {
             runner!("status").elsewhere()
         ))
         .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
-        Some(if may_be_copy { problem.hint(suggest_copy(&flags)) } else { problem })
+        Some(if may_be_copy { problem.hint(COPY_HINT) } else { problem })
     }
 
     fn find_newer(self) -> Option<Refusal> {
@@ -366,10 +370,6 @@ pub(crate) fn refuse_rival(label: &str) -> Refusal {
 /// Orders survivors: by their data, then voters first, then those that answer, then by the lowest id.
 fn rank(survivor: &Survivor) -> impl Ord + use<> {
     (survivor.position.index, survivor.member.voter(), survivor.presence.status().is_some(), Reverse(survivor.member.id))
-}
-
-fn suggest_copy(flags: &str) -> String {
-    format!("only to make a separate copy, which that cluster's clients will never use: add {flags}")
 }
 
 fn describe_node(survivor: &Survivor) -> String {

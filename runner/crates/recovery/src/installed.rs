@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
-use runner_core::diagnosis::{Origin, Position};
+use runner_core::diagnosis::{Fence, Origin, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
@@ -16,7 +16,10 @@ use runner_core::stored_key::LaterKey;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
-use runner_launch::recovery::{Programs, Restore, Staging, check_service, lift_hold, reinstate, suspend};
+use runner_launch::recovery::{
+    Programs, Restore, Staging, check_service, is_member_database, lift_hold, reinstate, suspend,
+};
+use runner_launch::wal::read_header;
 use runner_seed::{Contents, stored};
 use tokio::sync::Mutex;
 
@@ -54,7 +57,11 @@ pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
     }
     let file = File::open(path).map_err(|error| unusable(&error))?;
     let index = Contents::read_index(&file).map_err(|error| unusable(&error))?;
+    let log = path.ancestors().nth(2).filter(|_| is_member_database(path)).map(|member| member.join("wal"));
     Ok(StoredData {
+        term: stored::read_term(&file).map_err(|error| unusable(&error))?,
+        cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
+        removed: stored::read_removed(&file).map_err(|error| unusable(&error))?,
         position: Position { index: Some(index), revision: stored::read_revision(&file).ok() },
         members: Contents::read_members(&file).map_err(|error| unusable(&error))?,
         alarms: stored::read_alarms(&file).map_err(|error| unusable(&error))?,
@@ -182,6 +189,10 @@ impl Node for InstalledNode {
             Some(snapshot) => self.staging.restore(programs, snapshot, spec, token, bump).await,
             None => self.staging.bump(programs, spec, token, bump).await,
         }
+    }
+
+    async fn stage_fence(&self, fence: &Fence) -> Result<(), Problem> {
+        self.staging.write_fence(fence)
     }
 
     async fn run_staged(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use runner_core::cluster::Member;
-use runner_core::diagnosis::Origin;
+use runner_core::diagnosis::{Origin, Separation};
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
@@ -42,6 +42,9 @@ pub struct Request {
     /// What is added to the revision of the member's own data. A snapshot has its own bump.
     #[serde(default)]
     pub revision_bump: u64,
+    /// Whether the snapshot's cluster is to go on working beside the new cluster.
+    #[serde(default)]
+    pub is_copy: bool,
 }
 
 /// How far a recovery has come.
@@ -78,6 +81,9 @@ pub struct Recovery {
     pub was_running: bool,
     /// The programs that prepare the data.
     pub programs: Programs,
+    /// What the operator has agreed to for the old members.
+    #[serde(default)]
+    pub separation: Separation,
     /// Whose the new data is, once it is complete.
     pub new_identity: Option<Identity>,
     /// The data that the new cluster begins with, once it is complete.
@@ -97,6 +103,13 @@ pub struct Recovery {
 pub struct RecoveryJournal {
     folder: PathBuf,
     _lock: LockableFile,
+}
+
+impl Request {
+    /// Returns what is added to the revision.
+    pub(crate) fn get_bump(&self) -> u64 {
+        self.snapshot.as_ref().map_or(self.revision_bump, |snapshot| snapshot.revision_bump)
+    }
 }
 
 impl Recovery {
@@ -125,7 +138,7 @@ impl Recovery {
             .find(|recovery| matches!(recovery.phase, Phase::Preparing | Phase::Exchanging)))
     }
 
-    /// Returns the last recovery if it has done what is asked for now, and the member still is the
+    /// Returns the last recovery if it has done what is asked for now, and its member still is the
     /// only voter and serves.
     pub async fn find_repeated(
         folder: &Path,
@@ -135,8 +148,13 @@ impl Recovery {
         let last = Self::read_all(folder)?.pop();
         let is_same = |last: &Self| last.phase == Phase::Recovered && last.request.snapshot.as_ref() == snapshot;
         let (Some(last), Some(endpoint)) = (last.filter(is_same), local.plan.client_urls.first()) else { return Ok(None) };
-        let is_alone = local.cluster.member_list(endpoint).await.is_ok_and(|list| list.voters().count() == 1);
-        Ok(is_alone.then_some(last))
+        let Ok(list) = local.cluster.member_list(endpoint).await else { return Ok(None) };
+        let voters: Vec<_> =
+            list.voters().map(|voter| Identity { cluster_id: list.cluster_id, member_id: voter.id }).collect();
+        // A cluster that was founded again can have the ids that a recovery without a bump has kept.
+        let first_revision = last.origin.as_ref().map(|origin| origin.bumped_revision);
+        let has_its_data = local.cluster.read_revision(endpoint).await >= first_revision;
+        Ok((voters == last.new_identity.as_slice() && has_its_data).then_some(last))
     }
 
     /// Returns the recoveries in a member's folder that have made their data and can be read, the oldest first.
@@ -199,6 +217,11 @@ impl RecoveryJournal {
     pub(crate) fn find_last_origin(&self, local: &LocalMember) -> Option<Origin> {
         let identity = local.node.read_identity().ok()??;
         Recovery::list_recovered(&self.folder).pop().filter(|last| last.new_identity == Some(identity))?.origin
+    }
+
+    /// Returns the origins of all recoveries on this node.
+    pub(crate) fn list_origins(&self) -> Vec<Origin> {
+        Recovery::list_recovered(&self.folder).into_iter().filter_map(|recovery| recovery.origin).collect()
     }
 
     pub(crate) fn work_folder(&self) -> PathBuf {

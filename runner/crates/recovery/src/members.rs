@@ -2,11 +2,13 @@
 
 use runner_core::cluster::{Member, MemberId};
 use runner_core::diagnosis::{Survey, Witness};
-use runner_core::pipeline::JoinPlan;
+use runner_core::pipeline::{Identity, JoinPlan};
 
 /// What this node knows of its cluster, besides its member's database.
 #[derive(Clone, Debug, Default)]
 pub struct Clues {
+    /// The ids in its journal, which outlast its data.
+    pub identity: Option<Identity>,
     /// The members that its journal has seen last.
     pub remembered: Vec<Member>,
     /// The members in older journals.

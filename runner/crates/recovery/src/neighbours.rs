@@ -175,10 +175,15 @@ impl Neighbourhood<'_> {
                 "if the two clusters are meant for different clients, stop neither; keep a copy in a separate network",
             );
         }
-        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint))).hint(
-            "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
-                 for good, and move their data aside",
-        );
+        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint)));
+        refusal = refusal.hint(match sighting.is_recovered {
+            true => format!("if this node has newer writes, {} shows them, and the way back to them", runner!("status")),
+            false => {
+                "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
+                      for good, and move their data aside"
+                    .to_owned()
+            }
+        });
         if self.may_be_unrelated(other, sighting) {
             let flags = ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)));
             let flags = flags.collect::<Vec<_>>().concat();

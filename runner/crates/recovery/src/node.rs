@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::{Alarm, Member};
-use runner_core::diagnosis::{Origin, Position};
+use runner_core::cluster::{Alarm, Member, MemberId};
+use runner_core::diagnosis::{Fence, Origin, Position};
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
 use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
@@ -26,7 +26,11 @@ pub struct GivenPrograms {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoredData {
     pub(crate) position: Position,
+    pub(crate) term: Option<u64>,
+    /// Known only for a member's database that has its log beside it.
+    pub(crate) cluster_id: Option<u64>,
     pub(crate) members: Vec<Member>,
+    pub(crate) removed: Vec<MemberId>,
     pub(crate) alarms: Vec<Alarm>,
     /// `None` if etcd asks for no login.
     pub(crate) users: Option<Vec<String>>,
@@ -96,6 +100,9 @@ pub(crate) trait Node: Send + Sync {
         token: &str,
         bump: u64,
     ) -> Result<(), Problem>;
+
+    /// Writes a fence into the data that was just restored.
+    async fn stage_fence(&self, fence: &Fence) -> Result<(), Problem>;
 
     /// Runs etcd once on the staged data, and tries the login there. Returns how many entries etcd has discarded.
     async fn run_staged(

@@ -5,13 +5,14 @@ use std::time::Duration;
 use futures::future::join_all;
 use runner_core::Problem;
 use runner_core::cluster::Member;
-use runner_core::diagnosis::{Origin, Presence};
+use runner_core::diagnosis::{Fence, Origin, Presence, Separation};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
 use runner_core::refusal::{CommandError, Refusal};
 
 use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
 use crate::node::StoredData;
+use crate::separation;
 use crate::survey::{Inquiry, Survey};
 use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal};
 
@@ -110,10 +111,15 @@ impl Preparation<'_> {
         let Self { local, recovery, host, .. } = *self;
         let (node, programs, spec) = (&local.node, &recovery.programs, local.make_spec(None));
         let snapshot = recovery.request.snapshot.as_ref();
-        let bump = snapshot.map_or(recovery.request.revision_bump, |snapshot| snapshot.revision_bump);
-        let bump = bump.saturating_add(survey.count_lost_revisions());
+        let bump = recovery.request.get_bump().saturating_add(survey.count_lost_revisions());
+        let fence = recovery.separation.fence.clone().map(|fence| separation::complete(fence, survey, &recovery.request));
         let path = snapshot.map(|snapshot| snapshot.path.as_path());
-        let restore = || self.unless_interrupted(node.stage_restore(programs, path, &spec, &recovery.plan.run, bump));
+        let restore = || {
+            self.unless_interrupted(async {
+                node.stage_restore(programs, path, &spec, &recovery.plan.run, bump).await?;
+                if let Some(fence) = &fence { node.stage_fence(fence).await } else { Ok(()) }
+            })
+        };
 
         // What an earlier attempt has prepared may be older than the member's data.
         node.discard_staged(programs).await.map_err(Failure::launch)?;
@@ -151,6 +157,8 @@ impl Preparation<'_> {
         let (identity, data) = staged;
         check_is_alone(local, identity, &data, &recovery.former_members)
             .map_err(|problem| self.offer_own_database(Failure::launch(problem)))?;
+        fence.iter().try_for_each(|fence| check_is_fenced(fence, identity, &data)).map_err(Failure::launch)?;
+        let separation = Separation { fence, ..recovery.separation.clone() };
         let origin = revision.zip(data.position.revision).map(|(revision, bumped_revision)| {
             let listed = survey
                 .list_all()
@@ -160,7 +168,7 @@ impl Preparation<'_> {
             members.sort();
             members.dedup();
             let index = survey.source.position.index.max(committed).unwrap_or_default();
-            Origin { run: recovery.plan.run.clone(), members, index, revision, bumped_revision }
+            Origin { run: recovery.plan.run.clone(), members, index, revision, bumped_revision, separation }
         });
         Ok((identity, origin))
     }
@@ -197,6 +205,15 @@ impl Preparation<'_> {
 
 pub(crate) async fn is_recovering(local: &LocalMember, member: &Member, waits: bool) -> bool {
     join_all(member.peer_urls.iter().map(|url| local.cluster.is_recovering(url, waits))).await.contains(&true)
+}
+
+/// Fails unless etcd has applied the fence to the prepared data.
+fn check_is_fenced(fence: &Fence, identity: Identity, data: &StoredData) -> Result<(), Problem> {
+    let has_removed_all = fence.removed.iter().all(|id| data.removed.contains(id));
+    if identity.cluster_id == fence.cluster_id && has_removed_all {
+        return Ok(());
+    }
+    Err(Problem::new("etcd has not recorded the old members as removed, so nothing would stop them"))
 }
 
 /// Fails unless the prepared data lists this node's member, and none of the other voters.

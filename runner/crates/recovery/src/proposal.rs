@@ -1,20 +1,23 @@
 //! All checks before a recovery, and what the operator is asked.
 
 use runner_core::cluster::Member;
+use runner_core::diagnosis::Separation;
 use runner_core::pipeline::Failure;
 use runner_core::refusal::{CommandError, Refusal};
 use runner_core::{Problem, clock};
 
-use crate::advice::{LOGIN_HINT, describe_risks};
+use crate::advice::{LOGIN_HINT, describe_risks, describe_separation};
 use crate::decision::Case;
+use crate::separation::{self, Past};
 use crate::survey::{Inquiry, Survey};
-use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request};
+use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request, Snapshot};
 
 /// A recovery that has passed its checks, and has changed nothing yet.
 pub struct Proposal {
     /// The lines that say what is left, what would be lost, and what to do first.
     pub risks: Vec<String>,
     survey: Survey,
+    separation: Separation,
     request: Request,
     given: GivenPrograms,
     can_restore: bool,
@@ -49,8 +52,11 @@ impl Proposal {
         }
 
         let can_restore = programs.is_ok_and(|programs| programs.can_restore());
-        let risks = describe_risks(&survey, &request, clues, can_restore);
-        Ok(Self { risks, survey, request, given, can_restore })
+        let past = read_past(local, &request, journal);
+        let (separation, gap) = separation::plan(&survey, &request, &past, can_restore);
+        let mut risks = describe_risks(&survey, &request, clues, can_restore);
+        risks.extend(describe_separation(&survey, &separation, gap));
+        Ok(Self { risks, survey, separation, request, given, can_restore })
     }
 
     /// Writes the journal of the new recovery. `setup` is what the command needs to describe this member again.
@@ -81,6 +87,7 @@ impl Proposal {
             source_index: self.survey.source.position.index.unwrap_or_default(),
             was_running: local.node.is_running().await,
             programs,
+            separation: self.separation,
             new_identity: None,
             origin: None,
             phase: Phase::Preparing,
@@ -90,6 +97,16 @@ impl Proposal {
         };
         journal.write(&mut recovery, Phase::Preparing)?;
         Ok(recovery)
+    }
+}
+
+/// Records that cannot be read cost little: a fenced cluster's list of removed members has the same ids.
+fn read_past(local: &LocalMember, request: &Request, journal: &RecoveryJournal) -> Past {
+    let read = |snapshot: &Snapshot| local.node.read_origins(snapshot).ok().and_then(Result::ok).unwrap_or_default();
+    let stored = read(&Snapshot::describe(local.node.database_path(), 0));
+    Past {
+        own: [journal.list_origins(), stored].concat(),
+        of_snapshot: request.snapshot.as_ref().map(read).unwrap_or_default(),
     }
 }
 

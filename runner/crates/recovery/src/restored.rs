@@ -78,6 +78,12 @@ pub async fn check_superseded(
     Ok(Some(judge(member, comparison, has_parted, ignores_newer)?))
 }
 
+/// Checks that this member belongs to the cluster that the recovery `run` has made, so that it may be given up with that cluster.
+pub fn check_is_recovered(member: &FormerMember<'_>, run: &str) -> Result<(), Refusal> {
+    let is_recovered = member.holdings.as_ref().is_some_and(|holdings| holdings.has_come_through(run));
+    if is_recovered { Ok(()) } else { Err(refusals::refuse_other_recovery(&member.plan.name, run)) }
+}
+
 /// Whether anything shows that the cluster's history has parted from the member's, which a removal alone never causes.
 fn has_parted(comparison: &Comparison, is_unrecovered: bool) -> Fact {
     match (comparison.is_successor || comparison.has_more == Fact::Yes, is_unrecovered) {
@@ -167,8 +173,9 @@ async fn check_is_successor(
     })?;
     // The survivor may have missed this member's join, and then has recorded only members that came before.
     let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
-    let is_related = |origin: &Origin| {
-        origin.members.contains(&id) || ancestry.is_some_and(|ancestry| ancestry.count_common_members(origin) > 0)
+    let is_related = |origin: &Origin| match origin.separation.is_copy {
+        true => origin.separation.left_behind.iter().flat_map(|left| &left.members).any(|old| old.id == id),
+        false => origin.members.contains(&id) || ancestry.is_some_and(|ancestry| ancestry.count_common_members(origin) > 0),
     };
     if origins.iter().any(is_related) {
         return Ok(list);

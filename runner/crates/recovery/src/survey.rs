@@ -30,6 +30,12 @@ pub(crate) struct Survey {
     pub(crate) own: Survivor,
     /// The members at all other addresses that any source names.
     pub(crate) others: Vec<Survivor>,
+    /// The ids in this node's log, or else in its journal.
+    pub(crate) identity: Option<Identity>,
+    /// What this node's database says. Empty if it cannot be read.
+    pub(crate) own_data: StoredData,
+    /// Whether the operator has asked for a copy.
+    pub(crate) is_copy: bool,
     /// The data that the new cluster would have.
     pub(crate) source: StoredData,
     /// Whether that data is a snapshot's, and not the member's own.
@@ -55,6 +61,8 @@ pub(crate) struct Survivor {
     pub(crate) presence: Presence,
     /// The ids in the member list that it has answered with.
     pub(crate) reported_members: Vec<MemberId>,
+    /// The cluster's id in that answer.
+    pub(crate) reported_cluster: Option<u64>,
     pub(crate) position: Position,
     /// The index of the last write in its log, or zero if that was not read.
     pub(crate) last_write: u64,
@@ -127,6 +135,9 @@ impl Survey {
             alarms.extend(Some(alarm).filter(|alarm| !alarms.contains(alarm)));
         }
         let mut survey = Self {
+            identity: local.node.read_identity().ok().flatten().or(inquiry.clues.identity),
+            own_data: stored.clone(),
+            is_copy: request.is_copy,
             is_from_file: snapshot.is_some(),
             source: snapshot.unwrap_or(StoredData { position: own.position, alarms: alarms.clone(), ..stored }),
             own,
@@ -148,6 +159,24 @@ impl Survey {
         std::ptr::eq(survivor, &self.own)
     }
 
+    pub(crate) fn is_at_this_node(&self, member: &Member) -> bool {
+        member.has_peer_urls(&self.own.member.peer_urls)
+    }
+
+    /// Whether the snapshot's cluster has had this node, and works at this member. Whatever this node's disk holds now, that is no
+    /// other cluster.
+    pub(crate) fn is_own_working_source(&self, other: &Survivor) -> bool {
+        self.is_working_source(other) && self.source.members.iter().any(|member| self.is_at_this_node(member))
+    }
+
+    /// Whether the snapshot's cluster works at this member. Another cluster may have taken over an address, so only the ids in an
+    /// answer show that.
+    pub(crate) fn is_working_source(&self, other: &Survivor) -> bool {
+        self.is_from_file
+            && other.presence.has_quorum() == Fact::Yes
+            && self.source.members.iter().any(|member| other.reported_members.contains(&member.id))
+    }
+
     /// Whether this node knows its cluster, and none of the snapshot's members was at an address of it.
     pub(crate) fn is_foreign_snapshot(&self) -> bool {
         let is_ours = |its: &Member| self.list_all().any(|ours| ours.is_listed && ours.member.has_peer_urls(&its.peer_urls));
@@ -162,11 +191,7 @@ impl Survey {
     /// Whether the member belongs to the working cluster that an unrelated snapshot comes from, so that the restore makes a
     /// copy. Only that cluster's present list counts: the members that it has dropped could form another cluster.
     pub(crate) fn is_in_copied_cluster(&self, other: &Survivor) -> bool {
-        // Another cluster may have taken over an address, so only the ids in an answer show that the source works.
-        let is_source = |survivor: &Survivor| {
-            survivor.presence.has_quorum() == Fact::Yes
-                && self.source.members.iter().any(|member| survivor.reported_members.contains(&member.id))
-        };
+        let is_source = |survivor: &Survivor| self.is_working_source(survivor);
         let lists_other = |survivor: &Survivor| is_source(survivor) && survivor.reported_members.contains(&other.member.id);
         self.is_unrelated_snapshot() && !other.is_listed && (is_source(other) || self.others.iter().any(lists_other))
     }
@@ -184,7 +209,9 @@ impl Survey {
 
     /// Lists the other members that must not go on beside the new cluster.
     pub(crate) fn list_left_behind(&self) -> impl Iterator<Item = &Survivor> {
-        self.others.iter().filter(|other| !self.is_in_copied_cluster(other))
+        // A copy may displace the cluster that this node was in, but no member of the snapshot's cluster.
+        let is_spared = |other: &Survivor| self.is_copy && !(other.is_listed && self.is_foreign_snapshot());
+        self.others.iter().filter(move |other| !self.is_in_copied_cluster(other) && !is_spared(other))
     }
 
     /// Returns the recovery that has made the snapshot's cluster out of this member's.
@@ -273,6 +300,7 @@ impl Inquiry<'_> {
         survivor.presence = answers.find_presence(cluster, member).await;
         let Some(witness) = answers.find_witness(member) else { return survivor };
         survivor.reported_members = witness.list.members.iter().map(|member| member.id).collect();
+        survivor.reported_cluster = Some(witness.list.cluster_id).filter(|id| *id != 0);
         if let Some(status) = &witness.status {
             survivor.position =
                 Position { index: Some(status.raft_index), revision: cluster.read_revision(&witness.url).await };
@@ -308,6 +336,7 @@ impl Survivor {
             shares_log: Fact::Unknown,
             presence: Presence::Silent,
             reported_members: Vec::new(),
+            reported_cluster: None,
             position: Position::default(),
             last_write: 0,
             revision_before_bump: None,

@@ -49,8 +49,20 @@ pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, 
 /// whole file.
 pub fn read_ancestry<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Ancestry, LaterKey>, ContentsError> {
     let members = Contents::read_members(file)?.into_iter().map(|member| member.id).collect();
-    let removed = Vec::from_iter(removed(&Database::open_preallocated(file)?)?);
+    let removed = read_removed(file)?;
     Ok(read_origins(file)?.map(|origins| Ancestry::new(members, removed, origins)))
+}
+
+/// Returns the members that the cluster has removed.
+pub fn read_removed<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<MemberId>, ContentsError> {
+    Ok(Vec::from_iter(removed(&Database::open_preallocated(file)?)?))
+}
+
+/// Returns the raft term of the last entry, or `None` if the database lacks it, as in etcd 3.4.
+pub fn read_term<F: ReadAt + ?Sized>(file: &F) -> Result<Option<u64>, ContentsError> {
+    let database = Database::open_preallocated(file)?;
+    let meta = database.bucket(b"meta")?.ok_or(ContentsError::Missing("bucket `meta`"))?;
+    Ok(database.get(&meta, b"term")?.and_then(|bytes| bytes.try_into().ok()).map(u64::from_be_bytes))
 }
 
 /// Returns the revision of the keys.

@@ -12,7 +12,7 @@ use prometheus_client::registry::Registry;
 use runner_core::cluster::AlarmKind;
 use runner_core::event::EventSink;
 use runner_core::terms::{Outcome, RunKind};
-use runner_core::watch::ClusterHealth;
+use runner_core::watch::{ClusterHealth, OldMemberCount};
 use tokio::time::Instant;
 
 use crate::gauges::{Gauges, Labels, LastRunGauges, create_registry, encode};
@@ -52,6 +52,7 @@ struct ClusterState {
     /// In seconds since 1970.
     certificate_expiry: Option<i64>,
     is_blocked_by_policy: bool,
+    old_members: Option<OldMemberCount>,
     run_began: Option<Instant>,
     last_run: Option<LastRun>,
 }
@@ -105,6 +106,11 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().is_blocked_by_policy = is_blocked;
     }
 
+    /// Takes the number of members that a recovery has left behind.
+    pub fn set_old_members(&self, cluster: &'static str, count: OldMemberCount) {
+        self.lock().entry(cluster).or_default().old_members = Some(count);
+    }
+
     /// Notes that a run begins.
     pub fn begin_run(&self, cluster: &'static str) {
         self.lock().entry(cluster).or_default().run_began = Some(Instant::now());
@@ -138,6 +144,9 @@ impl WatchMetrics {
             register("watcher_blocked_by_policy", "Whether the watcher's policy is unusable, or not the required one");
         let running = register("run_in_progress", "Whether a promotion or a removal is under way");
         let expiry = register("client_certificate_expiry_timestamp_seconds", "When the watcher's certificate for etcd ends");
+        let old_left =
+            register("old_members", "Members that a recovery has left behind, and whose nodes nobody has cleaned");
+        let old_running = register("old_members_running", "Old members at whose addresses an etcd runs");
         let health_gauges = HealthGauges::register(&mut registry);
         let last_run = LastRunGauges::register(&mut registry);
         registry.register("runs", "Promotions and removals that have ended", self.runs.clone());
@@ -159,6 +168,10 @@ impl WatchMetrics {
             running.set(&labels, state.run_began.is_some());
             if let Some(seconds) = state.certificate_expiry {
                 expiry.set(&labels, seconds as f64);
+            }
+            if let Some(count) = state.old_members {
+                old_left.set(&labels, count.left as f64);
+                old_running.set(&labels, count.running as f64);
             }
             if let Some((health, _)) = health {
                 health_gauges.set(&labels, health);

@@ -11,6 +11,7 @@ use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
 use crate::cluster::MemberId;
@@ -32,6 +33,9 @@ pub(crate) struct Args {
     /// This machine is a copy of the member's: clean it, and keep the member, which must be running on the original
     #[arg(long, conflicts_with = "after_recovery")]
     only_here: bool,
+    /// Go back to an old node's data: stop this member of the cluster that this recovery has made, and ask no cluster
+    #[arg(long, value_name = "RUN", conflicts_with_all = ["after_recovery", "only_here"])]
+    give_up_recovery: Option<String>,
     /// Go on although this node has writes that the recovered cluster lacks, or may have
     #[arg(long)]
     ignore_newer: bool,
@@ -71,10 +75,11 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     let has_endpoints = args.cluster.has_endpoints();
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
-    let parting = match (args.after_recovery, args.only_here) {
-        (true, _) => Parting::AfterRecovery,
-        (false, true) => Parting::OnlyHere,
-        (false, false) => Parting::Removal,
+    let parting = match &args.give_up_recovery {
+        Some(run) => Parting::GiveUp(run),
+        None if args.after_recovery => Parting::AfterRecovery,
+        None if args.only_here => Parting::OnlyHere,
+        None => Parting::Removal,
     };
     Ok(leaving.run(&mut cluster, parting, context).await?.into())
 }
@@ -105,6 +110,10 @@ impl Departure for NamedCluster<'_> {
         self.cluster.endpoints = endpoints;
         self.cluster.own_peer_urls = peer_urls.to_vec();
         remove::remove_member(&self.cluster, &id.to_string(), self.yes, self.context).await
+    }
+
+    fn confirm(&self, question: &str, name: &str) -> Result<(), Failure> {
+        if self.yes { Ok(()) } else { confirm_departure(question, name, "remove") }
     }
 
     fn report_gone(&self, message: String) {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::refusal::CommandError;
 use runner_node::paths::absolute;
 use runner_node::workflows::recover::{self, Order};
@@ -22,8 +23,11 @@ pub(crate) struct Args {
     /// Restore this snapshot instead of using the member's own data
     #[arg(long, value_name = "FILE")]
     snapshot: Option<PathBuf>,
+    /// Make a separate copy, as for a drill: the snapshot's cluster goes on working, and none of its members is stopped
+    #[arg(long, requires = "snapshot")]
+    copy: bool,
     /// What is added to the revision; it must exceed the number of writes that are lost. Without --snapshot, 0 adds nothing
-    #[arg(long, value_name = "COUNT", default_value_t = 1_000_000_000)]
+    #[arg(long, value_name = "COUNT", default_value_t = USUAL_BUMP)]
     #[arg(value_parser = clap::value_parser!(u64).range(0..=1_000_000_000_000_000))]
     bump_revision: u64,
     /// Go on although a member that runs has newer data, or may have
@@ -66,7 +70,7 @@ Only if a majority of the voters has lost its data for good, and on one node onl
   runner recover --snapshot backup.db
 
 It refuses while a member that it can reach has a quorum, has newer data, or cannot be asked. Otherwise it says what \
-would be lost, and asks. It keeps the old data, and ends with the steps that bring the other nodes \
+would be lost, and asks. Old members stop when they reach this node, even with newer writes. It keeps the old data, and ends with the steps that bring the other nodes \
 back. If it is killed, run it again.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
@@ -85,6 +89,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
             survivor: args.survivor,
             ignored_members: args.ignored_members,
             revision_bump: args.bump_revision,
+            is_copy: args.copy,
         },
         programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
         start_timeout: args.start_timeout,

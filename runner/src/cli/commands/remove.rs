@@ -1,7 +1,7 @@
 //! `runner remove`
 
 use runner_core::change::ChangeKind;
-use runner_core::diagnosis::{Links, explain_refused_removal};
+use runner_core::diagnosis::{Links, OldMembers, describe_old, explain_refused_removal};
 use runner_core::refusal::CommandError;
 use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
 
@@ -14,8 +14,9 @@ use crate::cli::invocation::signals;
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
+use crate::cluster::View;
 use crate::cluster::oracle::{Change, Situation};
-use crate::pipeline::{Outcome, observe_led};
+use crate::pipeline::{Failure, Outcome, observe_led};
 use crate::report::plan;
 
 /// Arguments of `runner remove`.
@@ -46,6 +47,8 @@ To shrink the cluster:
   runner remove cp-2
   runner leave                         afterwards, on the node of cp-2
 
+After a recovery, the command also takes an old member whose data is gone for good off the cluster's list.
+
 To put another node in its place, use `runner replace`, which checks that node first.
 
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
@@ -56,15 +59,57 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.is_dry_run = args.dry_run;
     cluster.find().await?;
-    // An empty name is an unset variable in a script.
-    if args.if_present && !args.member.is_empty() {
-        let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
-        if !is_listed(&view, &args.member) {
+    let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
+    if !is_listed(&view, &args.member) {
+        if take_off_old_member(&cluster, &view, &args.member, args.yes, context).await? {
+            return Ok(Outcome::Removed.into());
+        }
+        // An empty name is an unset variable in a script.
+        if args.if_present && !args.member.is_empty() {
             print_result(Outcome::Removed, format!("{} is not a member; nothing was changed", args.member), false, context);
             return Ok(Outcome::Removed.into());
         }
     }
-    Ok(remove_member(&cluster, &args.member, args.yes, context).await?.into())
+    Ok(remove_seen(&cluster, &view, &args.member, args.yes, context).await?.into())
+}
+
+/// Takes a member that a recovery has left behind off the cluster's list. Returns false if there is no such member.
+async fn take_off_old_member(
+    cluster: &Promotions,
+    view: &View,
+    who: &str,
+    yes: bool,
+    context: &Context,
+) -> Result<bool, CommandError> {
+    let client = cluster.trust.cluster()?;
+    let Ok(old) = OldMembers::read(&*client, view.endpoints().first().map_or("", String::as_str)).await else {
+        return Ok(false);
+    };
+    let member = match old.find(who)[..] {
+        [] => return Ok(false),
+        [member] => member,
+        ref several => {
+            let labels: Vec<_> = several.iter().map(|member| describe_old(member)).collect();
+            let text = format!("several old members are called {who}: {}", labels.join(", "));
+            return Err(Failure::bad_input(text).hint("give the URL").into());
+        }
+    };
+    old.check_is_gone(&*client, member).await?;
+    let label = describe_old(member);
+    if cluster.is_dry_run {
+        print_result(Outcome::Removed, format!("{label} would be taken off the list of old members"), false, context);
+        return Ok(true);
+    }
+    if !yes {
+        let question =
+            format!("A recovery has left {label} behind. Is its data gone for good? Nobody will watch its address.");
+        confirm_departure(&question, &label, "remove")?;
+    }
+    old.take_off(&*client, member)
+        .await
+        .map_err(|error| Failure::cluster("cannot change the list of old members", &error))?;
+    print_result(Outcome::Removed, format!("{label} is off the list of old members"), true, context);
+    Ok(true)
 }
 
 /// Removes the member of this name or id, after a question unless `yes`. `runner leave` uses it, too.
@@ -74,18 +119,28 @@ pub(crate) async fn remove_member(
     yes: bool,
     context: &Context,
 ) -> Result<Outcome, CommandError> {
+    let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
+    remove_seen(cluster, &view, who, yes, context).await
+}
+
+async fn remove_seen(
+    cluster: &Promotions,
+    view: &View,
+    who: &str,
+    yes: bool,
+    context: &Context,
+) -> Result<Outcome, CommandError> {
     let client = cluster.trust.cluster()?;
-    let view = observe_led(&*client, &cluster.endpoints).await?;
-    let seen = member(&view, who)?;
+    let seen = member(view, who)?;
     let id = seen.member.id;
-    if let Err(refusal) = check_removal(&view, id) {
-        let mut refusal = explain_refused_removal(&*client, &view, id, refusal).await;
+    if let Err(refusal) = check_removal(view, id) {
+        let mut refusal = explain_refused_removal(&*client, view, id, refusal).await;
         context.commands.for_run(&cluster.endpoints, &cluster.trust).bind(&mut refusal);
         return Err(refusal.into());
     }
-    let forecast = Links::observe(&*client, &view).await.forecast(&Situation::of(&view), &Change::Remove(id));
+    let forecast = Links::observe(&*client, view).await.forecast(&Situation::of(view), &Change::Remove(id));
     let label = seen.member.label();
-    let condition = choose_removal_condition(&*client, &view, seen).await;
+    let condition = choose_removal_condition(&*client, view, seen).await;
 
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
@@ -102,6 +157,9 @@ pub(crate) async fn remove_member(
         confirm_departure(&question, &label, "remove")?;
     }
 
+    if !cluster.is_dry_run {
+        OldMembers::take_off_succeeded(&*client, &view.endpoints()).await;
+    }
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
     Ok(cluster.remove(plan, || signals::listen_for_removal(printer), context).await?)
 }

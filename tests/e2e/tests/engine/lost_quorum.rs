@@ -2,12 +2,14 @@
 
 mod clients;
 mod copies;
+mod fence;
 mod later_keys;
 mod left_behind;
+mod old_members;
 mod required_policy;
 mod rival_histories;
 mod second_cluster;
-mod survivors;
+pub(super) mod survivors;
 mod unrecorded_members;
 
 use std::collections::BTreeMap;

@@ -151,13 +151,9 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     for node in [&a, &b] {
         end(&node.data_dir, Signal::TERM).await.expect("it runs");
     }
-    let snapshot = scratch.join("survivor.db").display().to_string();
-    run_on(&c, "snapshot", &[&snapshot]).await.expect_code(0);
-    // After a recovery from the member's own data, etcd itself ends the old members that reach it.
-    let etcdutl = find_etcdutl().display().to_string();
-    let recovered =
-        run_on(&c, "recover", &["--yes", "--ignore-newer", "--etcdutl", &etcdutl, "--snapshot", &snapshot]).await;
-    assert!(recovered.expect_code(0).stderr.contains("the restored data requires no policy"));
+    // With a fence, etcd itself ends the old members that reach the recovered one.
+    let recovered = crate::lost_quorum::survivors::recover_without_fence(&c).await;
+    assert!(recovered.stderr.contains("the restored data requires no policy"));
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
 
     // Started without a quorum, etcd answers only at its peer port.
@@ -170,7 +166,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     let leave = format!("`runner leave --after-recovery --endpoints={}` on", c.client_url());
     let on_its_node = leave.replace("` on", &format!(" --state-dir={}` on", a.state_dir.display()));
     for (node, leave) in [(&c, &leave), (&a, &on_its_node)] {
-        let shown = expect_problems(|| node.command("status"), &["former-member"], 4).await;
+        let shown = expect_problems(|| node.command("status"), &["former-member", "old-members-left"], 4).await;
         assert!(shown["problems"][0]["message"].as_str().unwrap().starts_with("a runs with old data"), "{shown:#}");
         assert!(get_step(&shown, 0).contains(leave), "{shown:#}");
     }

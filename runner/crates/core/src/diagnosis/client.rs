@@ -35,6 +35,12 @@ pub trait RecoveryClient: Cluster {
     /// Stores a recovery's origin in the cluster, unless it is there already.
     async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()>;
 
+    /// Returns the names of the keys that take [old members](super::OldMembers) off the list.
+    async fn list_cleaned(&self, endpoint: &str) -> Result<Vec<String>>;
+
+    /// Stores such a key, unless it is there already.
+    async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()>;
+
     /// Disarms one alarm.
     async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()>;
 }

@@ -7,7 +7,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fact, OriginsError, RecoveryClient};
+use super::separation::list_steps_back;
+use super::{Fact, OriginsError, RecoveryClient, Separation, list_names};
 use crate::cluster::MemberId;
 use crate::stored_key::LaterKey;
 
@@ -21,7 +22,7 @@ pub struct Position {
 }
 
 /// The data that a recovery began with.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Origin {
     /// The recovery's id, which begins with its time.
@@ -34,6 +35,9 @@ pub struct Origin {
     pub revision: u64,
     /// The revision with which the new cluster began.
     pub bumped_revision: u64,
+    /// What the recovery has done about the old members.
+    #[serde(flatten)]
+    pub separation: Separation,
 }
 
 /// What this node's member has.
@@ -74,6 +78,8 @@ pub struct Comparison {
     pub has_other_origin: Fact,
     /// A record of the cluster that only a later release can read.
     pub later_key: Option<LaterKey>,
+    /// The steps from the cluster back to the member's data. Empty unless the cluster is known to be recovered from the member's.
+    pub steps_back: Vec<String>,
     /// Both sides in words.
     pub description: String,
 }
@@ -105,9 +111,12 @@ impl Ancestry {
         Self { members, removed, origins }
     }
 
-    /// Returns how many of the members in this recovery's data the database knows.
+    /// Returns how many of the members in this recovery's data were in the same log as this database.
     pub fn count_common_members(&self, origin: &Origin) -> usize {
-        origin.members.iter().filter(|id| self.members.contains(id) || self.removed.contains(id)).count()
+        // A fence names the members of an earlier log.
+        let fenced = || self.origins.iter().flat_map(|own| &own.separation.fence).flat_map(|fence| &fence.removed);
+        let was_member = |id: &MemberId| self.removed.contains(id) && fenced().all(|other| other != id);
+        origin.members.iter().filter(|id| self.members.contains(id) || was_member(id)).count()
     }
 }
 
@@ -156,7 +165,19 @@ impl Holdings {
             Some(OriginsError::Later(key)) => Some(key),
             Some(OriginsError::Unreadable(_)) | None => None,
         };
-        Comparison { has_more, is_successor: found.is_some(), has_other_origin, later_key, description }
+        let mut steps_back = Vec::new();
+        if let Some(origin) = found {
+            let term = cluster.status(endpoint).await.ok().map(|status| status.raft_term);
+            let first_term = origins.iter().filter_map(|origin| origin.separation.fence.as_ref()).map(|fence| fence.term);
+            let highest = revision.into_iter().chain(term).chain(first_term).fold(origin.bumped_revision, u64::max);
+            steps_back = list_steps_back(&origin.run, &list_names(&list.members), highest);
+        }
+        Comparison { has_more, is_successor: found.is_some(), has_other_origin, later_key, steps_back, description }
+    }
+
+    /// Whether this data is known to have come through the recovery with this id.
+    pub fn has_come_through(&self, run: &str) -> bool {
+        self.list_inherited_origins().any(|origin| origin.run == run)
     }
 
     fn list_inherited_origins(&self) -> impl Iterator<Item = &Origin> {
@@ -225,7 +246,7 @@ mod tests {
 
     fn make_origin(run: &str, members: &[u64], revision: u64) -> Origin {
         let members = members.iter().copied().map(MemberId).collect();
-        Origin { run: run.to_owned(), members, index: 50, revision, bumped_revision: revision + BUMP }
+        Origin { run: run.to_owned(), members, index: 50, revision, bumped_revision: revision + BUMP, ..Origin::default() }
     }
 
     fn hold(revision: u64) -> Holdings {

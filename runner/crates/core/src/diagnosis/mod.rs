@@ -18,7 +18,9 @@ pub use fact::Fact;
 pub use history::{Ancestry, Comparison, Holdings, Origin, Position};
 pub use links::Links;
 pub use members::{explain_refused_removal, find_out_of_reach};
+pub use old_members::{OldMembers, Returnee, describe_old};
 pub use presence::Presence;
+pub use separation::{Fence, LeftBehind, Separation, USUAL_BUMP};
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
 pub use survey::{MAX_ROUNDS, Survey, Witness};
 pub(crate) use urls::{find_local_peer_url, is_local};
@@ -29,9 +31,11 @@ mod fact;
 mod history;
 mod links;
 mod members;
+mod old_members;
 mod outsiders;
 mod presence;
 mod quorum;
+mod separation;
 mod snapshot;
 mod survey;
 mod urls;
@@ -100,7 +104,7 @@ pub struct Cause {
 
 /// Asks the cluster, and explains its answers.
 pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
-    let (observed, survey) = join(View::observe(cluster, &known.endpoints), Survey::take(cluster, known)).await;
+    let (observed, mut survey) = join(View::observe(cluster, &known.endpoints), Survey::take(cluster, known)).await;
     let error = observed.as_ref().err().cloned();
     let working = match (observed, survey.find_working(known)) {
         (Ok(view), _) => Some(view),
@@ -108,7 +112,7 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
         (Err(_), None) => None,
     };
     let mut diagnosis = match working {
-        Some(view) => diagnose_working(cluster, known, &survey, view).await,
+        Some(view) => diagnose_working(cluster, known, &mut survey, view).await,
         None => quorum::diagnose_stopped(cluster, known, &survey, error.as_ref()).await,
     };
     if let Some(view) = &diagnosis.view {
@@ -125,7 +129,15 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
     Diagnosis { error, ..diagnosis }
 }
 
-async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &Survey, view: View) -> Diagnosis {
+async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &mut Survey, view: View) -> Diagnosis {
+    let (old, unread) = match OldMembers::read(cluster, view.endpoints().first().map_or("", String::as_str)).await {
+        Ok(old) => (old, None),
+        Err(error) => (OldMembers::default(), old_members::explain_unread(&error)),
+    };
+    let returnees = old.find_running(cluster).await;
+    survey.ask_members(cluster, returnees.iter().map(|found| &found.member)).await;
+    let survey = &*survey;
+
     let (outsiders, mut faults, wrong_urls, links, forcing) = join5(
         outsiders::find(cluster, known, survey, &view),
         members::find_faults(cluster, &view),
@@ -143,6 +155,11 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     faults.retain(|fault| !(fault.works && has_wrong_client_url(fault.member)));
 
     let mut causes = outsiders.causes;
+    // The steps for a second cluster clean the old nodes, too.
+    if causes.iter().all(|cause| cause.code != "second-cluster") {
+        let explained: Vec<_> = causes.iter().filter_map(|cause| cause.member).collect();
+        causes.extend(old.explain(&returnees, &explained).into_iter().chain(unread));
+    }
     causes.extend(faults.into_iter().map(|fault| fault.cause));
     causes.extend(wrong_urls.into_iter().filter(|cause| !cause.member.is_some_and(is_explained)));
     causes.extend(links.list_causes(&view));

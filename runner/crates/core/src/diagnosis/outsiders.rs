@@ -13,6 +13,10 @@ use crate::runner;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
 
+/// A member that the fence has stopped logs that its data directory must be removed.
+const KEEP_DATA_STEP: &str =
+    "do not delete this node's data directory, although etcd's log may say so: it may have the only copy of some writes";
+
 /// What was found outside of the cluster.
 #[derive(Default)]
 pub(super) struct Outsiders {
@@ -63,6 +67,10 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
         found.causes.push(explain_former_member(view, own.id, message));
     }
 
+    if let Some(cause) = found.causes.iter_mut().find(|cause| known.own.is_some() && cause.member == known.own) {
+        cause.next_steps.push(KEEP_DATA_STEP.to_owned());
+    }
+
     let is_advertised = |url: &String| view.members.iter().any(|seen| seen.member.client_urls.contains(url));
     for url in known.endpoints.iter().filter(|url| !is_advertised(url)) {
         let Some(error) = survey.errors.get(url) else { continue };
@@ -91,13 +99,15 @@ async fn find_writes_left_behind(
             "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
             runner!("leave --after-recovery --ignore-newer --endpoints={url}")
         ));
+        cause.next_steps.extend(comparison.steps_back);
+    } else {
+        cause = cause.then(format!(
+            "to keep them, stop that cluster's etcd for good and move its data aside, which gives up its own writes; then run \
+             {} on each node of this member's cluster, and {} here",
+            runner!("start").elsewhere(),
+            runner!("status")
+        ));
     }
-    let cause = cause.then(format!(
-        "to keep them, stop that cluster's etcd for good and move its data aside, which gives up its own writes; then run \
-         {} on each node of this member's cluster, and {} here",
-        runner!("start").elsewhere(),
-        runner!("status")
-    ));
     (comparison.has_more == Fact::Yes).then_some(cause)
 }
 
@@ -310,7 +320,7 @@ fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {
 
 /// Returns the command that ends a member which the cluster at this URL does not list. Without these flags, it would
 /// ask the member's old cluster.
-fn describe_leave(url: &str) -> String {
+pub(super) fn describe_leave(url: &str) -> String {
     runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere().to_string()
 }
 

@@ -54,6 +54,15 @@ impl Survey {
         survey
     }
 
+    /// Asks these members, and then the client URLs that their peer ports name.
+    pub(super) async fn ask_members(&mut self, cluster: &dyn Cluster, members: impl Iterator<Item = &Member> + Clone) {
+        let peer_urls: Vec<_> = members.clone().flat_map(|member| &member.peer_urls).collect();
+        self.ask(cluster, members.flat_map(|member| &member.client_urls).collect(), peer_urls.clone()).await;
+        let answering = self.list_answering_peers().filter(|peer| peer.peer_urls.iter().any(|url| peer_urls.contains(&url)));
+        let named: Vec<_> = answering.flat_map(|peer| peer.client_urls.clone()).collect();
+        self.ask(cluster, named.iter().collect(), Vec::new()).await;
+    }
+
     /// Asks those of these URLs that were not asked yet.
     pub async fn ask(&mut self, cluster: &dyn Cluster, mut client_urls: Vec<&String>, mut peer_urls: Vec<&String>) {
         client_urls.retain(|url| self.asked.insert((*url).clone()));

@@ -62,6 +62,7 @@ codes! {
     OriginUnreadable = "origin-unreadable",
     WritesWouldBeLost = "writes-would-be-lost",
     WritesMayBeLost = "writes-may-be-lost",
+    NotOfThatRecovery = "not-of-that-recovery",
 
     // Refusals of a removal, also by leave and replace
     RemovalStopsCluster = "removal-stops-cluster",
@@ -74,6 +75,7 @@ codes! {
     MemberChanged = "member-changed",
     VotersChanged = "voters-changed",
     MemberIsBack = "member-is-back",
+    OldMemberRuns = "old-member-runs",
 
     // Refusals of a join
     OldStarterRemains = "old-starter-remains",

@@ -12,6 +12,7 @@ use super::{PrivateEtcd, Programs};
 use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, wal_dir};
 use crate::process_table::{self, Process};
 use crate::{Installation, blocking, flags, log, wal};
+use runner_core::diagnosis::Fence;
 use runner_core::pipeline::{DataDir, MemberSpec};
 use runner_core::{Problem, human};
 
@@ -189,6 +190,12 @@ impl Staging {
         remove_folder(&folder.join(wal_dir::USUAL))?;
         self.restore(programs, &folder.join(DATABASE), spec, token, bump).await?;
         remove_folder(&folder)
+    }
+
+    /// Writes a fence into the data that was just restored.
+    pub fn write_fence(&self, fence: &Fence) -> Result<(), Problem> {
+        let folder = self.staged.wal.clone().unwrap_or_else(|| self.staged.data.join(wal_dir::USUAL));
+        wal::write_fence(&folder, fence).map_err(|error| describe("write the fence into", &folder, &error))
     }
 
     /// Starts etcd from the prepared data. With `is_forced`, that drops the other members.

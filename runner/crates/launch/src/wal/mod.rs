@@ -6,11 +6,13 @@
 //! record is a protobuf message ([`messages::Record`]) with a CRC-32C over the data of all records so far.
 //! Source: etcd's `server/storage/wal` (`encoder.go`, `decoder.go`, `walpb/record.proto`), the same from 3.4 to 3.7.
 
+mod fence;
 pub mod messages;
 mod read;
 mod write;
 mod writes;
 
+pub(crate) use fence::write_fence;
 pub use read::{WalError, read_header};
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
 pub(crate) use writes::find_last_write;

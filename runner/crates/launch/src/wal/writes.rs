@@ -15,14 +15,16 @@ const MAX_RECORD_BYTES: u64 = 64 << 20;
 
 /// An entry of the log (`raftpb.Entry`).
 #[derive(Message)]
-struct Entry {
+pub(super) struct Entry {
     /// Zero for a request, and otherwise a change of the members.
     #[prost(int32, tag = "1")]
-    kind: i32,
+    pub(super) kind: i32,
+    #[prost(uint64, tag = "2")]
+    pub(super) term: u64,
     #[prost(uint64, tag = "3")]
-    index: u64,
+    pub(super) index: u64,
     #[prost(bytes = "vec", tag = "4")]
-    data: Vec<u8>,
+    pub(super) data: Vec<u8>,
 }
 
 /// The requests that change keys, users or roles (`etcdserverpb.InternalRaftRequest`). Leases are left out, as they would
@@ -67,7 +69,7 @@ pub(crate) fn find_last_write(folder: &Path) -> io::Result<u64> {
 }
 
 /// Returns `None` at the segment's end, and at a record that a kill has torn.
-fn read_record(reader: &mut impl Read) -> io::Result<Option<Record>> {
+pub(super) fn read_record(reader: &mut impl Read) -> io::Result<Option<Record>> {
     let mut word = [0; WORD];
     match reader.read_exact(&mut word) {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),

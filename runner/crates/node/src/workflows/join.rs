@@ -1,5 +1,6 @@
 //! Runs the pipeline for this node's member.
 
+use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::{Failure, JoinPlan, Journal, Operation, Outcome};
 use runner_launch::PodRestart;
 
@@ -44,5 +45,10 @@ pub(crate) async fn execute_run(
         }
     }
     forbid_bootstraps(state, (&plan, run_config), PodRestart::IfSafe, host).await;
-    host.execute(OpenRun { operation, plan, run_config, journal, state }).await
+    let endpoints = [plan.client_urls.clone(), plan.endpoints.clone()].concat();
+    let outcome = host.execute(OpenRun { operation, plan, run_config, journal, state }).await?;
+    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, run_config.cluster_without_quorum()) {
+        OldMembers::take_off_succeeded(&*cluster, &endpoints).await;
+    }
+    Ok(outcome)
 }

@@ -4,7 +4,8 @@ use async_trait::async_trait;
 use futures::future::join_all;
 use runner_core::Problem;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
-use runner_core::pipeline::{Failure, Identity, Journal, Membership, Outcome, Record};
+use runner_core::diagnosis::OldMembers;
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
 use runner_core::workflow::check_membership;
@@ -41,19 +42,24 @@ pub trait Departure {
     /// Removes the member at these peer URLs as `runner remove` does.
     async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, CommandError>;
 
+    /// Fails unless the operator answers yes.
+    fn confirm(&self, question: &str, name: &str) -> Result<(), Failure>;
+
     /// Reports that the member needs no removal.
     fn report_gone(&self, message: String);
 }
 
 /// What becomes of the member in its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Parting {
+pub enum Parting<'a> {
     /// It is removed, if it is still listed.
     Removal,
     /// The cluster was recovered without it.
     AfterRecovery,
     /// It stays, because it runs on another machine. This machine only has a copy of its files.
     OnlyHere,
+    /// Its whole cluster is given up, which the recovery with this id has made.
+    GiveUp(&'a str),
 }
 
 /// A member that is about to leave. No other command works on it meanwhile.
@@ -106,7 +112,7 @@ impl Leaving {
     pub async fn run(
         mut self,
         cluster: &mut dyn Departure,
-        parting: Parting,
+        parting: Parting<'_>,
         host: &dyn Host,
     ) -> Result<Outcome, CommandError> {
         let mut held = self.held.take().map_or_else(|| self.member.state.member_journal(), Ok)?;
@@ -120,10 +126,13 @@ impl Leaving {
         let is_described = self.member.is_recorded() && !matches!(started_by, StartedBy::Tool(_));
         let mut sketch = (!is_described).then(|| self.member.sketch_journal(self.identity)).transpose()?;
         let journal = sketch.as_mut().unwrap_or(&mut held.journal);
+        // The cluster that does not list the member may have it among its old members.
+        let mut successor = None;
         let removed = match parting {
-            Parting::AfterRecovery => self.check_superseded(cluster, journal, host).await,
+            Parting::AfterRecovery => self.check_superseded(cluster, journal, &mut successor, host).await,
+            Parting::GiveUp(run) => self.check_is_given_up(cluster, journal, run),
             Parting::OnlyHere => self.check_runs_elsewhere(cluster, journal).await,
-            Parting::Removal => self.remove(cluster, journal, host).await,
+            Parting::Removal => self.remove(cluster, journal, &mut successor, host).await,
         };
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
         if let Some(journal) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
@@ -143,8 +152,41 @@ impl Leaving {
             return left;
         }
 
+        if let Some(endpoint) = successor.filter(|_| self.installation.is_some()) {
+            self.take_off_list(cluster.trust(), &endpoint, parting, host).await;
+        }
         state.mark_left(held)?;
         left
+    }
+
+    /// Tells the recovered cluster that this node has no old member any more.
+    async fn take_off_list(&self, trust: &Trust, endpoint: &str, parting: Parting<'_>, host: &dyn Host) {
+        let (Ok(client), id) = (trust.cluster(), self.identity.member_id) else { return };
+        let JoinPlan { name, peer_urls, client_urls, .. } = self.member.plan.clone();
+        let reason = match OldMembers::read(&*client, endpoint).await {
+            Ok(old) => match old.take_off(&*client, &Member { id, name, peer_urls, client_urls, learner: false }).await {
+                Ok(()) => return,
+                Err(error) => error.to_string(),
+            },
+            Err(error) if parting == Parting::AfterRecovery => error.to_string(),
+            Err(_) => return,
+        };
+        host.warn(&format!(
+            "the cluster may still count this node among its old members ({reason}): run {} on one of its nodes",
+            runner!("remove {id}").elsewhere()
+        ));
+    }
+
+    fn check_is_given_up(&self, cluster: &dyn Departure, journal: &Journal, run: &str) -> Result<Outcome, CommandError> {
+        let name = &self.member.plan.name;
+        runner_recovery::check_is_recovered(&self.describe_as_former(journal), run)?;
+        let question = format!(
+            "Stop {name} for good, without asking its cluster? That cluster stops when half of its voters have left, and all its \
+             writes since the recovery are given up."
+        );
+        cluster.confirm(&question, name)?;
+        cluster.report_gone(format!("{name} is given up with its cluster"));
+        Ok(Outcome::Removed)
     }
 
     /// Whether the member may have founded a second cluster by itself.
@@ -167,6 +209,7 @@ impl Leaving {
         &self,
         cluster: &mut dyn Departure,
         journal: &Journal,
+        successor: &mut Option<String>,
         host: &dyn Host,
     ) -> Result<Outcome, CommandError> {
         let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
@@ -175,6 +218,7 @@ impl Leaving {
         if let Some(sides) = runner_recovery::check_superseded(&*client, &endpoints, &member, self.ignores_newer).await? {
             host.say_cleaned(&sides);
         }
+        *successor = endpoints.into_iter().next();
         cluster.report_gone(format!("{} is not in the recovered cluster", self.member.plan.name));
         Ok(Outcome::Removed)
     }
@@ -206,6 +250,7 @@ impl Leaving {
         &self,
         cluster: &mut dyn Departure,
         journal: &mut Journal,
+        successor: &mut Option<String>,
         host: &dyn Host,
     ) -> Result<Outcome, CommandError> {
         let id = self.identity.member_id;
@@ -246,6 +291,7 @@ impl Leaving {
             host.warn(&error.to_string());
         }
         if !is_listed {
+            *successor = endpoints.into_iter().next();
             cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.member.plan.name));
             return Ok(Outcome::Removed);
         }
@@ -299,7 +345,7 @@ impl Leaving {
         urls
     }
 
-    async fn uninstall(&self, parting: Parting, host: &dyn Host) -> Result<(), Failure> {
+    async fn uninstall(&self, parting: Parting<'_>, host: &dyn Host) -> Result<(), Failure> {
         let name = &self.member.plan.name;
         let Some(installation) = &self.installation else {
             host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
@@ -326,8 +372,15 @@ impl Leaving {
         if retired.has_moved_manifest {
             host.say(&format!("moved its manifest to {}", kept.display()));
         }
+        let data_dir = installation.launcher().data_dir_path();
         for place in retired.places {
             host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
+            if matches!(installation, Installation::StaticPod(_)) && place.starts_with(&data_dir) {
+                host.warn(&format!(
+                    "`kubeadm reset` empties {}: to keep that data, copy it elsewhere first",
+                    data_dir.display()
+                ));
+            }
         }
         let next = match installation {
             Installation::ForeignUnit(_) => "its unit is disabled",
@@ -335,9 +388,10 @@ impl Leaving {
         };
         host.say(&match parting {
             Parting::OnlyHere => format!("this machine no longer starts a copy of {name}, and {next}"),
-            Parting::Removal | Parting::AfterRecovery => format!("{name} has left: its etcd is stopped, and {next}"),
+            Parting::Removal | Parting::AfterRecovery | Parting::GiveUp(_) => {
+                format!("{name} has left: its etcd is stopped, and {next}")
+            }
         });
-        let data_dir = installation.launcher().data_dir_path();
         if is_sealed(&data_dir) {
             for founder in find_founders(&data_dir, &kubelet).await {
                 let file = founder.path.display();

@@ -52,6 +52,9 @@ fn refuse_after(change: impl FnOnce(&mut Survey, &mut Request)) -> String {
         source: StoredData { position: own.position, members, ..StoredData::default() },
         own,
         others,
+        identity: None,
+        own_data: StoredData::default(),
+        is_copy: false,
         is_from_file: false,
         source_origins: Vec::new(),
         alarms: Vec::new(),
@@ -125,7 +128,7 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     m9 (http://m9:2379) has a quorum: a recovery would make a second cluster [snapshot-source-works]
     hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: to take that cluster back to the snapshot, recover on one of its own nodes
-    hint: only to make a separate copy, which that cluster's clients will never use: add --ignore-member m9
+    hint: only to make a separate copy, which that cluster's clients will never use: add --copy
 
     m9 (http://m9:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
     hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
@@ -137,7 +140,7 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     m9 runs, but cannot be asked (REASON): a recovery might make a second cluster, or lose writes; also, m2 has newer data: up to revision 20 (entry 30), and the snapshot, which may be another cluster's, up to revision 20 (entry 30) [member-unaskable] [newer-data-elsewhere]
     hint: run `runner status` on the node of m9: it shows whether that member works, and how new its data is
     hint: only if it does not work, and its data may be lost: add --ignore-member m9
-    hint: only to make a separate copy, which that cluster's clients will never use: add --ignore-member m9
+    hint: only to make a separate copy, which that cluster's clients will never use: add --copy
     hint: to keep those writes, run `runner recover` without --snapshot
     hint: to give them up, add --ignore-newer
 
@@ -202,7 +205,13 @@ fn the_words_for_writes_at_risk_are_pinned() {
             use_snapshot(survey, request);
             survey.source.members.retain(|member| member.id == MemberId(1));
             let members = vec![MemberId(2)];
-            survey.source_origins.push(Origin { run: String::new(), members, index: 20, revision: 10, bumped_revision: 99 });
+            survey.source_origins.push(Origin {
+                members,
+                index: 20,
+                revision: 10,
+                bumped_revision: 99,
+                ..Origin::default()
+            });
         }),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"

@@ -53,7 +53,7 @@ fn the_words_are_pinned() {
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m0 was not started: the cluster at http://m1:2379 was recovered without this member [recovered-without-member]
     hint: if that cluster's data counts, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
-    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+    hint: if this node has newer writes, `runner status` shows them, and the way back to them
 
     m0 was not started: the cluster at http://m1:2379 works without this member [cluster-without-member]
     hint: if this member was removed or replaced, clean this node with `runner leave`

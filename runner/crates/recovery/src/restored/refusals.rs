@@ -4,6 +4,7 @@ use runner_core::cluster::MemberId;
 use runner_core::diagnosis::{Comparison, Fact, Origin};
 use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
+use runner_core::text::quote_for_shell;
 
 const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd for good on every node \
     of this member's cluster, and move their data aside; then join those nodes to the other cluster";
@@ -30,12 +31,22 @@ pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool)
     if !has_parted {
         return refusal.hint("a member that was only removed or replaced has no such writes");
     }
+    if !comparison.steps_back.is_empty() {
+        return comparison.steps_back.iter().fold(refusal, Refusal::hint);
+    }
     refusal.hint(format!(
         "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
          move their data aside; then run {} on each node of this member's cluster, and {} here",
         runner!("start").elsewhere(),
         runner!("status").elsewhere()
     ))
+}
+
+pub(super) fn refuse_other_recovery(name: &str, run: &str) -> Refusal {
+    let text = format!("nothing shows that the data of {name} has come through the recovery {}", quote_for_shell(run));
+    Refusal::new(Code::NotOfThatRecovery, text)
+        .hint("run this only on the nodes of the recovered cluster, and leave an old node's data as it is")
+        .hint("if this is such a node and its database is damaged, stop its etcd for good, and move its data aside")
 }
 
 pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Refusal {
@@ -97,12 +108,14 @@ mod tests {
             is_successor: false,
             has_other_origin: Fact::Unknown,
             later_key: None,
+            steps_back: Vec::new(),
             description: "BOTH SIDES".to_owned(),
         };
         let refusals = [
             refuse_other_url("/data", "http://m0:2380"),
             refuse_loss("m0", &compare(Fact::Yes), true),
             refuse_loss("m0", &compare(Fact::Unknown), false),
+            refuse_other_recovery("m0", "RUN"),
             refuse_listed("URL", MemberId(0xa1)),
             refuse_unreadable_origins("REASON"),
             refuse_unrelated("URL"),
@@ -120,6 +133,10 @@ mod tests {
         m0 may have writes that the other cluster lacks: BOTH SIDES [writes-may-be-lost]
         hint: if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted
         hint: a member that was only removed or replaced has no such writes
+
+        nothing shows that the data of m0 has come through the recovery RUN [not-of-that-recovery]
+        hint: run this only on the nodes of the recovered cluster, and leave an old node's data as it is
+        hint: if this is such a node and its database is damaged, stop its etcd for good, and move its data aside
 
         URL still lists this node's member (a1) [still-a-member]
         hint: if that is the recovered cluster, this node belongs to it and needs nothing; otherwise give only the --endpoints that `runner recover` has printed

@@ -9,7 +9,7 @@ use runner_core::cluster::{
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
 use tokio::time::sleep;
 
-use super::world::{Data, Process, State, World};
+use super::world::{Data, Process, State, World, find_host};
 
 const ROUND_TRIP: Duration = Duration::from_millis(2);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -19,10 +19,6 @@ const READ_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) struct Client {
     pub(super) world: World,
     pub(super) host: usize,
-}
-
-fn find_host(url: &str) -> usize {
-    url.trim_start_matches("http://m").split(':').next().unwrap().parse().unwrap()
 }
 
 fn list(data: &Data) -> MemberList {
@@ -186,6 +182,20 @@ impl RecoveryClient for Client {
                 data.origins.push(origin.clone());
                 (data.index, data.revision) = (data.index + 1, data.revision + 1);
             }
+        };
+        self.call(endpoint, true, write).await
+    }
+
+    async fn list_cleaned(&self, endpoint: &str) -> Result<Vec<String>> {
+        self.read(endpoint, true, |data| data.cleaned.clone()).await
+    }
+
+    async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()> {
+        let write = |state: &mut State, host: usize| {
+            let data = state.hosts[host].data.as_mut().unwrap();
+            data.cleaned.push(key.to_owned());
+            (data.index, data.revision) = (data.index + 1, data.revision + 1);
+            state.converge();
         };
         self.call(endpoint, true, write).await
     }

@@ -12,6 +12,7 @@ use self::operator::{Operator, Source};
 pub(crate) use self::world::make_member;
 use self::world::{Fault, Other, Own, Scene, World};
 
+mod aftermath;
 mod client;
 mod node;
 mod operator;

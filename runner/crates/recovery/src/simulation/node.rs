@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::diagnosis::Origin;
+use runner_core::diagnosis::{Fence, Origin};
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
 use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
@@ -30,7 +30,12 @@ pub(super) struct SimulatedNode {
 }
 
 fn describe(data: &Data) -> StoredData {
-    StoredData { position: data.position(), members: data.members.clone(), ..StoredData::default() }
+    StoredData {
+        position: data.position(),
+        members: data.members.clone(),
+        removed: data.removed.clone(),
+        ..StoredData::default()
+    }
 }
 
 fn identify(data: &Data) -> Identity {
@@ -96,8 +101,10 @@ impl Node for SimulatedNode {
         Ok(data)
     }
 
-    fn read_origins(&self, _: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
-        Ok(Ok(self.world.lock().snapshot.iter().flat_map(|data| data.origins.clone()).collect()))
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
+        let state = self.world.lock();
+        let data = if snapshot.path == self.database_path() { &state.hosts[self.host].data } else { &state.snapshot };
+        Ok(Ok(data.iter().flat_map(|data| data.origins.clone()).collect()))
     }
 
     fn find_last_write(&self) -> u64 {
@@ -166,6 +173,8 @@ impl Node for SimulatedNode {
                 cluster_id: id,
                 id: own.id,
                 members: vec![own],
+                removed: Vec::new(),
+                generation: state.actions,
                 index: 1,
                 revision: source.revision + bump,
                 ..source
@@ -175,12 +184,23 @@ impl Node for SimulatedNode {
         self.act(restore).await
     }
 
+    async fn stage_fence(&self, fence: &Fence) -> Result<(), Problem> {
+        let write = |state: &mut State| {
+            let staged = state.hosts[self.host].staged.as_mut().unwrap();
+            (staged.cluster_id, staged.removed) = (fence.cluster_id, fence.removed.clone());
+        };
+        self.act(write).await
+    }
+
     async fn run_staged(&self, _: &Programs, _: &MemberSpec, is_forced: bool, _: &Path) -> Result<u64, Failure> {
         let run = |state: &mut State| {
             let staged = state.hosts[self.host].staged.as_mut().unwrap();
             assert!(!(is_forced && staged.is_learner()), "etcd cannot force a learner");
             let own = staged.id;
-            staged.members.retain(|member| !is_forced || member.id == own);
+            if is_forced {
+                staged.removed.extend(staged.members.extract_if(.., |member| member.id != own).map(|member| member.id));
+                staged.generation = state.actions;
+            }
             staged.index += 2;
         };
         self.act(run).await.map(|()| 0).map_err(Failure::launch)

@@ -200,7 +200,7 @@ impl Operator {
         Ok(())
     }
 
-    async fn ask_status(&self, host: usize) -> Option<Diagnosis> {
+    pub(super) async fn ask_status(&self, host: usize) -> Option<Diagnosis> {
         let data = self.world.lock().hosts[host].data.clone()?;
         let is_serving = self.world.lock().hosts[host].process == Process::Serving;
         let known = Known {
@@ -254,6 +254,7 @@ impl Operator {
 
     fn accept(&self, risks: &str) {
         let mut state = self.world.lock();
+        state.was_warned_of_gap |= risks.contains("There is no fence");
         state.was_warned_of_revisions |= risks.contains("revisions may go back");
         let is_given_up =
             |host: &usize| self.request.ignores_newer || self.request.ignored_members.contains(&format!("m{host}"));

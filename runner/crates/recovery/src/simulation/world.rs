@@ -80,11 +80,16 @@ pub(super) struct Data {
     pub(super) cluster_id: u64,
     pub(super) id: MemberId,
     pub(super) members: Vec<Member>,
+    pub(super) removed: Vec<MemberId>,
+    /// The number of the action with which its cluster's recovery made the data, or zero.
+    pub(super) generation: usize,
     pub(super) index: u64,
     pub(super) revision: u64,
     /// It has the first so many of the clients' writes.
     pub(super) writes: u64,
     pub(super) origins: Vec<Origin>,
+    /// The keys that take old members off the list.
+    pub(super) cleaned: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -118,6 +123,10 @@ pub(super) struct State {
     pub(super) has_etcdutl: bool,
     /// Hides from the guards all that they could not see before: snapshots' members, and members that tell nothing.
     pub(super) is_blind: bool,
+    /// Lets no etcd tell a member that it was removed, as if each recovery had changed the cluster's id.
+    pub(super) ignores_removals: bool,
+    /// Whether the question of a recovery has said that there is no fence.
+    pub(super) was_warned_of_gap: bool,
     pub(super) fault: Option<Fault>,
     pub(super) actions: usize,
     pub(super) commands: usize,
@@ -139,6 +148,10 @@ pub(super) struct World {
 pub(crate) fn make_member(host: usize, id: u64, learner: bool) -> Member {
     let urls = |port: u16| vec![format!("http://m{host}:{port}")];
     Member { id: MemberId(id), name: format!("m{host}"), peer_urls: urls(2380), client_urls: urls(2379), learner }
+}
+
+pub(super) fn find_host(url: &str) -> usize {
+    url.trim_start_matches("http://m").split(':').next().unwrap().parse().unwrap()
 }
 
 impl Data {
@@ -180,8 +193,21 @@ impl State {
         self.list_hosts().filter(|host| !self.hosts[*host].is_cut_off).filter_map(|host| self.find_cluster(host)).collect()
     }
 
-    /// Lets the members that have a quorum catch up with each other.
+    /// Lists the data of the members that run at the addresses in this host's list, and that it can reach.
+    pub(super) fn list_reached(&self, host: usize) -> impl Iterator<Item = &Data> {
+        let listed = self.get_running(host).into_iter().flat_map(|own| &own.members).map(|it| find_host(&it.peer_urls[0]));
+        let reached = listed.filter(move |other| self.hosts[*other].is_cut_off == self.hosts[host].is_cut_off);
+        reached.filter_map(|other| self.get_running(other))
+    }
+
+    /// Ends the members that hear of their removal, and lets the members that have a quorum catch up with each other.
     pub(super) fn converge(&mut self) {
+        for host in self.list_hosts().filter(|_| !self.ignores_removals).collect::<Vec<_>>() {
+            let Some(own) = self.get_running(host) else { continue };
+            if self.list_reached(host).any(|peer| peer.cluster_id == own.cluster_id && peer.removed.contains(&own.id)) {
+                self.hosts[host].process = Process::Stopped;
+            }
+        }
         let clusters = self.list_clusters();
         self.most_clusters = self.most_clusters.max(clusters.len());
         for peers in clusters {
@@ -216,10 +242,13 @@ impl World {
             cluster_id: CLUSTER_ID,
             id: MemberId(id(host)),
             members: members.clone(),
+            removed: Vec::new(),
+            generation: 0,
             index: writes + 5,
             revision: writes + 1,
             writes,
             origins: Vec::new(),
+            cleaned: Vec::new(),
         };
         let make_host = |host, writes, process| Host { data: Some(make_data(host, writes)), process, ..Host::default() };
 

@@ -6,7 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use runner_core::change::Occasion;
-use runner_core::watch::{LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, alert_on_policy, watch};
+use runner_core::diagnosis::RecoveryClient;
+use runner_core::watch::{
+    LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, alert_on_policy, follow_old_members, watch,
+};
 use runner_telemetry::WatchMetrics;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::sleep;
@@ -125,7 +128,13 @@ impl Watched {
         let say = |text: String| self.say(&text);
         let alerts = alert_on_policy(troubles, &subject, self.policy.notifiers(Occasion::End, &self.context), &say);
         let (settings, changed_settings) = tokio::sync::watch::channel(self.policy.current().1.clone());
+        let connect = || {
+            let client: Arc<dyn RecoveryClient> = client.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            (client, self.list_endpoints())
+        };
+        let count = |count| self.metrics.set_old_members(self.health.cluster, count);
         tokio::select! {
+            never = follow_old_members(connect, count, |text| self.say(text)) => match never {},
             ended = self.repeat_loop(&client, changed_settings, &stop) => ended,
             never = self.follow_policy(&client, &settings, &trouble) => match never {},
             () = Box::pin(alerts) => Ok(()),

@@ -33,6 +33,10 @@ async fn no_step_of_a_copy_stops_its_source() {
     assert!(steps.starts_with("if this is a copy") && steps.contains("kubeadm-join"), "{steps}");
     assert!(!steps.contains("kubeadm reset") && !steps.contains("kubectl delete node"), "{steps}");
 
+    run(a.command("leave"), &["--after-recovery", "--endpoints", &copy.client_url()])
+        .await
+        .expect_refusal(Code::ClusterUnrelated);
+
     run(c.command("start"), &[]).await.expect_code(0);
     run(copy.command("status"), &["--check"]).await.expect_code(0);
     kill(&copy).await;
@@ -50,10 +54,13 @@ async fn a_copy_with_another_ca_is_told_a_way_on() {
     let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
 
     let refusal = restore(&copy, &snapshot, &[]).await.expect_refusal(Code::MemberUnaskable).stderr;
-    // The flag stands in the hint for a lost member, and in that for a copy.
-    assert_eq!(refusal.matches("--ignore-member source").count(), 2, "{refusal}");
-    restore(&copy, &snapshot, &["--ignore-member=source"]).await.expect_code(0);
-    run(copy.command("status"), &["--check"]).await.expect_code(0);
+    assert!(refusal.contains("add --copy"), "{refusal}");
+    // Scripts of 0.1.0 make a copy with the second flag.
+    for (flag, file) in [("--copy", "first.db"), ("--ignore-member=source", "second.db")] {
+        let snapshot = save_snapshot(&scratch, &source, file).await;
+        restore(&copy, &snapshot, &[flag, "--ignore-newer"]).await.expect_code(0);
+        run(copy.command("status"), &["--check"]).await.expect_code(0);
+    }
 }
 
 #[tokio::test]
@@ -203,7 +210,7 @@ async fn the_printed_status_finds_an_old_cluster_that_was_given_as_endpoints() {
     kill(&old).await;
     let steps = restore(&new, &snapshot, &["--endpoints", &old.client_url()]).await.expect_code(0).stderr;
     let steps = steps.replace("`runner status", "`runner status --check");
-    paste(&steps, "runner status").await.expect_code(0);
+    assert!(paste(&steps, "runner status").await.expect_code(4).stdout.contains("[old-members-left]"));
 
     run(old.command("start"), &[]).await.expect_code(0);
     paste(&steps, "runner status").await.expect_code(5);

@@ -124,7 +124,7 @@ async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
     kill(&late).await;
     recover(&stale, &["--yes", "--bump-revision=0"]).await.expect_code(0);
     write_keys(&stale, "recovered", 20).await;
-    assert!(expect_writes_kept(run(late.command("leave"), &[]).await).suggests("start"));
+    assert!(expect_writes_kept(run(late.command("leave"), &[]).await).suggests("leave --give-up-recovery"));
 }
 
 #[tokio::test]

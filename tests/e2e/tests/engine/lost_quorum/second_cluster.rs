@@ -7,7 +7,7 @@ use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
-use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
+use super::survivors::{found, kill, recover_without_fence, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{expect_writes_kept, find_printed, recover, run};
 
 async fn stop(node: &Node) {
@@ -62,7 +62,7 @@ async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_no
     run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
     stop(&a).await;
     stop(&b).await;
-    recover_with_new_ids(&c).await;
+    recover_without_fence(&c).await;
     for old in [&a, &b] {
         run(old.command("start"), &["--start-timeout=1s", "--ignore-member=c"]).await.expect_code(0);
     }
@@ -134,7 +134,7 @@ async fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_major
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
     stop(&b).await;
     stop(&c).await;
-    recover_with_new_ids(&a).await;
+    recover_without_fence(&a).await;
     stop(&a).await;
     run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
     run(a.command("start"), &[]).await.expect_code(0);

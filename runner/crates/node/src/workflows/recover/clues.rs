@@ -16,7 +16,7 @@ const KUBERNETES_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn collect(member: &NodeMember, defaults: &Defaults) -> Clues {
     let newest = member.runs.first().filter(|_| member.is_recorded()).and_then(|run| run.members.clone());
-    let mut clues = Clues { remembered: newest.unwrap_or_default().members, ..Clues::default() };
+    let mut clues = Clues { identity: member.identity, remembered: newest.unwrap_or_default().members, ..Clues::default() };
     for run in member.runs.iter().cloned() {
         clues.mentioned.extend(run.members.into_iter().flat_map(|list| list.members));
         clues.endpoints.extend(run.begun.into_iter().flat_map(|(plan, _)| plan.endpoints));

@@ -1,0 +1,270 @@
+//! The old members whose nodes nobody has cleaned since a recovery.
+//!
+//! The fence holds only while an old member reaches a recovered one, so the cluster must know who is left. A recovery's record lists
+//! the old members and never changes. A further key takes one of them off that list.
+
+use futures::future::join_all;
+
+use super::outsiders::describe_leave;
+use super::{Cause, Fact, OriginsError, RecoveryClient, list_names};
+use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
+use crate::refusal::{Code, Refusal};
+use crate::runner;
+use crate::terms::Severity;
+use crate::text::{one_line, quote_for_shell};
+
+const MAX_SHOWN_CHARS: usize = 200;
+
+/// What a working cluster knows of its old members.
+#[derive(Clone, Debug, Default)]
+pub struct OldMembers {
+    endpoint: String,
+    /// The cluster's own members. They are read only if there are entries.
+    current: MemberList,
+    entries: Vec<Entry>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry {
+    /// The key that takes it off the list.
+    key: String,
+    run: String,
+    quorum: usize,
+    member: Member,
+}
+
+/// An etcd at an old member's address.
+#[derive(Clone, Debug)]
+pub struct Returnee {
+    /// The old member that had the address.
+    pub member: Member,
+    /// Whether that etcd has the old cluster's id, or lists the old member.
+    pub is_old: Fact,
+}
+
+impl OldMembers {
+    /// Each key here takes one old member off the list. Its name has the recovery's id and the member's address.
+    pub const KEY_PREFIX: &str = "/runner.dev/cleaned-nodes/";
+
+    /// Reads the list at an endpoint that has a quorum.
+    pub async fn read(cluster: &dyn RecoveryClient, endpoint: &str) -> Result<Self, OriginsError> {
+        let mut old = Self { endpoint: endpoint.to_owned(), ..Self::default() };
+        for origin in cluster.read_origins(endpoint).await? {
+            let Some(left) = origin.separation.left_behind else { continue };
+            for member in left.members {
+                let key = format!("{}{}/{}", Self::KEY_PREFIX, origin.run, get_address(&member));
+                old.entries.push(Entry { key, run: origin.run.clone(), quorum: left.quorum, member });
+            }
+        }
+        if !old.entries.is_empty() {
+            let cleaned = cluster.list_cleaned(endpoint).await?;
+            old.entries.retain(|entry| !cleaned.contains(&entry.key));
+            old.current = cluster.member_list(endpoint).await?;
+        }
+        Ok(old)
+    }
+
+    /// Lists the old members that are left, one for each address.
+    pub fn list(&self) -> Vec<&Member> {
+        let mut members: Vec<_> = self.list_entries().map(|entry| &entry.member).rev().collect();
+        members.sort_by_key(|member| get_address(member));
+        members.dedup_by_key(|member| get_address(member));
+        members
+    }
+
+    /// Returns the old members with this name, id or URL.
+    pub fn find(&self, who: &str) -> Vec<&Member> {
+        let is_meant = |member: &&Member| {
+            who == member.name || who == name_for_removal(member) || list_urls(member).any(|url| url == who)
+        };
+        self.list().into_iter().filter(is_meant).filter(|_| !who.is_empty()).collect()
+    }
+
+    /// Takes the members at this node's addresses off the list.
+    pub async fn take_off(&self, cluster: &dyn RecoveryClient, node: &Member) -> Result<()> {
+        self.mark(cluster, |old| (old.id == node.id && old.id != MemberId(0)) || shares_address(old, node)).await
+    }
+
+    /// Takes off the old members whose addresses the cluster's own members have, so that they stay off when those members leave.
+    /// A failure only brings back a warning.
+    pub async fn take_off_succeeded(cluster: &dyn RecoveryClient, endpoints: &[String]) {
+        for endpoint in endpoints {
+            if let Ok(old) = Self::read(cluster, endpoint).await {
+                let _ = old.mark(cluster, |member| old.has_successor(member)).await;
+                return;
+            }
+        }
+    }
+
+    /// Returns the addresses of old members at which an etcd runs.
+    pub async fn find_running(&self, cluster: &dyn RecoveryClient) -> Vec<Returnee> {
+        let asked = self
+            .list()
+            .into_iter()
+            .map(async |member| Some(Returnee { is_old: self.look_at(cluster, member).await?, member: member.clone() }));
+        let mut running: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        // A new member may have begun to join at such an address.
+        if !running.is_empty()
+            && let Ok(latest) = cluster.member_list(&self.endpoint).await
+        {
+            running.retain(|found| !latest.members.iter().any(|member| shares_address(&found.member, member)));
+        }
+        running
+    }
+
+    /// Refuses to take off a member that may still run.
+    pub async fn check_is_gone(&self, cluster: &dyn RecoveryClient, member: &Member) -> Result<(), Refusal> {
+        match self.look_at(cluster, member).await {
+            None | Some(Fact::No) => Ok(()),
+            Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member)),
+        }
+    }
+
+    /// Returns the findings about the old members. Of those in `explained`, another finding says that they run.
+    pub(super) fn explain(&self, running: &[Returnee], explained: &[MemberId]) -> Vec<Cause> {
+        let mut causes = Vec::new();
+        for Returnee { member, is_old } in running.iter().filter(|found| !explained.contains(&found.member.id)) {
+            let refusal = self.refuse_running(member);
+            let mut cause = Cause::new(Severity::Error, refusal.code().name(), refusal.message.clone());
+            cause.next_steps.clone_from(&refusal.hints);
+            if *is_old == Fact::No {
+                let remove = describe_removal(member);
+                cause = cause
+                    .then(format!("only if that etcd belongs to an unrelated cluster with other clients, run {remove}"));
+            }
+            causes.push(cause);
+        }
+
+        let entries: Vec<_> = self.list_entries().collect();
+        for group in entries.chunk_by(|one, other| one.run == other.run) {
+            let voters: Vec<_> = group.iter().map(|entry| &entry.member).filter(|old| is_known_voter(old)).collect();
+            if voters.len() >= group[0].quorum.max(1) {
+                causes.push(self.explain_quorum(&voters));
+            }
+        }
+        causes
+    }
+
+    fn list_entries(&self) -> impl DoubleEndedIterator<Item = &Entry> {
+        self.entries.iter().filter(|entry| !self.has_successor(&entry.member))
+    }
+
+    /// A member that was only added may be waiting beside the old data.
+    fn has_successor(&self, old: &Member) -> bool {
+        self.current.members.iter().any(|member| member.started() && shares_address(old, member))
+    }
+
+    async fn mark(&self, cluster: &dyn RecoveryClient, is_cleaned: impl Fn(&Member) -> bool) -> Result<()> {
+        for entry in self.entries.iter().filter(|entry| is_cleaned(&entry.member)) {
+            cluster.mark_cleaned(&self.endpoint, &entry.key).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if nothing runs at the member's addresses, and otherwise whether that is an old member.
+    async fn look_at(&self, cluster: &dyn RecoveryClient, old: &Member) -> Option<Fact> {
+        let at_peer_ports = old.peer_urls.iter().map(async |url| {
+            cluster.listens(url).await.then_some(())?;
+            let list = cluster.peer_members(url).await.ok();
+            Some(list.map(|list| list.cluster_id == self.current.cluster_id || list.get(old.id).is_some()).into())
+        });
+        // A firewall may close the peer port, and a client URL may be a virtual address that leads to this cluster.
+        let at_client_ports = old.client_urls.iter().map(async |url| match cluster.status(url).await {
+            Ok(status) if self.current.get(status.member_id).is_some() => None,
+            Ok(status) => Some((status.cluster_id == self.current.cluster_id || status.member_id == old.id).into()),
+            Err(error) => (error.class() == Class::Fatal && !old.peer_urls.is_empty()).then_some(Fact::Unknown),
+        });
+        let (of_peers, of_clients) = futures::join!(join_all(at_peer_ports), join_all(at_client_ports));
+        let answers: Vec<Fact> = of_peers.into_iter().chain(of_clients).flatten().collect();
+        [Fact::Yes, Fact::No, Fact::Unknown].into_iter().find(|fact| answers.contains(fact))
+    }
+
+    fn refuse_running(&self, member: &Member) -> Refusal {
+        let text = format!("an etcd runs at the address of {}, which a recovery has left behind", describe_old(member));
+        Refusal::new(Code::OldMemberRuns, text)
+            .hint("keep all clients away from that address, because they could see other data there")
+            .hint(format!("run {} on that node", describe_leave(&self.endpoint)))
+    }
+
+    fn explain_quorum(&self, voters: &[&Member]) -> Cause {
+        let names = list_names(voters.iter().copied());
+        let message =
+            format!("since a recovery, nobody has cleaned the nodes of {names}, which could form a second cluster");
+        let removals: Vec<_> = voters.iter().map(|old| format!("{} for {}", describe_removal(old), old.label())).collect();
+        Cause::new(Severity::Warning, "old-members-left", message)
+            .then(format!("power on one of those nodes at a time, and run {} there", describe_leave(&self.endpoint)))
+            .then(format!("only if a node's data is gone for good, take it off the list: {}", removals.join(", ")))
+    }
+}
+
+/// Returns the finding for a list that cannot be read, unless the next look may well succeed.
+pub(super) fn explain_unread(error: &OriginsError) -> Option<Cause> {
+    let is_lasting = match error {
+        OriginsError::Later(_) => true,
+        OriginsError::Unreadable(error) => matches!(error.reason, Reason::PermissionDenied | Reason::Other),
+    };
+    let message = format!("not checked whether a recovery has left old members behind: {error}");
+    is_lasting.then(|| Cause::new(Severity::Info, "old-members-unknown", message))
+}
+
+/// Returns an old member's name with its address.
+pub fn describe_old(member: &Member) -> String {
+    let address = one_line(get_address(member), MAX_SHOWN_CHARS);
+    if member.started() && !member.peer_urls.is_empty() { format!("{} ({address})", member.label()) } else { address }
+}
+
+/// A member of the new cluster may have the old member's name.
+fn name_for_removal(member: &Member) -> String {
+    if member.id == MemberId(0) { get_address(member).to_owned() } else { member.id.to_string() }
+}
+
+fn describe_removal(member: &Member) -> String {
+    runner!("remove {}", quote_for_shell(&name_for_removal(member))).to_string()
+}
+
+fn is_known_voter(member: &Member) -> bool {
+    member.voter() && !member.peer_urls.is_empty()
+}
+
+fn list_urls(member: &Member) -> impl Iterator<Item = &String> {
+    member.peer_urls.iter().chain(&member.client_urls)
+}
+
+fn get_address(member: &Member) -> &str {
+    list_urls(member).next().map_or("", String::as_str)
+}
+
+/// Client URLs count only where nothing else is known: members on different machines may all advertise a loopback address.
+fn shares_address(old: &Member, other: &Member) -> bool {
+    let as_list = MemberList { cluster_id: 0, members: vec![other.clone()] };
+    as_list.using_peer_url(&old.peer_urls).is_some()
+        || (old.peer_urls.is_empty() && old.client_urls.iter().any(|url| other.client_urls.contains(url)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_words_are_pinned() {
+        let make_entry = |number: u64| {
+            let (name, peer_urls) = (format!("m{number}"), vec![format!("http://m{number}:2380")]);
+            let member = Member { id: MemberId(number), name, peer_urls, client_urls: Vec::new(), learner: false };
+            Entry { key: String::new(), run: "RUN".to_owned(), quorum: 2, member }
+        };
+        let old =
+            OldMembers { endpoint: "URL".to_owned(), entries: Vec::from([0, 2].map(make_entry)), ..OldMembers::default() };
+        let causes = old.explain(&[Returnee { member: make_entry(2).member, is_old: Fact::No }], &[]);
+        let lines =
+            causes.into_iter().flat_map(|it| [format!("{} [{}]", it.message, it.code)].into_iter().chain(it.next_steps));
+        insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"), @r"
+        an etcd runs at the address of m2 (http://m2:2380), which a recovery has left behind [old-member-runs]
+        keep all clients away from that address, because they could see other data there
+        run `runner leave --after-recovery --endpoints=URL` on that node
+        only if that etcd belongs to an unrelated cluster with other clients, run `runner remove 2`
+        since a recovery, nobody has cleaned the nodes of m0, m2, which could form a second cluster [old-members-left]
+        power on one of those nodes at a time, and run `runner leave --after-recovery --endpoints=URL` there
+        only if a node's data is gone for good, take it off the list: `runner remove http://m0:2380` for m0, `runner remove 2` for m2
+        ");
+    }
+}

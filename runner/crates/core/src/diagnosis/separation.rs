@@ -1,0 +1,67 @@
+//! What keeps a recovered cluster and its old members apart, and the way back to the old members' writes.
+
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{Member, MemberId};
+use crate::runner;
+
+/// What a recovery adds to the revision by default, and to the raft term at least.
+pub const USUAL_BUMP: u64 = 1_000_000_000;
+
+/// What a recovery has done about the old members. The records of 0.1.0 have none of this.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Separation {
+    /// `None` if runner has written no fence. etcd's `--force-new-cluster` makes one by itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fence: Option<Fence>,
+    /// The old members whose nodes may still have their data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub left_behind: Option<LeftBehind>,
+    /// Whether the data's cluster is meant to go on working beside the new cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_copy: bool,
+}
+
+/// What makes etcd stop an old member: a member ends itself when a peer of its own cluster answers that it was removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Fence {
+    /// The old cluster's id, which the new cluster keeps. A peer with another id gives no such answer.
+    pub cluster_id: u64,
+    /// The raft term with which the new cluster begins. In a lower term, it could follow an old leader (etcd#17813).
+    pub term: u64,
+    /// The ids that the new cluster counts as removed.
+    pub removed: Vec<MemberId>,
+}
+
+/// The members that a recovery has left behind.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LeftBehind {
+    /// A member that was known only by its address has the id zero.
+    pub members: Vec<Member>,
+    /// How many of their voters are a quorum of the old cluster.
+    pub quorum: usize,
+}
+
+/// Returns the steps from the cluster of the recovery `run` back to this node's data. `highest` is that cluster's revision or
+/// its term, whichever is higher.
+pub(super) fn list_steps_back(run: &str, names: &str, highest: u64) -> Vec<String> {
+    let bump = highest.saturating_add(USUAL_BUMP).checked_next_multiple_of(USUAL_BUMP).unwrap_or(u64::MAX);
+    let run = crate::text::quote_for_shell(run);
+    vec![
+        format!(
+            "only if these writes count more than all that the cluster of {names} has written since, go back to them in three \
+             steps, from the old node where {} shows the highest revision",
+            runner!("status").mentioned()
+        ),
+        // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
+        "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
+        format!("second, run {} on each node of {names}", runner!("leave --give-up-recovery={run}").elsewhere()),
+        format!(
+            "third, run {} here, so that no client sees revisions go back",
+            runner!("recover --bump-revision={bump}").without_endpoints()
+        ),
+    ]
+}

@@ -1,0 +1,155 @@
+//! A recovered cluster knows which old members are left, and notices when one of them runs.
+
+use std::fs;
+
+use runner_core::refusal::Code;
+use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, metrics, newest};
+use serde_json::Value;
+
+use super::fence::{Off, recover_with_bump};
+use super::survivors::{found, kill, restore, save_snapshot, write_keys};
+use super::{assert_ends, read_all, recover, run};
+
+async fn list_codes(node: &Node) -> Vec<String> {
+    let status: Value = serde_json::from_str(&run(node.command("status"), &["--output=json"]).await.stdout).unwrap();
+    let problems = status["problems"].as_array().unwrap().iter().filter(|problem| problem["severity"] != "info");
+    problems.map(|problem| problem["code"].as_str().unwrap().to_owned()).collect()
+}
+
+async fn await_gauge(address: &str, name: &str, value: usize) {
+    let line = format!("\nrunner_{name}{{etcd_cluster=\"etcd\"}} {value}");
+    eventually(&line, SOON, async || {
+        let page = metrics(&format!("http://{address}")).await.unwrap_or_default();
+        if page.contains(&line) { Ok(()) } else { Err(page) }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn every_node_warns_until_too_few_old_members_are_left() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    kill(&a).await;
+    kill(&b).await;
+    recover_with_bump(&c, &[]).await;
+    let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
+    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    for node in [&c, &later] {
+        assert_eq!(list_codes(node).await, ["old-members-left"]);
+    }
+
+    run(later.command("remove"), &["a"]).await.expect_code(2);
+    run(later.command("remove"), &["a", "--dry-run"]).await.expect_code(0);
+    assert_eq!(list_codes(&later).await, ["old-members-left"]);
+    run(later.command("remove"), &["a", "--yes"]).await.expect_code(0);
+    assert_eq!(list_codes(&c).await, [""; 0]);
+
+    // Only a member that is still on the list can be taken off.
+    run(b.command("leave"), &["--after-recovery", "--ignore-newer", "--endpoints", &c.client_url()]).await.expect_code(0);
+    for name in ["a", "b"] {
+        run(c.command("remove"), &[name, "--dry-run"]).await.expect_code(2);
+    }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_new_member_takes_the_old_one_at_its_address_off_the_list_for_good() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    kill(&a).await;
+    kill(&b).await;
+    recover_with_bump(&c, &[]).await;
+    fs::remove_dir_all(a.data_dir.parent().unwrap()).unwrap();
+    run(a.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+
+    let list = a.client().await.member_list().await.unwrap();
+    let id = list.members().iter().find(|member| member.name() == "a").unwrap().id();
+    eventually("the removal", SOON, async || c.client().await.member_remove(id).await).await;
+    runner_harness::running::ended(&a.data_dir).await;
+    write_keys(&c, "alone", 1).await;
+    run(c.command("remove"), &["a", "--dry-run"]).await.expect_code(2);
+    run(c.command("remove"), &["b", "--dry-run"]).await.expect_code(0);
+}
+
+/// An old side that has removed the survivor never asks the recovered node, so no fence can stop it.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut watch = c.command("watch");
+    watch.args(["--all", "--health-address", &address]);
+    let watcher = Spawned::start(watch);
+    await_gauge(&address, "voters", 3).await;
+    await_gauge(&address, "old_members", 0).await;
+
+    // The watcher would follow the old pair while that works.
+    let pid = rustix::process::Pid::from_raw(watcher.id().try_into().unwrap()).unwrap();
+    rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
+    kill(&c).await;
+    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
+    let pair = [Off::switch(&a).await, Off::switch(&b).await];
+    rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
+    recover_with_bump(&c, &[]).await;
+    await_gauge(&address, "voters", 1).await;
+    await_gauge(&address, "old_members", 2).await;
+    let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
+    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+
+    let _booted = pair.each_ref().map(Off::boot);
+    write_keys(&a, "split", 1).await;
+    await_gauge(&address, "old_members_running", 2).await;
+    assert!(watcher.stderr().contains(&a.peer_url()), "{}", watcher.stderr());
+    assert_eq!(list_codes(&later).await, ["second-cluster"]);
+    run(later.command("remove"), &["a", "--yes"]).await.expect_refusal(Code::OldMemberRuns);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_repeated_restore_does_not_take_an_empty_cluster_for_its_result() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    write_keys(&a, "kept", 3).await;
+    let (keys, _) = read_all(&a).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    // kubeadm resets the node and founds a cluster again, and leaves runner's state folder alone.
+    let off = Off::switch(&a).await;
+    fs::remove_dir_all(a.data_dir.join("member")).unwrap();
+    let _empty = off.found_again();
+    write_keys(&a, "/new", 1).await;
+    let repeated = restore(&a, &snapshot, &["--ignore-newer"]).await;
+    assert!(!repeated.stderr.contains("recovered already"), "{repeated:?}");
+    repeated.expect_code(0);
+    assert_eq!(read_all(&a).await.0, keys);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn no_flag_restores_beside_the_snapshots_own_members_after_a_node_was_founded_again() {
+    let scratch = Scratch::new();
+    let [a, b, _c] = found(&scratch, ["a", "b", "c"]).await;
+    let snapshot = save_snapshot(&scratch, &b, "snapshot.db").await;
+    kill(&a).await;
+    fs::remove_dir_all(a.data_dir.parent().unwrap()).unwrap();
+    run(a.init(), &[]).await.expect_code(0);
+    write_keys(&b, "later", 1).await;
+
+    for flags in [&[][..], &["--ignore-newer", "--ignore-member=b", "--ignore-member=c"], &["--ignore-newer", "--copy"]] {
+        let refused = restore(&a, &snapshot, flags).await.expect_refusal(Code::ClusterHasQuorum);
+        assert!(refused.suggests("replace") && !refused.stderr.contains("add --ignore-member"), "{refused:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_password_among_the_arguments_is_neither_printed_nor_stored() {
+    let scratch = Scratch::new();
+    let node = Node::plan(&scratch, "a", &newest(), Tls::Off);
+    for flag in ["--user=root:sesame", "--endpoints=http://root:sesame@127.0.0.1:1"] {
+        let refused = recover(&node, &["--yes", "--output=json", flag]).await;
+        assert!(!format!("{refused:?}").contains("sesame") && !node.state_dir.exists(), "{refused:?}");
+        assert_ends(refused, 2, "ETCDCTL_PASSWORD");
+    }
+}
