@@ -10,6 +10,9 @@ use crate::refusal::{Code, Refusal};
 use crate::runner;
 use crate::text::one_line;
 
+/// All of runner's keys begin with this.
+pub const OWN_PREFIX: &str = "/runner.dev/";
+
 /// The version that this release reads and writes.
 pub const VERSION: u64 = 1;
 

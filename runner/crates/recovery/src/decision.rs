@@ -88,17 +88,18 @@ impl<'a> Case<'a> {
         if is_source || (its.index.is_none() && !survivor.is_alive()) || self.is_corrupt(survivor) {
             return Fact::No;
         }
-        let by_index = its.index.map(|index| Some(index.max(survivor.last_write)) > source.index).into();
+        // Not every entry is a write, but only the log tells which are.
+        let by_index = its.index.map(|index| survivor.last_write.or(Some(index)) > source.index).into();
         let shares_log = match survey.is_from_file {
             // A restore gives new ids.
             true => survey.source.members.iter().any(|member| member.id == survivor.member.id),
             false if survivor.shares_log == Fact::Yes => return by_index,
             false => false,
         };
-        let revision = survivor.revision_before_bump.or(its.revision);
+        let revision = survivor.revision_before_bump.or(its.get_written());
         let kept = match survey.find_origin(survivor) {
             // A killed member's last writes are only in its log.
-            Some(origin) if survivor.last_write > origin.index => return Fact::Yes,
+            Some(origin) if survivor.last_write > Some(origin.index) => return Fact::Yes,
             Some(origin) => Some(origin.revision),
             // Another cluster's revisions say nothing about this one's, which began at 1.
             None if survey.is_foreign_snapshot() && !shares_log => Some(1),

@@ -62,7 +62,7 @@ pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
         term: stored::read_term(&file).map_err(|error| unusable(&error))?,
         cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
         removed: stored::read_removed(&file).map_err(|error| unusable(&error))?,
-        position: Position { index: Some(index), revision: stored::read_revision(&file).ok() },
+        position: Position { index: Some(index), ..stored::read_position(&file).unwrap_or_default() },
         members: Contents::read_members(&file).map_err(|error| unusable(&error))?,
         alarms: stored::read_alarms(&file).map_err(|error| unusable(&error))?,
         users: stored::read_users(&file).map_err(|error| unusable(&error))?,

@@ -157,6 +157,15 @@ impl Recovery {
         Ok((voters == last.new_identity.as_slice() && has_its_data).then_some(last))
     }
 
+    /// Returns the data that the recovery began with. For the journal of an earlier release, that has only the members.
+    pub(crate) fn describe_origin(&self) -> Origin {
+        self.origin.clone().unwrap_or_else(|| Origin {
+            run: self.plan.run.clone(),
+            members: self.former_members.iter().chain([&self.member]).map(|member| member.id).collect(),
+            ..Origin::default()
+        })
+    }
+
     /// Returns the recoveries in a member's folder that have made their data and can be read, the oldest first.
     pub fn list_recovered(folder: &Path) -> Vec<Self> {
         let readable = Self::list_files(folder).into_iter().filter_map(|path| Self::read(&path).ok());

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use runner_core::cluster::Member;
-use runner_core::diagnosis::{Holdings, RecoveryClient};
+use runner_core::diagnosis::{Holdings, Lineage, Position, RecoveryClient};
 use runner_core::pipeline::{DataDir, Identity, JoinPlan, MemberSpec};
 use runner_etcd::EtcdCluster;
 use runner_launch::Installation;
@@ -59,15 +59,19 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
     if matches!(path.try_exists(), Ok(false)) && !may_have_log {
         return None;
     }
-    let position = read_database(&path).map(|data| data.position).unwrap_or_default();
     let identity = data_dir.as_ref().ok().and_then(identify);
-    let mut holdings = Holdings { ids: Vec::from_iter(identity.map(|own| own.member_id)), position, ..Holdings::default() };
+    let mut holdings = Holdings { ids: Vec::from_iter(identity.map(|own| own.member_id)), ..Holdings::default() };
+    if let Ok(data) = read_database(&path) {
+        holdings.position = data.position;
+        holdings.lineage = Lineage { members: Some(data.members), removed: Some(data.removed), ..Lineage::default() };
+    }
+    holdings.lineage.id = identity.map(|own| own.cluster_id);
     for recovery in recoveries.iter().rev() {
         if recovery.new_identity.is_none_or(|made| Some(&made.member_id) != holdings.ids.last()) {
             break;
         }
         holdings.ids.push(recovery.member.id);
-        holdings.origins.splice(..0, recovery.origin.clone());
+        holdings.lineage.journaled.insert(0, recovery.describe_origin());
         if recovery.request.snapshot.is_some() {
             break;
         }
@@ -75,7 +79,11 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
     if reads_all {
         holdings.last_write = staging.find_last_write();
         let file = path.is_file().then(|| File::open(&path).ok()).flatten();
-        holdings.ancestry = file.and_then(|file| stored::read_ancestry(&file).ok()?.ok());
+        match file.and_then(|file| stored::read_origins(&file).ok()) {
+            Some(origins) => holdings.lineage.origins = origins.ok(),
+            // The pages that cannot be read may have anything.
+            None => holdings.position = Position::default(),
+        }
     }
     Some(holdings)
 }

@@ -2,7 +2,9 @@
 //! old member whose cluster was recovered on another node.
 
 use runner_core::cluster::{Member, MemberList};
-use runner_core::diagnosis::{Comparison, Fact, Holdings, Origin, OriginsError, RecoveryClient};
+use runner_core::diagnosis::{
+    Comparison, Fact, Holdings, Lineage, OriginsError, RecoveryClient, Relation, Separation, relate,
+};
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::{CommandError, Refusal};
 use runner_core::runner;
@@ -10,6 +12,7 @@ use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
 use crate::installed::{identify, read_database};
+use crate::members::make_entry;
 
 mod refusals;
 
@@ -57,50 +60,40 @@ pub async fn check_superseded(
     member: &FormerMember<'_>,
     ignores_newer: bool,
 ) -> Result<Option<String>, CommandError> {
-    let Some(first) = endpoints.first() else {
+    if endpoints.is_empty() {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
             .hint(format!("give the --endpoints that {} has printed", runner!("recover").mentioned()))
             .into());
-    };
-    let (mut is_removed, mut has_other_id) = (true, false);
+    }
+    let (ours, mut sides) = (member.describe(), None);
     for endpoint in endpoints {
-        let list = check_is_successor(cluster, endpoint, member).await?;
-        is_removed &= is_unrecovered(&list, member);
-        has_other_id |= list.cluster_id != member.identity.cluster_id;
-    }
+        let list = cluster.member_list(endpoint).await;
+        let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
+        let theirs = Lineage::from(&list).with_records(cluster, endpoint).await;
+        let relation = relate(&ours, &theirs);
+        check_is_successor(endpoint, member, &list, &theirs, relation)?;
 
-    let Some(comparison) = compare(cluster, first, member).await else { return Ok(None) };
-    let has_parted = has_other_id || has_parted(&comparison, is_removed) == Fact::Yes;
-    // A cluster keeps every acknowledged write of a member that it removes.
-    if is_removed && !has_parted {
-        return Ok(None);
+        let Some(comparison) = compare(cluster, endpoint, member, &theirs).await else { continue };
+        // A cluster keeps every acknowledged write of a member that it removes.
+        if relation != Relation::Same || comparison.has_more == Fact::Yes {
+            judge(member, &comparison, &theirs, relation, ignores_newer)?;
+            sides.get_or_insert(comparison.description);
+        }
     }
-    Ok(Some(judge(member, comparison, has_parted, ignores_newer)?))
+    Ok(sides)
 }
 
 /// Checks that this member belongs to the cluster that the recovery `run` has made, so that it may be given up with that cluster.
 pub fn check_is_recovered(member: &FormerMember<'_>, run: &str) -> Result<(), Refusal> {
-    let is_recovered = member.holdings.as_ref().is_some_and(|holdings| holdings.has_come_through(run));
-    if is_recovered { Ok(()) } else { Err(refusals::refuse_other_recovery(&member.plan.name, run)) }
-}
-
-/// Whether anything shows that the cluster's history has parted from the member's, which a removal alone never causes.
-fn has_parted(comparison: &Comparison, is_unrecovered: bool) -> Fact {
-    match (comparison.is_successor || comparison.has_more == Fact::Yes, is_unrecovered) {
-        (true, _) => Fact::Yes,
-        (false, true) => Fact::No,
-        (false, false) => comparison.has_other_origin,
+    if member.describe().has_come_through(run) {
+        Ok(())
+    } else {
+        Err(refusals::refuse_other_recovery(&member.plan.name, run))
     }
 }
 
-/// Whether this is still the member's own cluster. A recovery changes the cluster's id, or keeps only one of its voters.
-fn is_unrecovered(list: &MemberList, member: &FormerMember<'_>) -> bool {
-    let kept = list.voters().filter(|voter| member.members.iter().any(|known| known.id == voter.id && known.voter()));
-    list.cluster_id == member.identity.cluster_id && kept.count() > 1
-}
-
-/// Checks a cluster that no longer lists the member, and has the same id. A recovery without a bump keeps that id, and drops
-/// members without a removal. Returns a warning if only the lack of a record speaks against such a recovery.
+/// Checks a cluster that no longer lists the member, and has the same id. A recovery keeps that id, and drops members without a
+/// removal. Returns a warning if only the lack of a record speaks against a recovery.
 pub async fn check_not_dropped(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
@@ -108,21 +101,36 @@ pub async fn check_not_dropped(
     member: &FormerMember<'_>,
     ignores_newer: bool,
 ) -> Result<Option<String>, Refusal> {
-    let Some(comparison) = compare(cluster, endpoint, member).await else { return Ok(None) };
-    let is_unrecovered = is_unrecovered(list, member);
-    match has_parted(&comparison, is_unrecovered) {
-        Fact::No if is_unrecovered || comparison.has_more == Fact::No => Ok(None),
+    let (ours, theirs) = (member.describe(), Lineage::from(list).with_records(cluster, endpoint).await);
+    let Some(comparison) = compare(cluster, endpoint, member, &theirs).await else { return Ok(None) };
+    match (relate(&ours, &theirs), comparison.has_more) {
+        (Relation::Same, Fact::Unknown) => Ok(None),
         // Ordinary removals can leave the same member list as `--force-new-cluster`.
-        Fact::No => Ok(Some(format!(
+        (Relation::SameId { has_no_record: true }, Fact::Unknown) => Ok(Some(format!(
             "not checked whether the cluster has all writes of {}: a removal loses none, but a recovery can; if the \
              cluster was recovered, keep this node's old data",
             member.plan.name
         ))),
-        has_parted => judge(member, comparison, has_parted == Fact::Yes, ignores_newer).map(|_| None),
+        (relation, _) => judge(member, &comparison, &theirs, relation, ignores_newer).map(|()| None),
     }
 }
 
-async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMember<'_>) -> Option<Comparison> {
+impl FormerMember<'_> {
+    /// Its journal and its plan tell something even if its database does not.
+    fn describe(&self) -> Lineage {
+        let Identity { cluster_id, member_id } = self.identity;
+        let own = Member { id: member_id, ..make_entry(&self.plan.name, &self.plan.peer_urls, &self.plan.client_urls) };
+        let stored = self.holdings.as_ref().map(|holdings| holdings.lineage.clone()).unwrap_or_default();
+        Lineage { id: Some(cluster_id), members: Some([&self.members[..], &[own]].concat()), ..stored }
+    }
+}
+
+async fn compare(
+    cluster: &dyn RecoveryClient,
+    endpoint: &str,
+    member: &FormerMember<'_>,
+    theirs: &Lineage,
+) -> Option<Comparison> {
     let holdings = member.holdings.as_ref()?;
     let mut own_url = None;
     for url in &member.plan.client_urls {
@@ -130,63 +138,62 @@ async fn compare(cluster: &dyn RecoveryClient, endpoint: &str, member: &FormerMe
             own_url = Some(url.as_str());
         }
     }
-    Some(holdings.compare(cluster, own_url, endpoint).await)
+    Some(holdings.compare(cluster, own_url, endpoint, theirs).await)
 }
 
+/// Refuses to give up writes unasked.
 fn judge(
     member: &FormerMember<'_>,
-    comparison: Comparison,
-    has_parted: bool,
+    comparison: &Comparison,
+    theirs: &Lineage,
+    relation: Relation<'_>,
     ignores_newer: bool,
-) -> Result<String, Refusal> {
+) -> Result<(), Refusal> {
     if ignores_newer || comparison.has_more == Fact::No {
-        return Ok(comparison.description);
+        return Ok(());
     }
-    Err(match &comparison.later_key {
-        Some(key) => key.refuse(),
-        None => refusals::refuse_loss(&member.plan.name, &comparison, has_parted),
-    })
+    if let Some(OriginsError::Later(key)) = &theirs.error {
+        return Err(key.refuse());
+    }
+    // A removal alone never parts two histories.
+    let has_parted = comparison.has_more == Fact::Yes || !matches!(relation, Relation::Same | Relation::SameId { .. });
+    Err(refusals::refuse_loss(&member.plan.name, comparison, has_parted))
 }
 
-async fn check_is_successor(
-    cluster: &dyn RecoveryClient,
+fn check_is_successor(
     endpoint: &str,
     member: &FormerMember<'_>,
-) -> Result<MemberList, CommandError> {
+    list: &MemberList,
+    theirs: &Lineage,
+    relation: Relation<'_>,
+) -> Result<(), Refusal> {
     let id = member.identity.member_id;
-    let list = cluster.member_list(endpoint).await;
-    let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
     if list.get(id).is_some() {
-        return Err(refusals::refuse_listed(endpoint, id).into());
+        return Err(refusals::refuse_listed(endpoint, id));
     }
-
     let mut others = member.members.iter().filter(|other| other.id != id);
     let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
         || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
-    if has_common_node {
-        return Ok(list);
-    }
-
-    let origins = cluster.read_origins(endpoint).await.map_err(|error| match error {
-        OriginsError::Later(key) => key.refuse(),
-        OriginsError::Unreadable(error) => refusals::refuse_unreadable_origins(&error.to_string()),
-    })?;
-    // The survivor may have missed this member's join, and then has recorded only members that came before.
-    let ancestry = member.holdings.as_ref().and_then(|holdings| holdings.ancestry.as_ref());
-    let is_related = |origin: &Origin| match origin.separation.is_copy {
-        true => origin.separation.left_behind.iter().flat_map(|left| &left.members).any(|old| old.id == id),
-        false => origin.members.contains(&id) || ancestry.is_some_and(|ancestry| ancestry.count_common_members(origin) > 0),
+    // A copy takes the place of no member of its source.
+    let has_left_behind = |Separation { is_copy, left_behind, .. }: &Separation| {
+        !is_copy || left_behind.iter().flat_map(|left| &left.members).any(|old| old.id == id)
     };
-    if origins.iter().any(is_related) {
-        return Ok(list);
+    match relation {
+        _ if has_common_node => Ok(()),
+        Relation::Same => Ok(()),
+        Relation::Descendant(origin) if has_left_behind(&origin.separation) => Ok(()),
+        // A restore without a fence may be a copy that nobody has declared.
+        Relation::Sibling(origin) if origin.separation.fence.is_some() || origin.members.contains(&id) => Ok(()),
+        Relation::Sibling(_) => Err(refusals::refuse_sibling(endpoint)),
+        Relation::Ancestor(_) => Err(refusals::refuse_ancestor(endpoint)),
+        Relation::Descendant(_)
+        | Relation::SameId { .. }
+        | Relation::SharesNode
+        | Relation::Unrelated
+        | Relation::Unknown => Err(match &theirs.error {
+            Some(OriginsError::Later(key)) => key.refuse(),
+            Some(OriginsError::Unreadable(error)) => refusals::refuse_unreadable_origins(&error.to_string()),
+            None => refusals::refuse_unrelated(endpoint),
+        }),
     }
-    let ancestors = || ancestry.iter().flat_map(|ancestry| &ancestry.origins).flat_map(|own| &own.members);
-    let refusal = if ancestors().any(|ancestor| list.get(*ancestor).is_some()) {
-        refusals::refuse_ancestor(endpoint)
-    } else if ancestors().any(|ancestor| origins.iter().any(|origin| origin.members.contains(ancestor))) {
-        refusals::refuse_sibling(endpoint)
-    } else {
-        refusals::refuse_unrelated(endpoint)
-    };
-    Err(refusal.into())
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::{join, join_all};
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
-use runner_core::diagnosis::{self, Fact, MAX_ROUNDS, Origin, Position, Presence};
+use runner_core::diagnosis::{self, Fact, Lineage, MAX_ROUNDS, Origin, Position, Presence, Relation, relate};
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::refusal::{Code, CommandError, Refusal};
 use runner_core::runner;
@@ -64,8 +64,8 @@ pub(crate) struct Survivor {
     /// The cluster's id in that answer.
     pub(crate) reported_cluster: Option<u64>,
     pub(crate) position: Position,
-    /// The index of the last write in its log, or zero if that was not read.
-    pub(crate) last_write: u64,
+    /// The index of the last write in its log, if that was read.
+    pub(crate) last_write: Option<u64>,
     /// The revision from before a bump, if nothing was written since.
     pub(crate) revision_before_bump: Option<u64>,
 }
@@ -108,13 +108,14 @@ impl Survey {
         };
 
         let stored = stored.unwrap_or_default();
-        if own.position.index.is_none() {
-            own.position = stored.position;
-        }
+        own.position = match own.position.index {
+            None => stored.position,
+            index => Position { index, ..stored.position.update(own.position.revision) },
+        };
         let mut source_origins = Vec::new();
         if let Some((data, file)) = snapshot.as_ref().zip(request.snapshot.as_ref()) {
             if identity.is_some() {
-                own.last_write = local.node.find_last_write();
+                own.last_write = Some(local.node.find_last_write());
             }
             let mut alive = [&own].into_iter().chain(&others).filter(|survivor| survivor.position.index.is_some());
             if alive.any(|survivor| data.members.iter().all(|member| member.id != survivor.member.id)) {
@@ -126,8 +127,7 @@ impl Survey {
                 };
             }
         }
-        own.revision_before_bump =
-            origin.zip(own.position.revision).and_then(|(origin, revision)| origin.undo_bump(revision));
+        own.revision_before_bump = origin.and_then(|origin| origin.undo_bump(own.position));
         // The database may not show an alarm that was raised a moment ago.
         let of_this_cluster = [&own].into_iter().chain(others.iter().filter(|other| other.shares_log == Fact::Yes));
         let mut alarms = stored.alarms.clone();
@@ -177,15 +177,32 @@ impl Survey {
             && self.source.members.iter().any(|member| other.reported_members.contains(&member.id))
     }
 
-    /// Whether this node knows its cluster, and none of the snapshot's members was at an address of it.
+    /// Whether none of the snapshot's members was at an address of this node's cluster.
     pub(crate) fn is_foreign_snapshot(&self) -> bool {
-        let is_ours = |its: &Member| self.list_all().any(|ours| ours.is_listed && ours.member.has_peer_urls(&its.peer_urls));
-        self.is_from_file && !self.source.members.iter().any(is_ours)
+        self.is_from_file && !self.describe_own().shares_address(&self.describe_source())
     }
 
     /// Whether the snapshot is of another cluster, which was not recovered from this node's either.
     pub(crate) fn is_unrelated_snapshot(&self) -> bool {
-        self.is_foreign_snapshot() && !self.list_all().any(|ours| ours.is_listed && self.find_origin(ours).is_some())
+        match relate(&self.describe_own(), &self.describe_source()) {
+            Relation::Unrelated | Relation::Unknown => self.is_from_file,
+            Relation::Same
+            | Relation::SameId { .. }
+            | Relation::Descendant(_)
+            | Relation::Ancestor(_)
+            | Relation::Sibling(_)
+            | Relation::SharesNode => false,
+        }
+    }
+
+    fn describe_own(&self) -> Lineage {
+        let members = self.list_all().filter(|survivor| survivor.is_listed).map(|survivor| survivor.member.clone());
+        Lineage { id: self.identity.map(|own| own.cluster_id), members: Some(members.collect()), ..Lineage::default() }
+    }
+
+    fn describe_source(&self) -> Lineage {
+        let (members, origins) = (Some(self.source.members.clone()), Some(self.source_origins.clone()));
+        Lineage { id: self.source.cluster_id, members, origins, ..Lineage::default() }
     }
 
     /// Whether the member belongs to the working cluster that an unrelated snapshot comes from, so that the restore makes a
@@ -302,8 +319,11 @@ impl Inquiry<'_> {
         survivor.reported_members = witness.list.members.iter().map(|member| member.id).collect();
         survivor.reported_cluster = Some(witness.list.cluster_id).filter(|id| *id != 0);
         if let Some(status) = &witness.status {
-            survivor.position =
-                Position { index: Some(status.raft_index), revision: cluster.read_revision(&witness.url).await };
+            survivor.position = Position {
+                index: Some(status.raft_index),
+                revision: cluster.read_revision(&witness.url).await,
+                own_revisions: 0,
+            };
         }
         // A learner's client port has no list, and a forced member has one without this node's member.
         let lists_own = |list: &MemberList, own: Identity| list.members.is_empty() || list.get(own.member_id).is_some();
@@ -338,7 +358,7 @@ impl Survivor {
             reported_members: Vec::new(),
             reported_cluster: None,
             position: Position::default(),
-            last_write: 0,
+            last_write: None,
             revision_before_bump: None,
         }
     }

@@ -126,6 +126,13 @@ pub(super) struct Database<'a, F: ?Sized> {
     root: u64,
 }
 
+/// The direction in which keys are visited.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Direction {
+    Ascending,
+    Descending,
+}
+
 /// A bucket of a database.
 pub(super) enum Bucket {
     /// The number of its first page.
@@ -215,24 +222,13 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
         found.map(|(page, leaf)| page.value(&leaf).map(<[u8]>::to_vec)).transpose()
     }
 
-    /// Returns the greatest key, or `None` if the bucket is empty.
-    pub(super) fn find_last_key(&self, bucket: &Bucket) -> Result<Option<Vec<u8>>> {
-        let mut page = match bucket {
-            Bucket::At(id) => self.page(*id)?,
-            Bucket::Inside(page) => page.clone(),
-        };
-        for _ in 0..=DEEPEST {
-            let Some(last) = page.count.checked_sub(1) else { return Ok(None) };
-            if page.kind == LEAF {
-                return Ok(Some(page.part(page.leaf(last)?.key).to_vec()));
-            }
-            page = self.page(page.branch(last)?.child)?;
-        }
-        Err(BoltError::TooMuch("levels"))
-    }
-
-    /// Shows each value of a bucket of any size to `visit`, in the order of the keys.
-    pub(super) fn visit_values(&self, bucket: &Bucket, visit: &mut dyn FnMut(&[u8])) -> Result<()> {
+    /// Shows each key of a bucket of any size with its value to `visit`, until that returns false.
+    pub(super) fn visit(
+        &self,
+        bucket: &Bucket,
+        direction: Direction,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> bool,
+    ) -> Result<()> {
         let mut first = Some(match bucket {
             Bucket::At(id) => self.page(*id)?,
             Bucket::Inside(page) => page.clone(),
@@ -246,9 +242,14 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
                 (None, None) => return Ok(()),
             };
             for index in 0..page.count {
-                match page.kind {
-                    BRANCH => waiting.push(page.branch(page.count - 1 - index)?.child),
-                    _ => visit(page.value(&page.leaf(index)?)?),
+                let index = if direction == Direction::Ascending { index } else { page.count - 1 - index };
+                if page.kind == BRANCH {
+                    waiting.push(page.branch(page.count - 1 - index)?.child);
+                    continue;
+                }
+                let leaf = page.leaf(index)?;
+                if !visit(page.part(leaf.key.clone()), page.value(&leaf)?) {
+                    return Ok(());
                 }
             }
             if waiting.len() as u64 > self.end {

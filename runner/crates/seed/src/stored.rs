@@ -4,11 +4,11 @@
 
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
-use runner_core::diagnosis::{Ancestry, Origin};
-use runner_core::stored_key::{self, KeyError, LaterKey};
+use runner_core::diagnosis::{Origin, Position};
+use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
-use super::bolt::{Database, ReadAt};
-use super::contents::{Contents, ContentsError, entries, removed};
+use super::bolt::{Database, Direction, ReadAt};
+use super::contents::{ContentsError, entries, removed};
 
 /// A key of the bucket `alarm` (`etcdserverpb.AlarmMember`).
 #[derive(Message)]
@@ -33,24 +33,19 @@ struct KeyValue {
 pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, LaterKey>, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
-    let mut origins = Vec::new();
-    database.visit_values(&keys, &mut |value| {
-        let pair = KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(Origin::KEY_PREFIX.as_bytes()));
+    let (mut origins, mut is_whole) = (Vec::new(), true);
+    database.visit(&keys, Direction::Ascending, &mut |_, value| {
+        let pair = KeyValue::decode(value).ok();
+        is_whole = pair.is_some();
+        let pair = pair.filter(|pair| pair.key.starts_with(Origin::KEY_PREFIX.as_bytes()));
         match pair.map(|pair| stored_key::decode(&pair.key, &pair.value)) {
             Some(Ok(origin)) => origins.push(Ok(origin)),
             Some(Err(KeyError::Later(key))) => origins.push(Err(key)),
             Some(Err(KeyError::Damaged)) | None => {}
         }
+        is_whole
     })?;
-    Ok(origins.into_iter().collect())
-}
-
-/// Returns the members and the recoveries that the data has seen, unless a later release has recorded one of those. Reads the
-/// whole file.
-pub fn read_ancestry<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Ancestry, LaterKey>, ContentsError> {
-    let members = Contents::read_members(file)?.into_iter().map(|member| member.id).collect();
-    let removed = read_removed(file)?;
-    Ok(read_origins(file)?.map(|origins| Ancestry::new(members, removed, origins)))
+    if is_whole { Ok(origins.into_iter().collect()) } else { Err(ContentsError::Malformed("keys")) }
 }
 
 /// Returns the members that the cluster has removed.
@@ -65,18 +60,31 @@ pub fn read_term<F: ReadAt + ?Sized>(file: &F) -> Result<Option<u64>, ContentsEr
     Ok(database.get(&meta, b"term")?.and_then(|bytes| bytes.try_into().ok()).map(u64::from_be_bytes))
 }
 
-/// Returns the revision of the keys.
-pub fn read_revision<F: ReadAt + ?Sized>(file: &F) -> Result<u64, ContentsError> {
+/// Returns the revision of the keys, without an index.
+pub fn read_position<F: ReadAt + ?Sized>(file: &F) -> Result<Position, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
     let meta = database.bucket(b"meta")?.ok_or(ContentsError::Missing("bucket `meta`"))?;
+    let (mut last, mut last_of_clients) = (None, None);
+    database.visit(&keys, Direction::Descending, &mut |revision, value| {
+        last.get_or_insert_with(|| revision.to_vec());
+        let is_own = KeyValue::decode(value).is_ok_and(|pair| pair.key.starts_with(OWN_PREFIX.as_bytes()));
+        last_of_clients = (!is_own).then(|| revision.to_vec());
+        is_own
+    })?;
+
     // A compaction can remove the last key, if that was a deletion (`restore`, server/storage/mvcc/kvstore.go).
     let compactions = [database.get(&meta, b"finishedCompactRev")?, database.get(&meta, b"scheduledCompactRev")?];
-    let mut stored = compactions.into_iter().chain([database.find_last_key(&keys)?]).flatten();
-    stored.try_fold(1, |highest, bytes| {
-        let main = bytes.first_chunk().ok_or(ContentsError::Malformed("revision"))?;
-        Ok(u64::from_be_bytes(*main).max(highest))
-    })
+    let find_highest = |last: Option<Vec<u8>>| {
+        compactions.iter().chain([&last]).flatten().try_fold(1, |highest: u64, bytes| {
+            bytes
+                .first_chunk()
+                .map(|main| highest.max(u64::from_be_bytes(*main)))
+                .ok_or(ContentsError::Malformed("revision"))
+        })
+    };
+    let (revision, written) = (find_highest(last)?, find_highest(last_of_clients)?);
+    Ok(Position { index: None, revision: Some(revision), own_revisions: revision.saturating_sub(written) })
 }
 
 /// Returns the alarms that are raised.

@@ -85,16 +85,7 @@ async fn take_off_old_member(
     let Ok(old) = OldMembers::read(&*client, view.endpoints().first().map_or("", String::as_str)).await else {
         return Ok(false);
     };
-    let member = match old.find(who)[..] {
-        [] => return Ok(false),
-        [member] => member,
-        ref several => {
-            let labels: Vec<_> = several.iter().map(|member| describe_old(member)).collect();
-            let text = format!("several old members are called {who}: {}", labels.join(", "));
-            return Err(Failure::bad_input(text).hint("give the URL").into());
-        }
-    };
-    old.check_is_gone(&*client, member).await?;
+    let Some(member) = old.choose_gone(&*client, who).await? else { return Ok(false) };
     let label = describe_old(member);
     if cluster.is_dry_run {
         print_result(Outcome::Removed, format!("{label} would be taken off the list of old members"), false, context);

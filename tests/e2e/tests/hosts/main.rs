@@ -1,6 +1,7 @@
 //! Tests with hosts: their networks, static pods, systemd, and the profiles of distributions.
 
 mod existing;
+mod fence;
 mod installed;
 mod network;
 mod peer_ports;

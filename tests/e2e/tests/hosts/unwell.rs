@@ -5,7 +5,7 @@ use std::process::Command;
 use runner_core::refusal::Code;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
-    eventually, in_a_network_of_its_own, newest, of_minor,
+    eventually, find_etcdutl, in_a_network_of_its_own, newest, of_minor,
 };
 use serde_json::Value;
 
@@ -248,4 +248,30 @@ async fn without_metrics_a_join_and_the_status_say_what_they_have_not_checked() 
     site.cluster.kill(1);
     let shown = site.run("status", &[]).await.stdout;
     assert!(shown.contains("`runner start` on its node") && shown.contains("runner remove"), "{shown}");
+}
+
+/// With etcdutl's defaults, each of the clusters has a member with the id in the printed repair.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_printed_repair_names_only_one_of_several_clusters() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let mut site = Site::start(2, &newest()).await;
+    let file = site.cluster.scratch.join("snapshot.db").display().to_string();
+    site.run("snapshot", &[&file]).await.expect_code(0);
+    (0..2).for_each(|number| site.cluster.kill(number));
+    for number in 0..2 {
+        let member = &mut site.cluster.members[number];
+        std::fs::remove_dir_all(&member.data_dir).unwrap();
+        let mut restore = Command::new(find_etcdutl());
+        restore.args(["snapshot", "restore", &file, "--data-dir"]).arg(&member.data_dir);
+        Spawned::start(restore).finish(SOON).await.expect_code(0);
+        member.start_on(&site.hosts[number]);
+        site.cluster.serves(number).await;
+    }
+
+    let shown = site.run("status", &["--output=json"]).await.stdout;
+    let repair = shown.lines().find(|line| line.contains("member update")).expect(&shown);
+    assert_eq!(site.cluster.endpoints().iter().filter(|url| repair.contains(*url)).count(), 1, "{repair}");
 }

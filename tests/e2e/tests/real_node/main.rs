@@ -8,6 +8,7 @@ mod deployment;
 mod documents;
 mod faults;
 mod field;
+mod guide;
 mod joins;
 mod link;
 mod members;

@@ -9,6 +9,7 @@ use runner_core::refusal::Code;
 use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
 use rustix::process::Signal;
 
+use crate::guide::{find_join_arguments, read_fenced, type_commands};
 use crate::{NEWEST, begun};
 
 const MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
@@ -128,4 +129,118 @@ async fn the_only_node_goes_back_to_a_snapshot_as_runner_says() {
 
     let listed = paste(node, "kubectl label --overwrite configmap kept seen=yes && kubectl get configmaps").await;
     assert!(listed.contains("kept") && !listed.contains("mistake"), "{listed}");
+}
+
+/// Returns the commands of a section for these nodes: the first is the guides' cp-3. `/root` is this machine's.
+fn read_commands<const COUNT: usize>(plane: &ControlPlane, page: &str, heading: &str) -> [String; COUNT] {
+    let address = plane.nodes[0].address().to_string();
+    let adapt =
+        |text: String| text.replace("10.0.0.3", &address).replace("cp-1 cp-2", "n2 n3").replace("/root/", "/var/lib/");
+    Vec::from_iter(read_fenced(page, heading, "sh").into_iter().map(adapt)).try_into().unwrap()
+}
+
+/// The tests' image has no etcdutl.
+async fn type_with_etcdutl(node: &RealNode, commands: &str) -> String {
+    type_commands(node, &format!("PATH=$PATH:'{}'\n{commands}", find_etcdutl().parent().unwrap().display())).await
+}
+
+async fn begin_with_three() -> ControlPlane {
+    let plane = begun(NEWEST, 3).await;
+    plane.runner_join(1, &[]).await;
+    plane.runner_join(2, &[]).await;
+    plane.nodes[0].kubectl(&["create", "configmap", "kept"]).await;
+    plane
+}
+
+/// Writes to both old nodes until the kubelet has started each etcd, and the fence has stopped it.
+async fn assert_fenced(plane: &ControlPlane) {
+    eventually("the fence to stop both old members", 3 * SOON, async || {
+        for node in &plane.nodes[1..] {
+            let write = async { node.etcd().await?.put("split", "x", None).await.map_err(anyhow::Error::from) };
+            let answer = tokio::time::timeout(std::time::Duration::from_secs(1), write).await;
+            assert!(!matches!(answer, Ok(Ok(_))), "{} has acknowledged a write", node.name);
+        }
+        let is_stopped = |node: &RealNode| node.read_etcd_logs().contains("permanently removed from the cluster");
+        plane.nodes[1..].iter().all(is_stopped).then_some(()).ok_or("one has not been stopped")
+    })
+    .await;
+}
+
+async fn bring_back_three(plane: &ControlPlane, gives_up_writes: bool) {
+    let [restart, leave, reset, delete, tokens, _] = read_commands(plane, "lost-quorum.md", "Bring the cluster back");
+    let (survivor, old_nodes) = (&plane.nodes[0], &plane.nodes[1..]);
+    // One of the three may be between two restarts.
+    survivor.run("sh", &["-c", &restart]).await;
+    for node in old_nodes {
+        // Kubernetes writes all the time, so a power cut can leave a write in the log. The guide's table has that case.
+        let insist = format!("{} --ignore-newer", leave.trim());
+        let line = if gives_up_writes { insist } else { format!("{} || {{ [ $? = 10 ] && {insist}; }}", leave.trim()) };
+        type_commands(node, &line).await;
+    }
+    paste(survivor, "kubectl get configmap kept").await;
+    for node in old_nodes {
+        type_commands(node, &reset).await;
+    }
+    paste(survivor, &delete).await;
+
+    // Without its configuration file, kubeadm takes the node's address from the default route.
+    plane.add_default_route(0).await;
+    let (upload, create) = tokens.split_once('\n').unwrap();
+    let uploaded = paste(survivor, upload).await;
+    let line = paste(survivor, &create.replace("KEY", uploaded.lines().last().unwrap())).await;
+    for node in old_nodes {
+        let arguments = find_join_arguments(&line).unwrap();
+        type_commands(node, &format!("runner kubeadm-join {arguments} --apiserver-advertise-address {}", node.address()))
+            .await;
+    }
+    plane.assert_voters(&[0, 1, 2]).await;
+    for node in &plane.nodes {
+        let status = node.runner(&["status"]).await.expect_code(0).stdout;
+        assert!(!status.contains("[old-member") && !status.contains("[second-cluster]"), "{status}");
+        assert!(node.etcd().await.unwrap().get("split", None).await.unwrap().kvs().is_empty());
+    }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_guide_to_a_lost_quorum_works_although_both_old_nodes_come_back() {
+    let mut plane = begin_with_three().await;
+    plane.nodes[1..].iter_mut().for_each(RealNode::switch_off);
+    let [status] = read_commands(&plane, "lost-quorum.md", "See what is left");
+    let [recover] = read_commands(&plane, "lost-quorum.md", "Recover from one survivor");
+    type_commands(&plane.nodes[0], &format!("{} || [ $? = 13 ]", status.trim())).await;
+    type_with_etcdutl(&plane.nodes[0], &recover).await;
+
+    plane.switch_on(1);
+    plane.switch_on(2);
+    assert_fenced(&plane).await;
+    bring_back_three(&plane, false).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_guide_to_a_snapshot_works_although_both_old_nodes_come_back() {
+    let mut plane = begin_with_three().await;
+    let [save, _] = read_commands(&plane, "back-up.md", "Save a snapshot");
+    let [restore] = read_commands(&plane, "back-up.md", "Restore a snapshot");
+    type_commands(&plane.nodes[0], &save).await;
+    plane.nodes[0].kubectl(&["create", "configmap", "mistake"]).await;
+    let away = "/etc/kubernetes/etcd.yaml";
+    for node in &mut plane.nodes[1..] {
+        node.run("mv", &[MANIFEST, away]).await.expect_code(0);
+        eventually("etcd to end", SOON, async || node.processes("etcd").is_empty().then_some(()).ok_or("it runs")).await;
+        node.switch_off();
+    }
+    type_with_etcdutl(&plane.nodes[0], &restore).await;
+
+    // Somebody puts both manifests back, and then takes one away again.
+    plane.switch_on(1);
+    plane.switch_on(2);
+    for node in &plane.nodes[1..] {
+        node.run("mv", &[away, MANIFEST]).await.expect_code(0);
+    }
+    assert_fenced(&plane).await;
+    plane.nodes[1].run("mv", &[MANIFEST, away]).await.expect_code(0);
+    bring_back_three(&plane, true).await;
+    assert!(!paste(&plane.nodes[2], "kubectl get configmaps").await.contains("mistake"));
 }

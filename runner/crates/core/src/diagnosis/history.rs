@@ -8,9 +8,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::separation::list_steps_back;
-use super::{Fact, OriginsError, RecoveryClient, Separation, list_names};
+use super::{Fact, Lineage, RecoveryClient, Relation, Separation, list_names, relate};
 use crate::cluster::MemberId;
-use crate::stored_key::LaterKey;
 
 /// How far a member's data reaches, as far as that is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,6 +18,8 @@ pub struct Position {
     pub index: Option<u64>,
     /// The revision of the keys.
     pub revision: Option<u64>,
+    /// How many of the last revisions are known to have changed only runner's own keys.
+    pub own_revisions: u64,
 }
 
 /// The data that a recovery began with.
@@ -49,22 +50,8 @@ pub struct Holdings {
     pub position: Position,
     /// The index of the last write in its log, which its database may not show yet. Zero if the log was not read.
     pub last_write: u64,
-    /// The origins of the recoveries on this node that the data has come through, the oldest first.
-    pub origins: Vec<Origin>,
-    /// Where its data comes from, or `None` if its whole database was not read.
-    pub ancestry: Option<Ancestry>,
-}
-
-/// What a member's database says about its cluster's past.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Ancestry {
-    /// The cluster's members.
-    pub members: Vec<MemberId>,
-    /// The members that the cluster has removed.
-    pub removed: Vec<MemberId>,
-    /// The recoveries on any node that the data has come through.
-    pub origins: Vec<Origin>,
+    /// What its data and this node's journals say about its cluster.
+    pub lineage: Lineage,
 }
 
 /// What a working cluster has of a former member's data.
@@ -72,16 +59,23 @@ pub struct Ancestry {
 pub struct Comparison {
     /// Whether the member has writes that the cluster lacks.
     pub has_more: Fact,
-    /// Whether the cluster is known to be recovered from the member's.
-    pub is_successor: bool,
-    /// Whether the cluster records a recovery that the member's data has not come through.
-    pub has_other_origin: Fact,
-    /// A record of the cluster that only a later release can read.
-    pub later_key: Option<LaterKey>,
     /// The steps from the cluster back to the member's data. Empty unless the cluster is known to be recovered from the member's.
     pub steps_back: Vec<String>,
     /// Both sides in words.
     pub description: String,
+}
+
+impl Position {
+    /// Returns the last revision that may be a client's write.
+    pub fn get_written(&self) -> Option<u64> {
+        self.revision.map(|revision| revision.saturating_sub(self.own_revisions))
+    }
+
+    /// Returns this stored position with the revision that the running member tells.
+    #[must_use]
+    pub fn update(self, revision: Option<u64>) -> Self {
+        if revision == self.revision { self } else { Self { revision, own_revisions: 0, ..self } }
+    }
 }
 
 impl fmt::Display for Position {
@@ -99,53 +93,52 @@ impl Origin {
     /// Each recovery leaves one key here, named after its run.
     pub const KEY_PREFIX: &str = "/runner.dev/recoveries/";
 
-    /// Returns the revision before the bump if a cluster at `revision` has had no write since, but that of its origin.
-    pub fn undo_bump(&self, revision: u64) -> Option<u64> {
-        (self.bumped_revision..=self.bumped_revision.saturating_add(1)).contains(&revision).then_some(self.revision)
-    }
-}
-
-impl Ancestry {
-    /// Describes a database with these members, removed members and origins.
-    pub fn new(members: Vec<MemberId>, removed: Vec<MemberId>, origins: Vec<Origin>) -> Self {
-        Self { members, removed, origins }
+    /// Returns the revision before the bump if data at this position has had no client's write since.
+    pub fn undo_bump(&self, position: Position) -> Option<u64> {
+        let added = position.revision?.checked_sub(self.bumped_revision)?;
+        // The first write is that of this record.
+        (added <= position.own_revisions.max(1)).then_some(self.revision.min(position.get_written()?))
     }
 
-    /// Returns how many of the members in this recovery's data were in the same log as this database.
-    pub fn count_common_members(&self, origin: &Origin) -> usize {
-        // A fence names the members of an earlier log.
-        let fenced = || self.origins.iter().flat_map(|own| &own.separation.fence).flat_map(|fence| &fence.removed);
-        let was_member = |id: &MemberId| self.removed.contains(id) && fenced().all(|other| other != id);
-        origin.members.iter().filter(|id| self.members.contains(id) || was_member(id)).count()
+    /// Lists the ids that the recovery has left behind, and that of its own member before.
+    pub(super) fn list_old_ids(&self) -> impl Iterator<Item = MemberId> {
+        self.members.iter().chain(self.separation.fence.iter().flat_map(|fence| &fence.removed)).copied()
+    }
+
+    pub(super) fn has_fenced(&self, id: MemberId) -> bool {
+        self.separation.fence.as_ref().is_some_and(|fence| fence.removed.contains(&id))
     }
 }
 
 impl Holdings {
     /// Compares this data with that of the working cluster at `endpoint`. `own_url` is the member's client URL if it answers.
-    pub async fn compare(&self, cluster: &dyn RecoveryClient, own_url: Option<&str>, endpoint: &str) -> Comparison {
+    pub async fn compare(
+        &self,
+        cluster: &dyn RecoveryClient,
+        own_url: Option<&str>,
+        endpoint: &str,
+        theirs: &Lineage,
+    ) -> Comparison {
         let (mut own, mut own_keys) = (self.clone(), None);
         if let Some(url) = own_url
             && let Some(revision) = cluster.read_revision(url).await
         {
-            own.position.revision = Some(revision);
+            own.position = own.position.update(Some(revision));
             own_keys = cluster.count_keys(url).await;
         }
         let revision = cluster.read_revision(endpoint).await;
-        let (origins, read_error) = match cluster.read_origins(endpoint).await {
-            Ok(origins) => (origins, None),
-            Err(error) => (Vec::new(), Some(error)),
-        };
-        let list = cluster.member_list(endpoint).await.unwrap_or_default();
-        let members: Vec<_> = list.members.iter().map(|member| member.id).collect();
 
         let describe = |revision: Option<u64>, keys: Option<u64>| {
             let keys = keys.map(|keys| format!(" with {keys} key{}", if keys == 1 { "" } else { "s" })).unwrap_or_default();
-            format!("{}{keys}", Position { index: None, revision })
+            format!("{}{keys}", Position { revision, ..Position::default() })
         };
-        let found = own.find_origin(&origins);
-        let has_later_entry = own.origins.is_empty() && found.is_some_and(|origin| own.last_write > origin.index);
-        let more = if has_later_entry { ", and its log has writes from after the recovered data" } else { "" };
-        let origin = match (found, &read_error) {
+        let found = own.find_origin(theirs);
+        let more = match found.filter(|_| own.lineage.journaled.is_empty()) {
+            _ if own.last_write == u64::MAX => ", and its log cannot be read to its end",
+            Some(origin) if own.last_write > origin.index => ", and its log has writes from after the recovered data",
+            _ => "",
+        };
+        let origin = match (found, &theirs.error) {
             (Some(origin), _) => format!("was recovered from revision {}", origin.revision),
             (None, Some(error)) => format!("its records of recoveries cannot be read: {error}"),
             (None, None) => "has no record of a recovery from this data".to_owned(),
@@ -155,73 +148,56 @@ impl Holdings {
             describe(own.position.revision, own_keys),
             describe(revision, cluster.count_keys(endpoint).await)
         );
-        let has_more = own.has_more_than(revision, &members, &origins);
-        let has_other_origin = match (&read_error, self.find_other_origin(&origins), &self.ancestry) {
-            (None, None, _) => Fact::No,
-            (None, Some(_), Some(_)) => Fact::Yes,
-            _ => Fact::Unknown,
-        };
-        let later_key = match read_error {
-            Some(OriginsError::Later(key)) => Some(key),
-            Some(OriginsError::Unreadable(_)) | None => None,
-        };
+
         let mut steps_back = Vec::new();
-        if let Some(origin) = found {
+        if let Relation::Descendant(origin) | Relation::Sibling(origin) = relate(&own.lineage, theirs) {
             let term = cluster.status(endpoint).await.ok().map(|status| status.raft_term);
-            let first_term = origins.iter().filter_map(|origin| origin.separation.fence.as_ref()).map(|fence| fence.term);
-            let highest = revision.into_iter().chain(term).chain(first_term).fold(origin.bumped_revision, u64::max);
-            steps_back = list_steps_back(&origin.run, &list_names(&list.members), highest);
+            let fences = theirs.list_origins().filter_map(|origin| origin.separation.fence.as_ref());
+            let seen = revision.into_iter().chain(term).chain(fences.map(|fence| fence.term));
+            let highest = seen.fold(origin.bumped_revision, u64::max);
+            steps_back = list_steps_back(&origin.run, &list_names(theirs.list_members()), highest);
         }
-        Comparison { has_more, is_successor: found.is_some(), has_other_origin, later_key, steps_back, description }
+        Comparison { has_more: own.has_more_than(revision, theirs), steps_back, description }
     }
 
-    /// Whether this data is known to have come through the recovery with this id.
-    pub fn has_come_through(&self, run: &str) -> bool {
-        self.list_inherited_origins().any(|origin| origin.run == run)
-    }
-
-    fn list_inherited_origins(&self) -> impl Iterator<Item = &Origin> {
-        self.origins.iter().chain(self.ancestry.iter().flat_map(|ancestry| &ancestry.origins))
-    }
-
-    /// Returns the first of a cluster's recoveries that this data is not known to have come through.
-    fn find_other_origin<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
-        origins.iter().find(|origin| self.list_inherited_origins().all(|inherited| inherited != *origin))
-    }
-
-    /// Returns the recovery from this member's log, even if the member had not joined yet or was removed already.
-    fn find_fork<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
-        let ancestry = self.ancestry.as_ref()?;
-        // After another recovery, this data has a log that the cluster has never seen.
-        let has_same_past = self.list_inherited_origins().all(|inherited| origins.contains(inherited));
-        // One id proves nothing, as a cluster that was founded again can have its founder's.
-        let fork =
-            self.find_other_origin(origins).filter(|fork| has_same_past && ancestry.count_common_members(fork) > 1)?;
-        // Data that has removed one of those members is no earlier state of the recovered data, whatever its revision.
-        // A forced start without a record leaves such data.
-        let has_gone_on = fork.members.iter().any(|id| ancestry.removed.contains(id));
-        (!has_gone_on || self.position.revision > Some(fork.revision)).then_some(fork)
-    }
-
-    fn find_origin<'a>(&self, origins: &'a [Origin]) -> Option<&'a Origin> {
+    /// Returns the recovery whose revision compares with this data's, because it began from the same log.
+    fn find_origin<'a>(&self, theirs: &'a Lineage) -> Option<&'a Origin> {
+        let (ours, origins) = (&self.lineage, theirs.origins.as_ref()?);
         // A cluster that descends from this node's own recovery has gone on from there.
-        let first = origins.iter().rposition(|origin| self.origins.contains(origin)).map_or(0, |own| own + 1);
+        let first = origins.iter().rposition(|origin| ours.journaled.contains(origin)).map_or(0, |own| own + 1);
         let named = self.ids.iter().find_map(|id| origins[first..].iter().rfind(|origin| origin.members.contains(id)));
-        named.or_else(|| self.find_fork(origins))
+        named.or_else(|| {
+            // The member had not joined yet, or was removed already.
+            let removed = ours.origins.as_ref().and(ours.removed.as_ref())?;
+            let fork = origins.iter().find(|origin| !ours.has_come_through(&origin.run))?;
+            // After another recovery, this data has a log that the cluster has never seen.
+            let has_same_past = ours.list_origins().all(|own| theirs.has_come_through(&own.run));
+            // One id proves nothing, as a cluster that was founded again can have its founder's.
+            let has_same_log = has_same_past && fork.members.iter().filter(|id| ours.has_had(**id)).count() > 1;
+            // Data that has removed one of those members is no earlier state of the recovered data, whatever its revision.
+            // A forced start without a record leaves such data.
+            let has_gone_on = fork.members.iter().any(|id| removed.contains(id));
+            (has_same_log && (!has_gone_on || self.position.get_written() > Some(fork.revision))).then_some(fork)
+        })
     }
 
-    /// Whether this data has writes that a cluster with this revision, these members and these origins lacks.
-    fn has_more_than(&self, other_revision: Option<u64>, members: &[MemberId], origins: &[Origin]) -> Fact {
-        let Some(mut revision) = self.position.revision else { return Fact::Unknown };
-        let mut undone = None;
-        for own in self.origins.iter().rev().take_while(|own| !origins.contains(own)) {
-            let Some(before_bump) = own.undo_bump(revision) else { return Fact::Yes };
+    /// Whether this data has clients' writes that a cluster with this revision lacks.
+    fn has_more_than(&self, other_revision: Option<u64>, theirs: &Lineage) -> Fact {
+        let (mut position, mut undone) = (self.position, None);
+        let Some(mut revision) = position.get_written() else { return Fact::Unknown };
+        for own in self.lineage.journaled.iter().rev().take_while(|own| !theirs.has_come_through(&own.run)) {
+            // An earlier release has not kept the revisions.
+            if own.bumped_revision == 0 {
+                continue;
+            }
+            let Some(before_bump) = own.undo_bump(position) else { return Fact::Yes };
             (revision, undone) = (before_bump, Some(own));
+            position = position.update(Some(own.revision));
         }
         // A cluster that was founded again has one id of the old one at most.
-        let is_old_cluster = |own: &Origin| members.iter().filter(|id| own.members.contains(id)).count() > 1;
+        let is_old_cluster = |own: &Origin| own.members.iter().filter(|id| theirs.has_had(**id)).count() > 1;
         let stored_index = self.position.index.unwrap_or_default();
-        let (kept_revision, kept_index) = match (self.find_origin(origins), other_revision) {
+        let (kept_revision, kept_index) = match (self.find_origin(theirs), other_revision) {
             (Some(origin), _) if undone.is_none() => (origin.revision, origin.index),
             // This node's own recovery has begun another log.
             (Some(origin), _) => (origin.revision, stored_index),
@@ -241,6 +217,7 @@ impl Holdings {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::diagnosis::lineage::tests::describe;
 
     const BUMP: u64 = 1000;
 
@@ -250,12 +227,16 @@ mod tests {
     }
 
     fn hold(revision: u64) -> Holdings {
-        let position = Position { index: None, revision: Some(revision) };
+        let position = Position { revision: Some(revision), ..Position::default() };
         Holdings { ids: vec![MemberId(1)], position, ..Holdings::default() }
     }
 
+    fn recover(holdings: Holdings, journaled: Vec<Origin>) -> Holdings {
+        Holdings { lineage: Lineage { journaled, ..Lineage::default() }, ..holdings }
+    }
+
     fn compare(holdings: &Holdings, origins: &[Origin]) -> Fact {
-        holdings.has_more_than(Some(6000), &[], origins)
+        holdings.has_more_than(Some(6000), &Lineage { origins: Some(origins.to_vec()), ..Lineage::default() })
     }
 
     #[test]
@@ -272,7 +253,6 @@ mod tests {
         let (first, second) = (make_origin("first", &[2, 3], 11), make_origin("second", &[2, 7], 5000));
         let rival = make_origin("rival", &[2, 3], 5);
         let origins = [first.clone(), second];
-        let list_ids = |ids: Vec<u64>| ids.into_iter().map(MemberId).collect();
         for (members, removed, inherited, revision, expected) in [
             (vec![2, 3], vec![], vec![], 11, Fact::No),
             (vec![2, 3], vec![], vec![], 12, Fact::Yes),
@@ -284,9 +264,21 @@ mod tests {
             (vec![2, 3], vec![], vec![rival], 11, Fact::Unknown),
             (vec![2, 7], vec![3], origins.to_vec(), 11, Fact::Unknown),
         ] {
-            let ancestry = Some(Ancestry::new(list_ids(members), list_ids(removed), inherited));
-            let holdings = Holdings { ancestry, ..hold(revision) };
+            let removed = Some(removed.into_iter().map(MemberId).collect());
+            let lineage = Lineage { removed, origins: Some(inherited), ..describe(None, &members, None) };
+            let holdings = Holdings { lineage, ..hold(revision) };
             assert_eq!(compare(&holdings, &origins), expected, "{holdings:?}");
+        }
+    }
+
+    #[test]
+    fn own_keys_are_no_newer_writes_on_either_side_of_a_recovery() {
+        let origins = [make_origin("other", &[1, 2], 11)];
+        for (own_revisions, expected) in [(3, Fact::No), (2, Fact::Yes)] {
+            let mut old = hold(14);
+            let mut recovered = recover(hold(BUMP + 14), vec![make_origin("own", &[1, 2], 11)]);
+            (old.position.own_revisions, recovered.position.own_revisions) = (own_revisions, own_revisions);
+            assert_eq!([compare(&old, &origins), compare(&recovered, &origins)], [expected; 2]);
         }
     }
 
@@ -299,28 +291,28 @@ mod tests {
 
     #[test]
     fn a_cluster_without_an_origin_proves_nothing_by_a_higher_revision() {
-        assert_eq!(hold(31).has_more_than(Some(1), &[], &[]), Fact::Yes);
-        assert_eq!(hold(31).has_more_than(Some(99), &[], &[]), Fact::Unknown);
-        assert_eq!(hold(31).has_more_than(None, &[], &[]), Fact::Unknown);
-        assert_eq!(hold(1).has_more_than(None, &[], &[]), Fact::No);
+        assert_eq!(hold(31).has_more_than(Some(1), &Lineage::default()), Fact::Yes);
+        assert_eq!(hold(31).has_more_than(Some(99), &Lineage::default()), Fact::Unknown);
+        assert_eq!(hold(31).has_more_than(None, &Lineage::default()), Fact::Unknown);
+        assert_eq!(hold(1).has_more_than(None, &Lineage::default()), Fact::No);
     }
 
     #[test]
     fn a_recovered_node_has_more_only_if_it_took_writes_after_any_of_its_recoveries() {
         let own = make_origin("own", &[1, 2, 3], 11);
-        let recovered = |revision| Holdings { origins: vec![own.clone()], ..hold(revision) };
+        let recovered = |revision| recover(hold(revision), vec![own.clone()]);
         let origins = [make_origin("other", &[1, 2, 3], 2000)];
         assert_eq!(compare(&recovered(BUMP + 12), &origins), Fact::No);
         assert_eq!(compare(&recovered(BUMP + 13), &origins), Fact::Yes);
-        assert_eq!(recovered(BUMP + 12).has_more_than(Some(20), &[MemberId(2), MemberId(3)], &[]), Fact::No);
+        assert_eq!(recovered(BUMP + 12).has_more_than(Some(20), &describe(None, &[2, 3], None)), Fact::No);
 
-        let twice = Holdings { origins: vec![own.clone(), make_origin("again", &[1], BUMP + 15)], ..hold(2 * BUMP + 16) };
+        let twice = recover(hold(2 * BUMP + 16), vec![own.clone(), make_origin("again", &[1], BUMP + 15)]);
         assert_eq!(compare(&twice, &origins), Fact::Yes);
     }
 
     #[test]
     fn a_recovered_member_that_was_replaced_later_has_left_nothing_behind() {
         let origins = [make_origin("own", &[1, 2], 11)];
-        assert_eq!(compare(&Holdings { origins: origins.to_vec(), ..hold(BUMP + 90) }, &origins), Fact::Unknown);
+        assert_eq!(compare(&recover(hold(BUMP + 90), origins.to_vec()), &origins), Fact::Unknown);
     }
 }

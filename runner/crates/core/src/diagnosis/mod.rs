@@ -15,7 +15,8 @@ use crate::terms::Severity;
 pub use certificates::CertificateFile;
 pub use client::{OriginsError, RecoveryClient};
 pub use fact::Fact;
-pub use history::{Ancestry, Comparison, Holdings, Origin, Position};
+pub use history::{Comparison, Holdings, Origin, Position};
+pub use lineage::{Lineage, Relation, relate};
 pub use links::Links;
 pub use members::{explain_refused_removal, find_out_of_reach};
 pub use old_members::{OldMembers, Returnee, describe_old};
@@ -29,6 +30,7 @@ mod certificates;
 mod client;
 mod fact;
 mod history;
+mod lineage;
 mod links;
 mod members;
 mod old_members;
@@ -179,6 +181,13 @@ impl Known {
 }
 
 impl Diagnosis {
+    /// Returns the endpoints for a printed command. The given ones may lead to several clusters whose members have the same ids.
+    pub fn choose_endpoints(&self, given: &[String]) -> Vec<String> {
+        let is_doubtful = self.error.is_some() || self.causes.iter().any(|cause| cause.code == "second-cluster");
+        let working = self.view.as_ref().filter(|_| is_doubtful && self.has_quorum == Some(true));
+        working.map_or_else(|| given.to_vec(), View::endpoints)
+    }
+
     /// Returns the severity of the worst cause, or `None` if nothing is wrong.
     pub fn severity(&self) -> Option<Severity> {
         self.causes.iter().map(|cause| cause.severity).max()

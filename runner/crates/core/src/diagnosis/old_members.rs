@@ -8,7 +8,8 @@ use futures::future::join_all;
 use super::outsiders::describe_leave;
 use super::{Cause, Fact, OriginsError, RecoveryClient, list_names};
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::{Code, CommandError, Refusal};
 use crate::runner;
 use crate::terms::Severity;
 use crate::text::{one_line, quote_for_shell};
@@ -72,12 +73,23 @@ impl OldMembers {
         members
     }
 
-    /// Returns the old members with this name, id or URL.
-    pub fn find(&self, who: &str) -> Vec<&Member> {
-        let is_meant = |member: &&Member| {
-            who == member.name || who == name_for_removal(member) || list_urls(member).any(|url| url == who)
-        };
-        self.list().into_iter().filter(is_meant).filter(|_| !who.is_empty()).collect()
+    /// Returns the old member with this name, id or URL, if there is one. Fails if it may still run.
+    pub async fn choose_gone(&self, cluster: &dyn RecoveryClient, who: &str) -> Result<Option<&Member>, CommandError> {
+        let mut meant = self.list();
+        meant.retain(|old| who == old.name || who == name_for_removal(old) || list_urls(old).any(|url| url == who));
+        match meant[..] {
+            _ if who.is_empty() => Ok(None),
+            [] => Ok(None),
+            [member] => match self.look_at(cluster, member).await {
+                None | Some(Fact::No) => Ok(Some(member)),
+                Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member).into()),
+            },
+            _ => {
+                let labels: Vec<_> = meant.into_iter().map(describe_old).collect();
+                let text = format!("several old members are called {who}: {}", labels.join(", "));
+                Err(Failure::bad_input(text).hint("give the URL").into())
+            }
+        }
     }
 
     /// Takes the members at this node's addresses off the list.
@@ -110,14 +122,6 @@ impl OldMembers {
             running.retain(|found| !latest.members.iter().any(|member| shares_address(&found.member, member)));
         }
         running
-    }
-
-    /// Refuses to take off a member that may still run.
-    pub async fn check_is_gone(&self, cluster: &dyn RecoveryClient, member: &Member) -> Result<(), Refusal> {
-        match self.look_at(cluster, member).await {
-            None | Some(Fact::No) => Ok(()),
-            Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member)),
-        }
     }
 
     /// Returns the findings about the old members. Of those in `explained`, another finding says that they run.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::{OptionFuture, join};
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, Origin, OriginsError, RecoveryClient, list_names};
+use super::{Cause, Fact, Known, Lineage, Origin, OriginsError, RecoveryClient, Relation, list_names, relate};
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberList, MemberView, View};
 use crate::runner;
@@ -89,11 +89,12 @@ async fn find_writes_left_behind(
     let own = known.own.filter(|own| reference.list.get(*own).is_none())?;
     let running = survey.witnesses.iter().find(|witness| witness.id == Some(own) && witness.status.is_some());
     let own_url = running.map(|witness| witness.url.as_str());
-    let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint).await;
+    let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
+    let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint, &theirs).await;
     let names = list_names(&reference.list.members);
     let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
     let mut cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own);
-    if comparison.is_successor {
+    if !comparison.steps_back.is_empty() {
         let url = quote_for_shell(&reference.endpoint);
         cause = cause.then(format!(
             "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
@@ -144,38 +145,46 @@ async fn find_second_clusters<'a>(
 ) -> (Vec<&'a MemberList>, Vec<Cause>) {
     let mut lists = Vec::new();
     let mut warnings = BTreeMap::new();
-    let is_recovered = known.holdings.as_ref().is_some_and(|holdings| !holdings.origins.is_empty());
-    for witness in &survey.witnesses {
-        let is_second = match &witness.status {
-            _ if !witness.is_related_to(&reference.list) => {
-                let is_common = match survey.find_refusal(witness) {
-                    Some(error) => Err(error.clone().into()),
-                    None if witness.has_quorum => have_common_origin(cluster, witness, reference).await,
-                    None => Ok(false),
-                };
-                let is_former_address = is_recovered && !known.endpoints.contains(&witness.url);
-                if is_former_address && witness.has_quorum && matches!(is_common, Ok(false)) {
+    let stored_lineage = known.holdings.as_ref().map(|holdings| &holdings.lineage);
+    let is_recovered = stored_lineage.is_some_and(|lineage| !lineage.journaled.is_empty());
+    let listed = Lineage::from(&reference.list);
+    for witness in survey.witnesses.iter().filter(|witness| !reference.has_same_ids(&witness.list)) {
+        let (mut ours, mut theirs) = (listed.clone(), witness.describe());
+        let working = witness.status.as_ref().filter(|_| witness.has_quorum);
+        if working.is_some() {
+            (ours, theirs) =
+                join(ours.with_records(cluster, &reference.endpoint), theirs.with_records(cluster, &witness.url)).await;
+        }
+        let is_second = match (relate(&ours, &theirs), working) {
+            (Relation::Unrelated, _) => {
+                if is_recovered && !known.endpoints.contains(&witness.url) {
                     warnings.entry(witness.list.cluster_id).or_insert_with(|| explain_reused_address(&witness.url));
                 }
-                is_common.unwrap_or_else(|error| {
-                    warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, &error));
-                    false
-                })
+                false
             }
-            Some(status) if witness.has_quorum => {
-                status.cluster_id != view.cluster_id || reference.detect_split(cluster, &witness.url, status).await.is_some()
+            (Relation::Unknown, _) => {
+                let refusal = survey.find_refusal(witness).cloned().map(OriginsError::from);
+                if let Some(error) = ours.error.as_ref().or(theirs.error.as_ref()).or(refusal.as_ref()) {
+                    warnings.insert(witness.list.cluster_id, explain_unknown_origin(&witness.url, error));
+                }
+                false
             }
-            _ => witness.id.is_some_and(|id| has_left_the_others(view, id, &witness.list)),
+            (Relation::Same | Relation::SameId { .. }, Some(status)) => {
+                reference.detect_split(cluster, &witness.url, status).await.is_some()
+            }
+            (Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_) | Relation::SharesNode, Some(_)) => true,
+            (_, None) => witness.id.is_some_and(|id| has_left_the_others(view, id, &witness.list)),
         };
         if is_second {
             lists.push(&witness.list);
         }
     }
     // A recovered member may be stopped while the old ones run.
+    let is_old_cluster = stored_lineage
+        .is_some_and(|own| matches!(relate(own, &listed), Relation::Ancestor(origin) if !origin.separation.is_copy));
     if let (Some(own), Some(stored)) = (known.own, &known.list)
         && lists.is_empty()
-        && stored.members.len() == 1
-        && (has_left_the_others(view, own, stored) || is_recovered_apart(known, view, stored))
+        && (is_old_cluster || (stored.members.len() == 1 && has_left_the_others(view, own, stored)))
     {
         lists.push(stored);
     }
@@ -184,26 +193,6 @@ async fn find_second_clusters<'a>(
     lists.retain(|list| seen.insert((list.cluster_id, list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>())));
     warnings.retain(|id, _| lists.iter().all(|list| list.cluster_id != *id));
     (lists, warnings.into_values().collect())
-}
-
-/// Whether one cluster was recovered from the other, or both from a third. A recovery gives new ids, so only its record
-/// shows that. One cluster's records can prove a common origin, but a `false` needs those of both clusters.
-async fn have_common_origin(cluster: &dyn RecoveryClient, one: &Witness, other: &Reference) -> Result<bool, OriginsError> {
-    let (origins, other_origins) = join(cluster.read_origins(&one.url), cluster.read_origins(&other.endpoint)).await;
-    let ids = collect_ids(&one.list, origins.as_deref().unwrap_or_default());
-    let other_ids = collect_ids(&other.list, other_origins.as_deref().unwrap_or_default());
-    if ids.is_disjoint(&other_ids) { other_origins.and(origins).map(|_| false) } else { Ok(true) }
-}
-
-/// Returns the ids of a cluster's members, and of the members that its data had before each recovery.
-fn collect_ids(list: &MemberList, origins: &[Origin]) -> BTreeSet<MemberId> {
-    origins.iter().flat_map(|origin| &origin.members).copied().chain(list.members.iter().map(|member| member.id)).collect()
-}
-
-/// Whether this node was recovered with new ids, and the cluster still lists the member that it had before.
-fn is_recovered_apart(known: &Known, view: &View, stored: &MemberList) -> bool {
-    let mut ids = known.holdings.iter().flat_map(|holdings| &holdings.ids);
-    stored.cluster_id != view.cluster_id && ids.any(|id| view.get(*id).is_some())
 }
 
 /// Whether this voter does not follow the cluster, and its own list has none of the cluster's other members.

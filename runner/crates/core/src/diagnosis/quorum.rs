@@ -90,8 +90,9 @@ fn find_newest_list<'a>(known: &'a Known, survey: &'a Survey) -> Option<&'a Memb
 /// Returns the running members that this list lacks. They may have joined later, and then have newer data than its members.
 fn find_unlisted<'a>(known: &Known, survey: &'a Survey, list: &MemberList) -> Vec<&'a Member> {
     let running = survey.witnesses.iter().filter_map(|witness| Some((witness.id?, &witness.list)));
-    let origins = known.holdings.iter().flat_map(|holdings| &holdings.origins);
-    let is_left_behind = |id| Some(id) != known.own && origins.clone().any(|origin| origin.members.contains(&id));
+    let origins = known.holdings.iter().flat_map(|holdings| &holdings.lineage.journaled);
+    let is_left_behind =
+        |id| Some(id) != known.own && origins.clone().any(|origin| origin.list_old_ids().any(|old| old == id));
 
     let survivors = running.filter(|(id, its)| its.cluster_id == list.cluster_id && !is_left_behind(*id));
     let mut unlisted: Vec<_> =

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all};
 
-use super::{Known, is_local};
+use super::{Known, Lineage, Relation, is_local, relate};
 use crate::cluster::{AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result};
 
 /// How often the addresses in the answers are followed: a stale list leads to a current one, and that to the rest.
@@ -35,6 +35,7 @@ pub struct Survey {
     pub witnesses: Vec<Witness>,
     /// The errors of the client URLs.
     pub(super) errors: BTreeMap<String, ClusterError>,
+    peer_errors: BTreeMap<String, ClusterError>,
     asked: BTreeSet<String>,
 }
 
@@ -78,7 +79,12 @@ impl Survey {
                 Err(error) => drop(self.errors.insert(url.clone(), error)),
             }
         }
-        self.witnesses.extend(peers.into_iter().flatten());
+        for (url, answer) in peer_urls.into_iter().zip(peers) {
+            match answer {
+                Ok(witness) => self.witnesses.push(witness),
+                Err(error) => drop(self.peer_errors.insert(url.clone(), error)),
+            }
+        }
     }
 
     /// Returns the members in all lists of the cluster that is meant, and any other member whose peer port has answered.
@@ -108,8 +114,13 @@ impl Survey {
     }
 
     /// Returns the answer at this URL.
-    pub(super) fn get(&self, url: &str) -> Option<&Witness> {
+    pub fn get(&self, url: &str) -> Option<&Witness> {
         self.witnesses.iter().find(|witness| witness.url == url)
+    }
+
+    /// Returns why this URL has not answered.
+    pub fn find_error(&self, url: &str) -> Option<&ClusterError> {
+        self.errors.get(url).or_else(|| self.peer_errors.get(url))
     }
 
     /// Returns why a member that has answered at its peer port refuses this client, which leaves its quorum unknown.
@@ -125,13 +136,19 @@ impl Survey {
 }
 
 impl Witness {
-    /// Whether its cluster and this one have a common origin. `--force-new-cluster` keeps the cluster's id. A restored
-    /// snapshot has a new one, but the old members still list its peer URL.
-    pub(super) fn is_related_to(&self, list: &MemberList) -> bool {
-        let peer_urls = self.list.members.iter().flat_map(|member| &member.peer_urls);
+    /// Returns what its answer tells of its cluster.
+    pub fn describe(&self) -> Lineage {
+        let mut lineage = Lineage::from(&self.list);
         // Unrelated members on other machines may all have etcd's default, localhost.
-        let peer_urls: Vec<_> = peer_urls.filter(|url| !is_local(url) || is_local(&self.url)).cloned().collect();
-        self.list.cluster_id == list.cluster_id || list.using_peer_url(&peer_urls).is_some()
+        for member in lineage.members.iter_mut().flatten() {
+            member.peer_urls.retain(|url| !is_local(url) || is_local(&self.url));
+        }
+        lineage
+    }
+
+    /// Whether the two lists alone connect its cluster with that one.
+    pub(super) fn is_related_to(&self, list: &MemberList) -> bool {
+        !matches!(relate(&list.into(), &self.describe()), Relation::Unrelated | Relation::Unknown)
     }
 
     /// Returns its name, or its URL if it does not tell.
@@ -171,8 +188,8 @@ async fn ask_client_port(cluster: &dyn Cluster, url: &str) -> Result<Witness> {
     Ok(Witness { url: url.to_owned(), id: Some(status.member_id), status: Some(status), list, has_quorum })
 }
 
-async fn ask_peer_port(cluster: &dyn Cluster, url: &str) -> Option<Witness> {
-    let list = cluster.peer_members(url).await.ok()?;
+async fn ask_peer_port(cluster: &dyn Cluster, url: &str) -> Result<Witness> {
+    let list = cluster.peer_members(url).await?;
     let id = list.using_peer_url(&[url.to_owned()]).map(|member| member.id);
-    Some(Witness { url: url.to_owned(), id, status: None, list, has_quorum: false })
+    Ok(Witness { url: url.to_owned(), id, status: None, list, has_quorum: false })
 }

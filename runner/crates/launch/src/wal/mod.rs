@@ -34,17 +34,25 @@ mod kind {
     pub(super) const SNAPSHOT: i64 = 5;
 }
 
-/// Returns the CRC-32C (Castagnoli) of the bytes, continued from `seed`. Computed bit by bit, because the data is
-/// short.
-pub fn crc32c(seed: u32, bytes: &[u8]) -> u32 {
-    let mut crc = !seed;
-    for byte in bytes {
-        crc ^= u32::from(*byte);
-        for _ in 0..8 {
+/// The CRC-32C of each byte.
+const CRC_TABLE: [u32; 256] = {
+    let mut table = [0; 256];
+    let mut byte = 0;
+    while byte < table.len() {
+        let (mut crc, mut bit) = (byte as u32, 0);
+        while bit < 8 {
             crc = crc >> 1 ^ if crc & 1 == 1 { 0x82f6_3b78 } else { 0 };
+            bit += 1;
         }
+        table[byte] = crc;
+        byte += 1;
     }
-    !crc
+    table
+};
+
+/// Returns the CRC-32C (Castagnoli) of the bytes, continued from `seed`.
+pub fn crc32c(seed: u32, bytes: &[u8]) -> u32 {
+    !bytes.iter().fold(!seed, |crc, byte| crc >> 8 ^ CRC_TABLE[usize::from(crc as u8 ^ byte)])
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ fn make_survivor(number: u64) -> Survivor {
 }
 
 fn make_position(revision: u64) -> Position {
-    Position { index: Some(revision + 10), revision: Some(revision) }
+    Position { index: Some(revision + 10), revision: Some(revision), own_revisions: 0 }
 }
 
 fn wake(survivor: &mut Survivor, has_quorum: Fact, revision: u64) {

@@ -1,5 +1,7 @@
 //! Pins the words of each refusal.
 
+use runner_core::cluster::MemberId;
+use runner_core::diagnosis::Origin;
 use runner_core::stored_key::{self, KeyError};
 use serde_json::json;
 
@@ -17,21 +19,25 @@ fn refuse_after(change: impl FnOnce(&mut Neighbourhood<'_>, &mut Sighting)) -> S
     let mut sighting = Sighting {
         list: MemberList { cluster_id: 8, members: vec![Member { id: MemberId(9), ..other.clone() }] },
         endpoint: other.client_urls.first().cloned(),
-        is_recovered: false,
-        has_common_origin: Fact::No,
-        has_gone_on: false,
-        is_old_minority: false,
-        later_key: None,
+        lineage: Lineage::default(),
+        confirmed: None,
+        has_majority: true,
     };
     change(&mut neighbourhood, &mut sighting);
+    let Lineage { id, members, .. } = Lineage::from(&sighting.list);
+    sighting.lineage = Lineage { id, members, ..sighting.lineage };
     neighbourhood.judge(&other, &other.peer_urls[0], &sighting, &[]).unwrap_err().to_string()
 }
 
 #[test]
 fn the_words_are_pinned() {
     let refusals = [
-        refuse_after(|_, sighting| sighting.is_recovered = true),
-        refuse_after(|_, sighting| (sighting.has_gone_on, sighting.list.cluster_id) = (true, CLUSTER_ID)),
+        refuse_after(|_, sighting| {
+            sighting.lineage.origins = Some(vec![Origin { members: vec![MemberId(1)], ..Origin::default() }])
+        }),
+        refuse_after(|_, sighting| {
+            (sighting.confirmed, sighting.list.cluster_id) = (Some(sighting.list.clone()), CLUSTER_ID)
+        }),
         refuse_after(|_, sighting| sighting.list.members[0].name = "stranger".to_owned()),
         refuse_after(|own, sighting| {
             sighting.list.members.clone_from(&own.members);
@@ -47,7 +53,7 @@ fn the_words_are_pinned() {
         }),
         refuse_after(|_, sighting| {
             let Err(KeyError::Later(key)) = stored_key::decode::<()>(b"/key", br#"{"version":2}"#) else { panic!() };
-            sighting.later_key = Some(key);
+            sighting.lineage.error = Some(OriginsError::Later(key));
         }),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
@@ -70,8 +76,6 @@ fn the_words_are_pinned() {
     hint: if the two clusters are meant for different clients, stop neither; keep a copy in a separate network
     hint: if that cluster's data counts, run `runner status` to compare the two before you clean this node
     hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
-    hint: runner cannot rule out that both clusters come from the same data, because replaced or restored members have new ids; find out which clients use that cluster
-    hint: only if that address now belongs to an unrelated cluster with other clients, run `runner start --ignore-member NAME`, where NAME is m1
 
     m0 was not started: the cluster at http://m1:2379 does not list this member, and the key /key has version 2, and this runner reads only version 1: upgrade runner [upgrade-needed]
     hint: install the runner that the other nodes have; do not change or delete the key

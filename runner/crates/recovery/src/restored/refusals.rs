@@ -103,14 +103,7 @@ mod tests {
 
     #[test]
     fn the_words_are_pinned() {
-        let compare = |has_more| Comparison {
-            has_more,
-            is_successor: false,
-            has_other_origin: Fact::Unknown,
-            later_key: None,
-            steps_back: Vec::new(),
-            description: "BOTH SIDES".to_owned(),
-        };
+        let compare = |has_more| Comparison { has_more, steps_back: Vec::new(), description: "BOTH SIDES".to_owned() };
         let refusals = [
             refuse_other_url("/data", "http://m0:2380"),
             refuse_loss("m0", &compare(Fact::Yes), true),

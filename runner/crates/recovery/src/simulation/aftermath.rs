@@ -3,7 +3,7 @@
 //! `start`, `leave`, `recover`, `status` and the watcher go through their real guards. m0 is the recovered node.
 
 use runner_core::cluster::MemberId;
-use runner_core::diagnosis::{Ancestry, Holdings, OldMembers};
+use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::Identity;
 use runner_core::refusal::{Code, CommandError};
 
@@ -154,9 +154,7 @@ async fn leave(world: &World, host: usize) -> Result<(), String> {
     let Some(data) = get_data(world, host).filter(|_| world.lock().is_old(host)) else { return Ok(()) };
     world.lock().hosts[host].is_cut_off = false;
     world.lock().converge();
-    let ids = data.members.iter().map(|member| member.id).collect();
-    let ancestry = Some(Ancestry::new(ids, data.removed.clone(), data.origins.clone()));
-    let holdings = Some(Holdings { ids: vec![data.id], position: data.position(), ancestry, ..Holdings::default() });
+    let holdings = Some(data.describe(true));
     let member =
         FormerMember { identity: identify(&data), plan: &make_plan(host, 0), members: data.members.clone(), holdings };
     let (client, endpoints) = (Client { world: world.clone(), host }, [ENDPOINT.to_owned()]);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::MemberList;
-use runner_core::diagnosis::{Diagnosis, Holdings, Known, diagnose};
+use runner_core::diagnosis::{Diagnosis, Known, diagnose};
 use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Outcome, Timeouts};
 use runner_core::refusal::{Code, CommandError};
 use tokio::sync::Notify;
@@ -206,7 +206,7 @@ impl Operator {
         let known = Known {
             endpoints: if is_serving { make_member(host, 0, false).client_urls } else { Vec::new() },
             own: Some(data.id),
-            holdings: Some(Holdings { ids: vec![data.id], position: data.position(), ..Holdings::default() }),
+            holdings: Some(data.describe(false)),
             list: Some(MemberList { cluster_id: data.cluster_id, members: data.members }),
             ..Known::default()
         };

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use runner_core::cluster::{Member, MemberId, quorum};
-use runner_core::diagnosis::{Origin, Position};
+use runner_core::diagnosis::{Holdings, Lineage, Origin, Position};
 use tempfile::TempDir;
 
 const CLUSTER_ID: u64 = 7;
@@ -156,7 +156,19 @@ pub(super) fn find_host(url: &str) -> usize {
 
 impl Data {
     pub(super) fn position(&self) -> Position {
-        Position { index: Some(self.index), revision: Some(self.revision) }
+        Position { index: Some(self.index), revision: Some(self.revision), own_revisions: 0 }
+    }
+
+    /// Returns what its database tells. The records are read only with `reads_all`.
+    pub(super) fn describe(&self, reads_all: bool) -> Holdings {
+        let lineage = Lineage {
+            id: Some(self.cluster_id),
+            members: Some(self.members.clone()),
+            removed: Some(self.removed.clone()),
+            origins: reads_all.then(|| self.origins.clone()),
+            ..Lineage::default()
+        };
+        Holdings { ids: vec![self.id], position: self.position(), last_write: 0, lineage }
     }
 
     pub(super) fn is_learner(&self) -> bool {

@@ -33,7 +33,7 @@ impl Reading {
             diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
         }
         let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
-        let commands = context.commands.for_run(&inquiry.known.endpoints, &inquiry.trust);
+        let commands = context.commands.for_run(&diagnosis.choose_endpoints(&inquiry.known.endpoints), &inquiry.trust);
         for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {
             *step = commands.complete(step);
         }

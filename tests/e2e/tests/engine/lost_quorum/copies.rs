@@ -168,7 +168,7 @@ async fn a_cluster_with_other_ids_at_the_sources_address_is_not_forgotten() {
     assert!(refusal.suggests("leave --after-recovery"), "{refusal:?}");
 
     kill(&new).await;
-    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns);
+    let refusal = run(new.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
     assert!(!refusal.suggests("start --ignore-member"), "{refusal:?}");
     run(new.command("start"), &["--ignore-member=a"]).await.expect_code(0);
 

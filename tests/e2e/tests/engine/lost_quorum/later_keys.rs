@@ -6,7 +6,7 @@ use runner_harness::running::running_on;
 use runner_harness::{Node, Scratch};
 use serde_json::Value;
 
-use super::survivors::{found, kill, restore, save_snapshot};
+use super::survivors::{found, kill, restore, save_snapshot, write_keys};
 use super::{recover, run};
 
 /// Gives the record a higher version, and leaves its fields as today's runner could read them.
@@ -24,6 +24,7 @@ async fn raise_version(node: &Node) -> (String, String) {
 async fn what_depends_on_the_record_is_refused_and_the_record_stays() {
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;
+    write_keys(&b, "kept", 1).await;
     kill(&b).await;
     recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0);
     let (key, record) = raise_version(&a).await;

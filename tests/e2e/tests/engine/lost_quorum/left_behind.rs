@@ -124,7 +124,7 @@ async fn the_hints_lead_past_two_unrelated_clusters() {
     restore(&new, &snapshot, &["--ignore-member=b", "--ignore-member=c"]).await.expect_code(0);
     kill(&new).await;
 
-    let mut said = run(new.command("start"), &[]).await.expect_refusal(Code::OldClusterRuns).stderr;
+    let mut said = run(new.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns).stderr;
     for code in [10, 0] {
         let name = find_ignorable_name(&said);
         said = paste(&said.replace("NAME", name), "runner start").await.expect_code(code).stderr;

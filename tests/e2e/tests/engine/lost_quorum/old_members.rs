@@ -1,9 +1,12 @@
 //! A recovered cluster knows which old members are left, and notices when one of them runs.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
 
 use runner_core::refusal::Code;
+use runner_harness::running::end;
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, metrics, newest};
+use rustix::process::Signal;
 use serde_json::Value;
 
 use super::fence::{Off, recover_with_bump};
@@ -86,19 +89,24 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
 
     // The watcher would follow the old pair while that works.
     let pid = rustix::process::Pid::from_raw(watcher.id().try_into().unwrap()).unwrap();
-    rustix::process::kill_process(pid, rustix::process::Signal::STOP).unwrap();
+    rustix::process::kill_process(pid, Signal::STOP).unwrap();
     kill(&c).await;
     run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
     let pair = [Off::switch(&a).await, Off::switch(&b).await];
-    rustix::process::kill_process(pid, rustix::process::Signal::CONT).unwrap();
+    rustix::process::kill_process(pid, Signal::CONT).unwrap();
     recover_with_bump(&c, &[]).await;
     await_gauge(&address, "voters", 1).await;
     await_gauge(&address, "old_members", 2).await;
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
     run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
 
+    // While etcd replays its log, it dials even a peer that it has removed.
+    let recovered = Off::switch(&c).await;
     let _booted = pair.each_ref().map(Off::boot);
     write_keys(&a, "split", 1).await;
+    write_keys(&b, "split", 1).await;
+    let _back = recovered.boot();
+    write_keys(&later, "recovered", 1).await;
     await_gauge(&address, "old_members_running", 2).await;
     assert!(watcher.stderr().contains(&a.peer_url()), "{}", watcher.stderr());
     assert_eq!(list_codes(&later).await, ["second-cluster"]);
@@ -152,4 +160,24 @@ async fn a_password_among_the_arguments_is_neither_printed_nor_stored() {
         assert!(!format!("{refused:?}").contains("sesame") && !node.state_dir.exists(), "{refused:?}");
         assert_ends(refused, 2, "ETCDCTL_PASSWORD");
     }
+}
+
+#[tokio::test]
+async fn own_keys_are_no_newer_writes() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    write_keys(&c, "kept", 1).await;
+    let snapshot = save_snapshot(&scratch, &c, "snapshot.db").await;
+    write_keys(&a, "/runner.dev/join-lock/", 3).await;
+    for node in [&a, &b, &c] {
+        end(&node.data_dir, Signal::TERM).await.unwrap();
+    }
+    restore(&c, &snapshot, &[]).await.expect_code(0);
+    run(a.command("leave"), &["--after-recovery", "--endpoints", &c.client_url()]).await.expect_code(0);
+
+    // A log that breaks off may have had any write.
+    let log = b.data_dir.join("member/wal/0000000000000000-0000000000000000.wal");
+    fs::File::options().write(true).open(log).unwrap().write_all_at(&[0; 512], 512).unwrap();
+    let left = run(b.command("leave"), &["--after-recovery", "--endpoints", &c.client_url()]).await;
+    left.expect_refusal(Code::WritesMayBeLost);
 }

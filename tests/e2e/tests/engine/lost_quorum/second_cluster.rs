@@ -82,7 +82,7 @@ async fn an_old_cluster_is_reported_although_it_no_longer_lists_the_recovered_no
 
     c.client().await.delete(foreign_key, None).await.unwrap();
     require_login(&a).await;
-    let status = run(c.command("status"), &["--check"]).await.expect_code(4);
+    let status = run(c.command("status"), &["--check"]).await.expect_code(5);
     assert!((status.stdout + &status.stderr).contains("[origin-unknown]"));
 }
 
@@ -124,7 +124,7 @@ async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
     stop(&b).await;
     restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 
-    assert_not_started(&b, Code::OtherClusterRuns).await;
+    assert_not_started(&b, Code::RecoveredWithoutMember).await;
 }
 
 #[tokio::test]
@@ -206,6 +206,7 @@ async fn no_hint_stops_a_cluster_that_has_only_removed_most_of_its_old_voters() 
 async fn a_cluster_that_is_founded_on_the_wiped_first_node_is_not_taken_for_the_old_one() {
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;
+    write_keys(&b, "old", 1).await;
     stop(&b).await;
     kill(&a).await;
     fs::remove_dir_all(&a.data_dir).unwrap();

@@ -3,11 +3,10 @@
 use runner_harness::{ControlPlane, RealNode, note};
 
 use self::client::Client;
-use self::guide::{find_join_arguments, paste_join_arguments, read_blocks, read_policy, type_commands};
+use crate::guide::{find_join_arguments, paste_join_arguments, read_blocks, read_policy, type_commands};
 use crate::{NEWEST, begun};
 
 mod client;
-mod guide;
 
 /// What etcd logs when a voter's election timeout runs out. A handover skips this state.
 const TIMEOUT_LINE: &str = "became pre-candidate";

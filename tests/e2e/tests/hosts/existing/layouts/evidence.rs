@@ -25,13 +25,13 @@ impl Server {
 #[tokio::test]
 async fn data_without_its_manifest_can_leave_and_gets_no_new_manifest() {
     let scratch = Scratch::new();
-    let [first, second] = start_servers(&scratch, Layout::Kubeadm, ["etcd1", "etcd2"]).await;
+    let [first, second, third] = start_servers(&scratch, Layout::Kubeadm, ["etcd1", "etcd2", "etcd3"]).await;
     let restore = first.prepare_restore().await;
     second.move_manifest_away().await;
+    third.move_manifest_away().await;
     first.run(&restore).await.expect_code(0);
 
     let flags = "--cacert=tls/ca.crt --cert=tls/server.crt --key=tls/server.key";
-    assert!(second.run(&format!("leave --yes {flags}")).await.suggests("leave --after-recovery"));
     second
         .run(&format!("leave --after-recovery --ignore-newer {flags} --endpoints={}", first.node.client_url()))
         .await
@@ -40,6 +40,7 @@ async fn data_without_its_manifest_can_leave_and_gets_no_new_manifest() {
 
     // The recovery has left a journal with the manifest's settings.
     first.move_manifest_away().await;
+    assert!(third.run(&format!("leave --yes {flags}")).await.suggests("leave --after-recovery"));
     for line in ["start", &restore] {
         first.run(line).await.expect_code(2);
         assert_eq!(fs::read_dir(&first.kubelet.manifests).unwrap().count(), 0);

@@ -1,10 +1,10 @@
-//! Reads the commands of the guide to replacing a control plane, and types them on the nodes.
+//! Reads the commands of the guides, and types them on the nodes.
 
 use std::fs;
 
 use runner_harness::{ControlPlane, RealNode, compiled_cache, repository, runner_bin};
 
-const PAGE: &str = "docs/guides/replace-control-plane.md";
+const ROLLING_PAGE: &str = "replace-control-plane.md";
 /// What the guide shows in place of the line that kubeadm prints.
 const EXAMPLE_LINE: &str = "api.example.org:6443 --token TOKEN \\\n    --discovery-token-ca-cert-hash sha256:HASH --control-plane --certificate-key KEY";
 
@@ -14,14 +14,14 @@ pub(super) struct Block {
     pub(super) commands: String,
 }
 
-fn read_fenced(heading: &str, language: &str) -> Vec<String> {
-    let page = fs::read_to_string(repository().join(PAGE)).unwrap();
+pub(super) fn read_fenced(page: &str, heading: &str, language: &str) -> Vec<String> {
+    let page = fs::read_to_string(repository().join("docs/guides").join(page)).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with(heading)).expect(heading);
     section.split("```").filter_map(|block| block.strip_prefix(&format!("{language}\n"))).map(str::to_owned).collect()
 }
 
 pub(super) fn read_policy() -> String {
-    read_fenced("Prepare", "yaml").remove(0)
+    read_fenced(ROLLING_PAGE, "Prepare", "yaml").remove(0)
 }
 
 pub(super) fn read_blocks(heading: &str) -> Vec<Block> {
@@ -29,7 +29,7 @@ pub(super) fn read_blocks(heading: &str) -> Vec<Block> {
         let (place, commands) = text.strip_prefix("# on ").and_then(|text| text.split_once('\n')).expect("a place");
         Block { place: place.to_owned(), commands: commands.to_owned() }
     };
-    read_fenced(heading, "sh").into_iter().map(parse).collect()
+    read_fenced(ROLLING_PAGE, heading, "sh").into_iter().map(parse).collect()
 }
 
 /// Returns the arguments of the `kubeadm join` line in this output, with the flag that the test's nodes need.
