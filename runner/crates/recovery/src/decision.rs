@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
-use runner_core::diagnosis::{Fact, Presence};
+use runner_core::diagnosis::{Fact, Presence, USUAL_BUMP, choose_bump_above};
 use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
@@ -68,11 +68,12 @@ impl<'a> Case<'a> {
         [&self.survey.own].into_iter().chain(self.list_others())
     }
 
-    /// Whether runner itself may stop a working cluster: its only voter goes back to a snapshot.
+    /// Whether runner itself may stop a working cluster: its only voter goes back to a snapshot, or goes above the revisions
+    /// of a cluster that was given up.
     fn is_going_back_alone(self) -> bool {
         let survey = self.survey;
         let has_other_voter = survey.others.iter().any(|other| other.is_listed && other.member.voter());
-        survey.is_from_file && !has_other_voter
+        (survey.is_from_file || self.request.has_high_bump()) && !has_other_voter
     }
 
     fn is_corrupt(self, survivor: &Survivor) -> bool {
@@ -175,10 +176,15 @@ impl<'a> Case<'a> {
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
                 working.position, own.position
             ));
+            let term = working.presence.status().map(|status| status.raft_term);
+            let highest = working.position.revision.max(term).filter(|highest| *highest >= USUAL_BUMP);
+            let flag = highest.map(|highest| format!(" with --bump-revision={}", choose_bump_above(highest)));
             failure = failure
                 .hint(format!(
-                    "if this node's data is the one that counts, stop etcd for good on the node of {}, and run the same command again",
-                    working.label()
+                    "if this node's data is the one that counts, stop etcd for good on the node of {} and on the other nodes of its \
+                     cluster, and move their data aside; then run the same command again{}",
+                    working.label(),
+                    flag.unwrap_or_default()
                 ))
                 .hint(format!(
                     "if the cluster was recovered there, run {}, and join again", runner!("leave --after-recovery --endpoints {endpoints}")));

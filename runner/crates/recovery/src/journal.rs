@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use runner_core::cluster::Member;
-use runner_core::diagnosis::{Origin, Separation};
+use runner_core::diagnosis::{Origin, Separation, USUAL_BUMP};
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
@@ -106,6 +106,16 @@ pub struct RecoveryJournal {
 }
 
 impl Request {
+    /// Whether the bump is one that the way back from another recovery asks for.
+    pub(crate) fn has_high_bump(&self) -> bool {
+        self.get_bump() > USUAL_BUMP
+    }
+
+    fn is_met_by(&self, earlier: &Self) -> bool {
+        let needs_more = self.has_high_bump() && self.get_bump() > earlier.get_bump();
+        self.snapshot == earlier.snapshot && self.is_copy == earlier.is_copy && !needs_more
+    }
+
     /// Returns what is added to the revision.
     pub(crate) fn get_bump(&self) -> u64 {
         self.snapshot.as_ref().map_or(self.revision_bump, |snapshot| snapshot.revision_bump)
@@ -140,13 +150,9 @@ impl Recovery {
 
     /// Returns the last recovery if it has done what is asked for now, and its member still is the
     /// only voter and serves.
-    pub async fn find_repeated(
-        folder: &Path,
-        local: &LocalMember,
-        snapshot: Option<&Snapshot>,
-    ) -> Result<Option<Self>, Failure> {
+    pub async fn find_repeated(folder: &Path, local: &LocalMember, request: &Request) -> Result<Option<Self>, Failure> {
         let last = Self::read_all(folder)?.pop();
-        let is_same = |last: &Self| last.phase == Phase::Recovered && last.request.snapshot.as_ref() == snapshot;
+        let is_same = |last: &Self| last.phase == Phase::Recovered && request.is_met_by(&last.request);
         let (Some(last), Some(endpoint)) = (last.filter(is_same), local.plan.client_urls.first()) else { return Ok(None) };
         let Ok(list) = local.cluster.member_list(endpoint).await else { return Ok(None) };
         let voters: Vec<_> =

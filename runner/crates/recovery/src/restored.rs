@@ -3,7 +3,8 @@
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{
-    Comparison, Fact, Holdings, Lineage, OriginsError, RecoveryClient, Relation, Separation, relate,
+    Comparison, Fact, Holdings, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Separation, choose_bump_above,
+    relate,
 };
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::{CommandError, Refusal};
@@ -83,13 +84,28 @@ pub async fn check_superseded(
     Ok(sides)
 }
 
-/// Checks that this member belongs to the cluster that the recovery `run` has made, so that it may be given up with that cluster.
-pub fn check_is_recovered(member: &FormerMember<'_>, run: &str) -> Result<(), Refusal> {
-    if member.describe().has_come_through(run) {
-        Ok(())
-    } else {
-        Err(refusals::refuse_other_recovery(&member.plan.name, run))
+/// Checks that this member may be given up with the cluster that the recovery `run` has made. Returns the step that follows.
+pub async fn check_is_given_up(
+    cluster: &dyn RecoveryClient,
+    member: &FormerMember<'_>,
+    run: &str,
+) -> Result<String, Refusal> {
+    let (name, lineage) = (&member.plan.name, member.describe());
+    if !lineage.has_come_through(run) {
+        return Err(refusals::refuse_other_recovery(name, run));
     }
+    // The cluster may have lost its quorum to the same command on its other nodes.
+    let old = OldMembers::read_latest(cluster, &member.plan.client_urls, None).await;
+    if old.is_some_and(|old| old.has_cleaned_all(run)) {
+        return Err(refusals::refuse_cleaned_recovery(run));
+    }
+    let revision = member.holdings.as_ref().and_then(|holdings| holdings.position.revision);
+    let bump = choose_bump_above(lineage.find_highest_start().max(revision.unwrap_or_default()));
+    Ok(format!(
+        "when all nodes of this cluster have left, run {} on the old node with the highest revision; do not merely start the \
+         old members, or clients will miss writes",
+        runner!("recover --bump-revision={bump}").elsewhere()
+    ))
 }
 
 /// Checks a cluster that no longer lists the member, and has the same id. A recovery keeps that id, and drops members without a

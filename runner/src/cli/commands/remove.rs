@@ -5,6 +5,8 @@ use runner_core::diagnosis::{Links, OldMembers, describe_old, explain_refused_re
 use runner_core::refusal::CommandError;
 use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
 
+use runner_node::host::Host as _;
+
 use super::plan::{is_listed, member};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::plugin::PluginArgs;
@@ -135,6 +137,10 @@ async fn remove_seen(
 
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
+    let old = OldMembers::read(&*client, view.endpoints().first().map_or("", String::as_str)).await;
+    if let Some(warning) = old.ok().and_then(|old| old.warn_of_removal()) {
+        context.warn(&warning);
+    }
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }

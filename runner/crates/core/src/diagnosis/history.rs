@@ -7,8 +7,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::separation::list_steps_back;
-use super::{Fact, Lineage, RecoveryClient, Relation, Separation, list_names, relate};
+use super::separation::WayBack;
+use super::{Fact, Lineage, RecoveryClient, Separation};
 use crate::cluster::MemberId;
 
 /// How far a member's data reaches, as far as that is known.
@@ -149,14 +149,8 @@ impl Holdings {
             describe(revision, cluster.count_keys(endpoint).await)
         );
 
-        let mut steps_back = Vec::new();
-        if let Relation::Descendant(origin) | Relation::Sibling(origin) = relate(&own.lineage, theirs) {
-            let term = cluster.status(endpoint).await.ok().map(|status| status.raft_term);
-            let fences = theirs.list_origins().filter_map(|origin| origin.separation.fence.as_ref());
-            let seen = revision.into_iter().chain(term).chain(fences.map(|fence| fence.term));
-            let highest = seen.fold(origin.bumped_revision, u64::max);
-            steps_back = list_steps_back(&origin.run, &list_names(theirs.list_members()), highest);
-        }
+        let way_back = WayBack::find(cluster, endpoint, &own.lineage, theirs).await;
+        let steps_back = way_back.map(|way| way.list_steps(true)).unwrap_or_default();
         Comparison { has_more: own.has_more_than(revision, theirs), steps_back, description }
     }
 

@@ -117,6 +117,12 @@ impl Lineage {
         self.list_origins().any(|origin| origin.run == run)
     }
 
+    /// Returns the highest revision or term with which one of those recoveries has begun.
+    pub fn find_highest_start(&self) -> u64 {
+        let terms = self.list_origins().flat_map(|origin| &origin.separation.fence).map(|fence| fence.term);
+        self.list_origins().map(|origin| origin.bumped_revision).chain(terms).max().unwrap_or_default()
+    }
+
     /// Whether both are known to list a member at one peer URL.
     pub fn shares_address(&self, other: &Self) -> bool {
         let list = MemberList { cluster_id: 0, members: other.list_members().cloned().collect() };

@@ -6,7 +6,7 @@
 use futures::future::join_all;
 
 use super::outsiders::describe_leave;
-use super::{Cause, Fact, OriginsError, RecoveryClient, list_names};
+use super::{Cause, Fact, OriginsError, RecoveryClient};
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
 use crate::pipeline::Failure;
 use crate::refusal::{Code, CommandError, Refusal};
@@ -23,6 +23,8 @@ pub struct OldMembers {
     /// The cluster's own members. They are read only if there are entries.
     current: MemberList,
     entries: Vec<Entry>,
+    /// The ids of the recoveries that have left members behind.
+    runs: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -52,6 +54,7 @@ impl OldMembers {
         let mut old = Self { endpoint: endpoint.to_owned(), ..Self::default() };
         for origin in cluster.read_origins(endpoint).await? {
             let Some(left) = origin.separation.left_behind else { continue };
+            old.runs.push(origin.run.clone());
             for member in left.members {
                 let key = format!("{}{}/{}", Self::KEY_PREFIX, origin.run, get_address(&member));
                 old.entries.push(Entry { key, run: origin.run.clone(), quorum: left.quorum, member });
@@ -63,6 +66,26 @@ impl OldMembers {
             old.current = cluster.member_list(endpoint).await?;
         }
         Ok(old)
+    }
+
+    /// Reads the list at all endpoints, and returns that of the latest recovery, or else `known`. An endpoint may lead to the old
+    /// cluster, which knows of nobody.
+    pub async fn read_latest(cluster: &dyn RecoveryClient, endpoints: &[String], known: Option<Self>) -> Option<Self> {
+        let last = known.iter().map(|old| &old.endpoint).filter(|url| !endpoints.contains(url));
+        let lists = join_all(last.chain(endpoints).map(|url| Self::read(cluster, url))).await;
+        // An id begins with its time.
+        known.into_iter().chain(lists.into_iter().flatten()).max_by_key(|old| old.runs.iter().max().cloned())
+    }
+
+    /// Whether this recovery has left members behind, and all of them have been taken off.
+    pub fn has_cleaned_all(&self, run: &str) -> bool {
+        self.runs.iter().any(|own| own == run) && self.list_entries().all(|entry| entry.run != run)
+    }
+
+    /// Returns the warning for a removal, which may take away the last address at which the old members find the fence.
+    pub fn warn_of_removal(&self) -> Option<String> {
+        let cause = self.explain(&[], &[]).pop()?;
+        Some(format!("{}; they stop only while a member answers at an address that they know", cause.message))
     }
 
     /// Lists the old members that are left, one for each address.
@@ -191,10 +214,13 @@ impl OldMembers {
     }
 
     fn explain_quorum(&self, voters: &[&Member]) -> Cause {
-        let names = list_names(voters.iter().copied());
+        let name = |old: &&Member| if old.started() { old.label() } else { describe_old(old) };
+        let mut names: Vec<_> = voters.iter().map(name).collect();
+        names.sort();
+        let names = names.join(", ");
         let message =
             format!("since a recovery, nobody has cleaned the nodes of {names}, which could form a second cluster");
-        let removals: Vec<_> = voters.iter().map(|old| format!("{} for {}", describe_removal(old), old.label())).collect();
+        let removals: Vec<_> = voters.iter().map(|old| format!("{} for {}", describe_removal(old), name(old))).collect();
         Cause::new(Severity::Warning, "old-members-left", message)
             .then(format!("power on one of those nodes at a time, and run {} there", describe_leave(&self.endpoint)))
             .then(format!("only if a node's data is gone for good, take it off the list: {}", removals.join(", ")))

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{OptionFuture, join};
 
+use super::separation::WayBack;
 use super::survey::{Survey, Witness};
 use super::{Cause, Fact, Known, Lineage, Origin, OriginsError, RecoveryClient, Relation, list_names, relate};
 use crate::cluster::split::Reference;
@@ -92,8 +93,15 @@ async fn find_writes_left_behind(
     let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
     let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint, &theirs).await;
     let names = list_names(&reference.list.members);
-    let message = format!("this node has writes that the cluster of {names} lacks: {}", comparison.description);
-    let mut cause = Cause::new(Severity::Error, "writes-left-behind", message).about(own);
+    let verb = match comparison.has_more {
+        Fact::Yes => "has",
+        // Without a recovery, the member was only removed, which loses no write.
+        Fact::Unknown if !comparison.steps_back.is_empty() => "may have",
+        Fact::Unknown | Fact::No => return None,
+    };
+    let message = format!("this node {verb} writes that the cluster of {names} lacks: {}", comparison.description);
+    let severity = if comparison.has_more == Fact::Yes { Severity::Error } else { Severity::Warning };
+    let mut cause = Cause::new(severity, "writes-left-behind", message).about(own);
     if !comparison.steps_back.is_empty() {
         let url = quote_for_shell(&reference.endpoint);
         cause = cause.then(format!(
@@ -109,7 +117,7 @@ async fn find_writes_left_behind(
             runner!("status")
         ));
     }
-    (comparison.has_more == Fact::Yes).then_some(cause)
+    Some(cause)
 }
 
 /// Finds clusters whose members have the same ids, as after a restore of one snapshot on each node.
@@ -215,6 +223,8 @@ fn find_unlisted_own<'a>(known: &'a Known, list: &MemberList) -> Option<&'a Memb
 struct Side<'a> {
     /// The members that work in it. A node may be in the lists of both.
     members: Vec<&'a Member>,
+    /// Its list, and its records if it works.
+    lineage: Lineage,
     /// Whether its list has nodes that work in the other cluster.
     lists_other: bool,
 }
@@ -224,23 +234,36 @@ impl Side<'_> {
         list_names(self.members.iter().copied())
     }
 
+    fn get_url(&self) -> Option<&String> {
+        self.members.iter().find_map(|member| member.client_urls.first())
+    }
+
     /// Names the members with the number of their keys, which tells a cluster that was founded by mistake.
     async fn describe(&self, cluster: &dyn RecoveryClient) -> String {
-        let url = self.members.iter().find_map(|member| member.client_urls.first());
-        match OptionFuture::from(url.map(|url| cluster.count_keys(url))).await.flatten() {
+        match OptionFuture::from(self.get_url().map(|url| cluster.count_keys(url))).await.flatten() {
             Some(keys) => format!("{} (keys: {keys})", self.list_names()),
             None => self.list_names(),
         }
     }
 
     /// Says how to end the other cluster.
-    fn describe_choice(&self, other: &Self) -> String {
-        let action = match self.members.iter().find_map(|member| member.client_urls.first()) {
+    async fn describe_choice(&self, cluster: &dyn RecoveryClient, other: &Self) -> Vec<String> {
+        if let Some(url) = other.get_url()
+            && matches!(relate(&self.lineage, &other.lineage), Relation::Descendant(_))
+            && let Some(way) = WayBack::find(cluster, url, &self.lineage, &other.lineage).await
+        {
+            return way.list_steps(false);
+        }
+        let action = match self.get_url() {
             Some(url) if !self.lists_other => format!("run {}", describe_leave(url)),
             _ => "stop etcd for good and move its data aside".to_owned(),
         };
         let rejoin = if self.lists_other { "remove those members from it, and join them again" } else { "join them again" };
-        format!("if that of {} counts, {action} on each node of {}; then {rejoin}", self.list_names(), other.list_names())
+        vec![format!(
+            "if that of {} counts, {action} on each node of {}; then {rejoin}",
+            self.list_names(),
+            other.list_names()
+        )]
     }
 }
 
@@ -250,9 +273,14 @@ async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other
     let is_theirs = |member: &&Member| ours.iter().all(|our| !our.has_peer_urls(&member.peer_urls));
     let theirs: Vec<_> = other.members.iter().filter(is_theirs).collect();
     let mut sides = [
-        Side { lists_other: ours.len() < view.members.len(), members: ours },
-        Side { lists_other: theirs.len() < other.members.len(), members: theirs },
+        Side { lists_other: ours.len() < view.members.len(), members: ours, lineage: (&view.list()).into() },
+        Side { lists_other: theirs.len() < other.members.len(), members: theirs, lineage: other.into() },
     ];
+    for side in &mut sides {
+        if let Some(url) = side.get_url() {
+            side.lineage = side.lineage.clone().with_records(cluster, url).await;
+        }
+    }
     // The old cluster still lists the member that has left it.
     sides.sort_by_key(|side| side.lists_other);
     let [first, second] = sides;
@@ -262,14 +290,15 @@ async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other
     if first.lists_other != second.lists_other {
         message.push_str("; the first was recovered or founded again, and the second is what remains of the old one");
     }
-    Cause::new(Severity::Error, "second-cluster", message)
+    let mut cause = Cause::new(Severity::Error, "second-cluster", message)
         .then(format!(
             "decide which one counts, and keep all clients away from the other; {} with --endpoints saves either",
             runner!("snapshot")
         ))
-        .then("if one is a deliberate copy with clients of its own, stop neither; keep the copy in a separate network")
-        .then(first.describe_choice(&second))
-        .then(second.describe_choice(&first))
+        .then("if one is a deliberate copy with clients of its own, stop neither; keep the copy in a separate network");
+    cause.next_steps.extend(first.describe_choice(cluster, &second).await);
+    cause.next_steps.extend(second.describe_choice(cluster, &first).await);
+    cause
 }
 
 fn explain_unknown_origin(url: &str, error: &OriginsError) -> Cause {

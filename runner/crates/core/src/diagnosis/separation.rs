@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{Lineage, RecoveryClient, Relation, list_names, relate};
 use crate::cluster::{Member, MemberId};
 use crate::runner;
+use crate::text::quote_for_shell;
 
 /// What a recovery adds to the revision by default, and to the raft term at least.
 pub const USUAL_BUMP: u64 = 1_000_000_000;
@@ -45,23 +47,53 @@ pub struct LeftBehind {
     pub quorum: usize,
 }
 
-/// Returns the steps from the cluster of the recovery `run` back to this node's data. `highest` is that cluster's revision or
-/// its term, whichever is higher.
-pub(super) fn list_steps_back(run: &str, names: &str, highest: u64) -> Vec<String> {
-    let bump = highest.saturating_add(USUAL_BUMP).checked_next_multiple_of(USUAL_BUMP).unwrap_or(u64::MAX);
-    let run = crate::text::quote_for_shell(run);
-    vec![
-        format!(
-            "only if these writes count more than all that the cluster of {names} has written since, go back to them in three \
-             steps, from the old node where {} shows the highest revision",
-            runner!("status").mentioned()
-        ),
-        // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
-        "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
-        format!("second, run {} on each node of {names}", runner!("leave --give-up-recovery={run}").elsewhere()),
-        format!(
-            "third, run {} here, so that no client sees revisions go back",
-            runner!("recover --bump-revision={bump}").without_endpoints()
-        ),
-    ]
+/// Returns the `--bump-revision` that leads above this revision or term, with room for what its cluster still writes.
+pub fn choose_bump_above(highest: u64) -> u64 {
+    highest.saturating_add(USUAL_BUMP).checked_next_multiple_of(USUAL_BUMP).unwrap_or(u64::MAX)
+}
+
+/// The way from a recovered cluster back to the data that it has left behind.
+#[derive(Clone, Debug)]
+pub(super) struct WayBack {
+    run: String,
+    names: String,
+    bump: u64,
+}
+
+impl WayBack {
+    /// Returns `None` unless the cluster that works at `endpoint` is known to have left `ours` behind.
+    pub(super) async fn find(
+        cluster: &dyn RecoveryClient,
+        endpoint: &str,
+        ours: &Lineage,
+        theirs: &Lineage,
+    ) -> Option<Self> {
+        let (Relation::Descendant(origin) | Relation::Sibling(origin)) = relate(ours, theirs) else { return None };
+        let term = cluster.status(endpoint).await.ok().map(|status| status.raft_term);
+        let highest = theirs.find_highest_start().max(term.max(cluster.read_revision(endpoint).await).unwrap_or_default());
+        Some(Self { run: origin.run.clone(), names: list_names(theirs.list_members()), bump: choose_bump_above(highest) })
+    }
+
+    /// `is_here` says whether this node has the old data.
+    pub(super) fn list_steps(&self, is_here: bool) -> Vec<String> {
+        let Self { run, names, bump } = self;
+        let recover = match is_here {
+            true => format!("{} here", runner!("recover --bump-revision={bump}").without_endpoints()),
+            false => format!("{} on that node", runner!("recover --bump-revision={bump}").elsewhere()),
+        };
+        vec![
+            format!(
+                "only if the old members' writes count more than all that the cluster of {names} has written since, go back to \
+                 them in three steps, from the old node where {} shows the highest revision",
+                runner!("status").mentioned()
+            ),
+            // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
+            "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
+            format!(
+                "second, run {} on each node of {names}",
+                runner!("leave --give-up-recovery={}", quote_for_shell(run)).elsewhere()
+            ),
+            format!("third, run {recover}, so that no client sees revisions go back"),
+        ]
+    }
 }

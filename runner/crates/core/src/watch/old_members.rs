@@ -30,12 +30,7 @@ pub async fn follow_old_members(
     let (mut known, mut told) = (None, Vec::new());
     loop {
         let (cluster, endpoints) = connect();
-        for endpoint in &endpoints {
-            if let Ok(read) = Box::pin(OldMembers::read(&*cluster, endpoint)).await {
-                known = Some(read);
-                break;
-            }
-        }
+        known = Box::pin(OldMembers::read_latest(&*cluster, &endpoints, known)).await;
         if let Some(old) = &known {
             let running = Box::pin(old.find_running(&*cluster)).await;
             let names: Vec<_> = running.iter().map(|found| describe_old(&found.member)).collect();

@@ -1,9 +1,10 @@
 //! The cluster of this node's member, for commands that are given no endpoints.
 
 use futures::future::join_all;
-use runner_core::cluster::{Class, Cluster, Member, MemberList};
-use runner_core::diagnosis::Known;
+use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
+use runner_core::diagnosis::{Known, Lineage, RecoveryClient, Relation, relate};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
+use runner_core::runner;
 use runner_kubernetes::KubernetesSettings;
 use runner_recovery::{Recovery, read_holdings};
 use runner_tls::ClientTls;
@@ -146,16 +147,28 @@ impl OwnCluster {
         self.current.contains(url) || self.earlier.contains(url)
     }
 
+    /// A recovery keeps the cluster's id, but its member gets another one.
+    async fn has_parted_from(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> bool {
+        let Some(ours) = self.known.holdings.as_ref().map(|holdings| &holdings.lineage) else { return false };
+        if ours.list_members().any(|member| member.id == answering) {
+            return false;
+        }
+        let Ok(list) = client.member_list(url).await else { return false };
+        let theirs = Lineage::from(&list).with_records(client, url).await;
+        matches!(relate(ours, &theirs), Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_))
+    }
+
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
     pub async fn find_endpoints(&self) -> Result<Vec<String>, Failure> {
         let client = self.trust.cluster()?;
-        let mut errors = Vec::new();
+        let (mut errors, mut parted) = (Vec::new(), None);
         for urls in [&self.current, &self.earlier] {
             let mut found = Vec::new();
             for (url, answer) in urls.iter().zip(join_all(urls.iter().map(|url| client.status(url))).await) {
                 match answer {
-                    Ok(status) if status.cluster_id == self.id => found.push(url.clone()),
-                    Ok(_) => {}
+                    Ok(status) if status.cluster_id != self.id => {}
+                    Ok(status) if self.has_parted_from(&*client, url, status.member_id).await => parted = Some(url),
+                    Ok(_) => found.push(url.clone()),
                     Err(error) => errors.push(error),
                 }
             }
@@ -165,6 +178,12 @@ impl OwnCluster {
         }
 
         let doing = format!("cannot reach the cluster of this node's member ({:x})", self.id);
+        if let Some(url) = parted {
+            let text = format!("{doing}: a recovery has parted it from the cluster at {url}");
+            return Err(Failure::new(Outcome::Unreachable, text)
+                .hint(format!("{} compares this node's data with that cluster's", runner!("status")))
+                .hint("to work on that cluster, give its --endpoints"));
+        }
         let problem = match errors.iter().min_by_key(|error| error.class() != Class::Fatal) {
             Some(error) => Failure::cluster(&doing, error).problem,
             None => format!("{doing}: another cluster answers at its addresses").into(),

@@ -130,7 +130,7 @@ impl Leaving {
         let mut successor = None;
         let removed = match parting {
             Parting::AfterRecovery => self.check_superseded(cluster, journal, &mut successor, host).await,
-            Parting::GiveUp(run) => self.check_is_given_up(cluster, journal, run),
+            Parting::GiveUp(run) => self.check_is_given_up(cluster, journal, run, host).await,
             Parting::OnlyHere => self.check_runs_elsewhere(cluster, journal).await,
             Parting::Removal => self.remove(cluster, journal, &mut successor, host).await,
         };
@@ -177,15 +177,23 @@ impl Leaving {
         ));
     }
 
-    fn check_is_given_up(&self, cluster: &dyn Departure, journal: &Journal, run: &str) -> Result<Outcome, CommandError> {
+    async fn check_is_given_up(
+        &self,
+        cluster: &dyn Departure,
+        journal: &Journal,
+        run: &str,
+        host: &dyn Host,
+    ) -> Result<Outcome, CommandError> {
         let name = &self.member.plan.name;
-        runner_recovery::check_is_recovered(&self.describe_as_former(journal), run)?;
+        let client = cluster.trust().cluster()?;
+        let next = runner_recovery::check_is_given_up(&*client, &self.describe_as_former(journal), run).await?;
         let question = format!(
             "Stop {name} for good, without asking its cluster? That cluster stops when half of its voters have left, and all its \
              writes since the recovery are given up."
         );
         cluster.confirm(&question, name)?;
         cluster.report_gone(format!("{name} is given up with its cluster"));
+        host.warn(&next);
         Ok(Outcome::Removed)
     }
 

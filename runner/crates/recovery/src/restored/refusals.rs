@@ -49,6 +49,11 @@ pub(super) fn refuse_other_recovery(name: &str, run: &str) -> Refusal {
         .hint("if this is such a node and its database is damaged, stop its etcd for good, and move its data aside")
 }
 
+pub(super) fn refuse_cleaned_recovery(run: &str) -> Refusal {
+    let text = format!("no old member of the recovery {} is left, so there is nothing to go back to", quote_for_shell(run));
+    Refusal::new(Code::NotOfThatRecovery, text).hint("to take only this member out, run the same command without that flag")
+}
+
 pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Refusal {
     Refusal::new(Code::StillAMember, format!("{endpoint} still lists this node's member ({id})"))
         .hint(format!(
@@ -109,6 +114,7 @@ mod tests {
             refuse_loss("m0", &compare(Fact::Yes), true),
             refuse_loss("m0", &compare(Fact::Unknown), false),
             refuse_other_recovery("m0", "RUN"),
+            refuse_cleaned_recovery("RUN"),
             refuse_listed("URL", MemberId(0xa1)),
             refuse_unreadable_origins("REASON"),
             refuse_unrelated("URL"),
@@ -130,6 +136,9 @@ mod tests {
         nothing shows that the data of m0 has come through the recovery RUN [not-of-that-recovery]
         hint: run this only on the nodes of the recovered cluster, and leave an old node's data as it is
         hint: if this is such a node and its database is damaged, stop its etcd for good, and move its data aside
+
+        no old member of the recovery RUN is left, so there is nothing to go back to [not-of-that-recovery]
+        hint: to take only this member out, run the same command without that flag
 
         URL still lists this node's member (a1) [still-a-member]
         hint: if that is the recovered cluster, this node belongs to it and needs nothing; otherwise give only the --endpoints that `runner recover` has printed

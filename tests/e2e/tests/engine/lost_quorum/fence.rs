@@ -223,14 +223,18 @@ async fn a_pair_that_was_only_cut_off_stops_and_status_leads_back_to_its_writes(
     let status = run(a.command("status"), &[]).await;
     let status = Finished { stderr: status.stdout.split_whitespace().collect::<Vec<_>>().join(" "), ..status };
     assert!(status.stderr.contains("[writes-left-behind]") && status.stderr.contains("do not delete"), "{status:?}");
+    let file = scratch.join("old.db");
+    run(a.command("snapshot"), &[file.to_str().unwrap()]).await.expect_code(13);
+    assert!(!file.exists());
     let give_up = format!("--give-up-recovery={}", find_printed(&status, "runner leave --give-up-recovery=")[0]);
     run(a.command("leave"), &[&give_up, "--yes"]).await.expect_refusal(Code::NotOfThatRecovery);
     run(c.command("leave"), &[&give_up]).await.expect_code(2);
     drop(back);
     run(c.command("start"), &[]).await.expect_code(0);
-    run(c.command("leave"), &[&give_up, "--yes"]).await.expect_code(0);
+    let given_up = run(c.command("leave"), &[&give_up, "--yes"]).await.expect_code(0);
     assert!(running_on(&c.data_dir).is_empty() && !c.data_dir.join("member").is_dir());
     let bump = format!("--bump-revision={}", find_printed(&status, "runner recover --bump-revision=")[0]);
+    assert!(given_up.suggests(&format!("recover {bump}")), "{given_up:?}");
     recover_with_bump(&a, &[&bump]).await;
 
     let (kept, revision) = read_all(&a).await;
@@ -238,6 +242,27 @@ async fn a_pair_that_was_only_cut_off_stops_and_status_leads_back_to_its_writes(
     run(b.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(0);
     run(c.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
     run(c.command("status"), &["--check"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_way_back_also_leads_from_one_recovered_cluster_to_another() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    for (off, recovered) in [(&b, &a), (&a, &b)] {
+        kill(off).await;
+        recover_with_bump(recovered, &[]).await;
+        write_keys(recovered, &recovered.name, 3).await;
+    }
+    write_keys(&b, "more", 10).await;
+    let seen = read_all(&b).await.1;
+    run(a.command("start"), &["--ignore-member=b"]).await.expect_code(0);
+
+    let refused = run(a.command("leave"), &["--after-recovery", "--endpoints", &b.client_url()]).await;
+    let find = |start: &str| format!("{}{}", start.rsplit(' ').next().unwrap(), find_printed(&refused, start)[0]);
+    run(b.command("leave"), &[&find("runner leave --give-up-recovery="), "--yes"]).await.expect_code(0);
+    recover_with_bump(&a, &[&find("runner recover --bump-revision=")]).await;
+    assert!(read_all(&a).await.1 > seen);
 }
 
 /// This etcd takes messages that are meant for another member, and follows whoever has the higher term.
@@ -281,6 +306,8 @@ async fn a_drill_at_the_same_address_stops_nobody() {
     let question = recover(&c, &["--snapshot", &snapshot, "--ignore-newer", &etcdutl]).await.expect_code(2).stderr;
     assert!(question.contains("add --copy"), "{question}");
 
+    // The operator notices only afterwards that the flag is missing.
+    restore(&c, &snapshot, &["--ignore-newer"]).await.expect_code(0);
     let steps = restore(&c, &snapshot, &["--ignore-newer", "--copy"]).await.expect_code(0).stderr;
     assert!(!steps.contains("--after-recovery"), "{steps}");
     assert_ne!(read_ids(&c).await.0, cluster_id);

@@ -34,13 +34,15 @@ async fn every_node_warns_until_too_few_old_members_are_left() {
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
     kill(&a).await;
     kill(&b).await;
-    recover_with_bump(&c, &[]).await;
+    let recovered: Value = serde_json::from_str(&recover_with_bump(&c, &["--output=json"]).await.stdout).unwrap();
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
     run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
     for node in [&c, &later] {
         assert_eq!(list_codes(node).await, ["old-members-left"]);
     }
 
+    let removal = run(later.command("remove"), &["c", "--dry-run"]).await.expect_code(0).stderr;
+    assert!(removal.contains("nobody has cleaned"), "{removal}");
     run(later.command("remove"), &["a"]).await.expect_code(2);
     run(later.command("remove"), &["a", "--dry-run"]).await.expect_code(0);
     assert_eq!(list_codes(&later).await, ["old-members-left"]);
@@ -52,6 +54,8 @@ async fn every_node_warns_until_too_few_old_members_are_left() {
     for name in ["a", "b"] {
         run(c.command("remove"), &[name, "--dry-run"]).await.expect_code(2);
     }
+    let flags = ["--yes", "--give-up-recovery", recovered["run"].as_str().unwrap()];
+    run(later.command("leave"), &flags).await.expect_refusal(Code::NotOfThatRecovery);
 }
 
 #[tokio::test]
@@ -82,7 +86,8 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
     let address = format!("127.0.0.1:{}", free_port());
     let mut watch = c.command("watch");
-    watch.args(["--all", "--health-address", &address]);
+    let endpoints = [&a, &b, &c].map(Node::client_url).join(",");
+    watch.args(["--all", "--health-address", &address, "--insecure", "--endpoints", &endpoints]);
     let watcher = Spawned::start(watch);
     await_gauge(&address, "voters", 3).await;
     await_gauge(&address, "old_members", 0).await;
@@ -110,6 +115,7 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
     await_gauge(&address, "old_members_running", 2).await;
     assert!(watcher.stderr().contains(&a.peer_url()), "{}", watcher.stderr());
     assert_eq!(list_codes(&later).await, ["second-cluster"]);
+    assert!(run(later.command("status"), &[]).await.stdout.contains("--give-up-recovery"));
     run(later.command("remove"), &["a", "--yes"]).await.expect_refusal(Code::OldMemberRuns);
 }
 

@@ -121,10 +121,12 @@ async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
     run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    write_keys(&b, "later", 1).await;
     stop(&b).await;
     restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 
     assert_not_started(&b, Code::RecoveredWithoutMember).await;
+    wait_for_advice(&b, "[writes-left-behind]").await;
 }
 
 #[tokio::test]

@@ -48,13 +48,12 @@ pub struct Ending {
 
 /// Begins a recovery, or goes on with the unfinished one.
 pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, CommandError> {
-    let snapshot = args.request.snapshot.clone();
     let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
     if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
         let (journal, mut recovery) = open_unfinished(&state)?;
-        if recovery.request.snapshot != snapshot {
+        if recovery.request.snapshot != args.request.snapshot || (args.request.is_copy && !recovery.request.is_copy) {
             let mut failure = recovery.refuse_other_command();
-            failure.message.push_str(", and it began with other data");
+            failure.message.push_str(", and it began with other data, or not as a copy");
             return Err(failure.into());
         }
         use_connection(&mut recovery.setup, args.connection)?;
@@ -66,7 +65,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let no_join_meanwhile = state.journal()?;
     let journal = RecoveryJournal::lock(state.folder())?;
     let local = connect(&member.plan_run(host.defaults()), &setup)?;
-    if let Some(done) = Recovery::find_repeated(state.folder(), &local, snapshot.as_ref()).await? {
+    if let Some(done) = Recovery::find_repeated(state.folder(), &local, &args.request).await? {
         let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
         return Ok(Ending { recovery: done, is_changed: false, ended: settled.map_err(CommandError::from) });
     }
