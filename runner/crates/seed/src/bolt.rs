@@ -248,7 +248,7 @@ impl<'a, F: ReadAt + ?Sized> Database<'a, F> {
                     continue;
                 }
                 let leaf = page.leaf(index)?;
-                if !visit(page.part(leaf.key.clone()), page.value(&leaf)?) {
+                if !visit(page.part(leaf.key), page.value(&leaf)?) {
                     return Ok(());
                 }
             }

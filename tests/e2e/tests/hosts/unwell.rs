@@ -271,7 +271,7 @@ async fn a_printed_repair_names_only_one_of_several_clusters() {
         site.cluster.serves(number).await;
     }
 
-    let shown = site.run("status", &["--output=json"]).await.stdout;
+    let shown = site.run("status", &["--output=json", "--endpoints", &site.cluster.endpoints()[1]]).await.stdout;
     let repair = shown.lines().find(|line| line.contains("member update")).expect(&shown);
     assert_eq!(site.cluster.endpoints().iter().filter(|url| repair.contains(*url)).count(), 1, "{repair}");
 }
