@@ -1,7 +1,7 @@
 //! Puts together who was in the old cluster, from what is left of it.
 
 use runner_core::cluster::{Member, MemberId};
-use runner_core::diagnosis::{Survey, Witness};
+use runner_core::diagnosis::{Lineage, Survey, Witness};
 use runner_core::pipeline::{Identity, JoinPlan};
 
 /// What this node knows of its cluster, besides its member's database.
@@ -73,6 +73,12 @@ impl Candidates {
     pub(crate) fn list_all(&self) -> impl Iterator<Item = &Member> + Clone {
         self.listed.iter().chain(&self.unlisted)
     }
+}
+
+/// Adds what the journal says to the `rest` of what is known. The other members may lack this node's.
+pub(crate) fn describe_own_cluster(plan: &JoinPlan, identity: Identity, others: &[Member], rest: Lineage) -> Lineage {
+    let own = Member { id: identity.member_id, ..make_entry(&plan.name, &plan.peer_urls, &plan.client_urls) };
+    Lineage { id: Some(identity.cluster_id), members: Some([others, &[own]].concat()), ..rest }
 }
 
 /// Returns the entry of a member whose id is not known.

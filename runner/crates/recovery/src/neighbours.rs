@@ -12,7 +12,7 @@ use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use crate::Recovery;
-use crate::members::make_entry;
+use crate::members::describe_own_cluster;
 
 #[cfg(test)]
 mod tests;
@@ -81,11 +81,8 @@ impl Neighbourhood<'_> {
 
     /// The records in the database are not read: that would delay each start by seconds.
     fn describe(&self) -> Lineage {
-        let JoinPlan { name, peer_urls, client_urls, .. } = self.plan;
-        let own = Member { id: self.identity.member_id, ..make_entry(name, peer_urls, client_urls) };
-        let members = Some([&self.members[..], &[own]].concat());
         let journaled = self.recoveries.iter().map(Recovery::describe_origin).collect();
-        Lineage { id: Some(self.identity.cluster_id), members, journaled, ..Lineage::default() }
+        describe_own_cluster(self.plan, self.identity, &self.members, Lineage { journaled, ..Lineage::default() })
     }
 
     /// Whether this answer is from the member's own cluster, and lists the member.

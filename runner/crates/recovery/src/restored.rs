@@ -13,7 +13,7 @@ use runner_launch::Installation;
 use runner_launch::recovery::{Staging, assign_identity};
 
 use crate::installed::{identify, read_database};
-use crate::members::make_entry;
+use crate::members::describe_own_cluster;
 
 mod refusals;
 
@@ -89,15 +89,17 @@ pub async fn check_is_given_up(
     cluster: &dyn RecoveryClient,
     member: &FormerMember<'_>,
     run: &str,
+    warn: impl Fn(&str),
 ) -> Result<String, Refusal> {
     let (name, lineage) = (&member.plan.name, member.describe());
     if !lineage.has_come_through(run) {
         return Err(refusals::refuse_other_recovery(name, run));
     }
     // The cluster may have lost its quorum to the same command on its other nodes.
-    let old = OldMembers::read_latest(cluster, &member.plan.client_urls, None).await;
-    if old.is_some_and(|old| old.has_cleaned_all(run)) {
-        return Err(refusals::refuse_cleaned_recovery(run));
+    match OldMembers::read_latest(cluster, &member.plan.client_urls, None).await {
+        Some(old) if old.has_cleaned_all(run) => return Err(refusals::refuse_cleaned_recovery(run)),
+        Some(_) => {}
+        None => warn(&format!("not checked whether an old node still has its data, because {name} has no working cluster")),
     }
     let revision = member.holdings.as_ref().and_then(|holdings| holdings.position.revision);
     let bump = choose_bump_above(lineage.find_highest_start().max(revision.unwrap_or_default()));
@@ -134,10 +136,8 @@ pub async fn check_not_dropped(
 impl FormerMember<'_> {
     /// Its journal and its plan tell something even if its database does not.
     fn describe(&self) -> Lineage {
-        let Identity { cluster_id, member_id } = self.identity;
-        let own = Member { id: member_id, ..make_entry(&self.plan.name, &self.plan.peer_urls, &self.plan.client_urls) };
         let stored = self.holdings.as_ref().map(|holdings| holdings.lineage.clone()).unwrap_or_default();
-        Lineage { id: Some(cluster_id), members: Some([&self.members[..], &[own]].concat()), ..stored }
+        describe_own_cluster(self.plan, self.identity, &self.members, stored)
     }
 }
 

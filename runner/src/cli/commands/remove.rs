@@ -1,7 +1,7 @@
 //! `runner remove`
 
 use runner_core::change::ChangeKind;
-use runner_core::diagnosis::{Links, OldMembers, describe_old, explain_refused_removal};
+use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
 use runner_core::refusal::CommandError;
 use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
 
@@ -63,16 +63,24 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     cluster.find().await?;
     let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
     if !is_listed(&view, &args.member) {
-        if take_off_old_member(&cluster, &view, &args.member, args.yes, context).await? {
-            return Ok(Outcome::Removed.into());
-        }
-        // An empty name is an unset variable in a script.
+        // An empty name is an unset variable in a script. A script does not know whether an old member's data is gone.
         if args.if_present && !args.member.is_empty() {
             print_result(Outcome::Removed, format!("{} is not a member; nothing was changed", args.member), false, context);
             return Ok(Outcome::Removed.into());
         }
+        if take_off_old_member(&cluster, &view, &args.member, args.yes, context).await? {
+            return Ok(Outcome::Removed.into());
+        }
     }
     Ok(remove_seen(&cluster, &view, &args.member, args.yes, context).await?.into())
+}
+
+/// Warns, and returns nobody, if the list cannot be read.
+async fn read_old_members(client: &dyn RecoveryClient, view: &View, context: &Context) -> OldMembers {
+    OldMembers::read_first(client, &view.endpoints()).await.unwrap_or_else(|error| {
+        context.warn(&OldMembers::describe_unread(&error));
+        OldMembers::default()
+    })
 }
 
 /// Takes a member that a recovery has left behind off the cluster's list. Returns false if there is no such member.
@@ -84,9 +92,7 @@ async fn take_off_old_member(
     context: &Context,
 ) -> Result<bool, CommandError> {
     let client = cluster.trust.cluster()?;
-    let Ok(old) = OldMembers::read(&*client, view.endpoints().first().map_or("", String::as_str)).await else {
-        return Ok(false);
-    };
+    let old = read_old_members(&*client, view, context).await;
     let Some(member) = old.choose_gone(&*client, who).await? else { return Ok(false) };
     let label = describe_old(member);
     if cluster.is_dry_run {
@@ -137,8 +143,8 @@ async fn remove_seen(
 
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
-    let old = OldMembers::read(&*client, view.endpoints().first().map_or("", String::as_str)).await;
-    if let Some(warning) = old.ok().and_then(|old| old.warn_of_removal()) {
+    let old = read_old_members(&*client, view, context).await;
+    if let Some(warning) = old.warn_of_removal() {
         context.warn(&warning);
     }
     if view.leader == Some(id) {
@@ -155,7 +161,7 @@ async fn remove_seen(
     }
 
     if !cluster.is_dry_run {
-        OldMembers::take_off_succeeded(&*client, &view.endpoints()).await;
+        old.take_off_succeeded(&*client).await;
     }
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
     Ok(cluster.remove(plan, || signals::listen_for_removal(printer), context).await?)

@@ -25,6 +25,8 @@ pub struct OldMembers {
     entries: Vec<Entry>,
     /// The ids of the recoveries that have left members behind.
     runs: Vec<String>,
+    /// The highest revision with which a recovery has begun, and the number of recoveries. Both rise without a clock.
+    progress: (u64, usize),
 }
 
 #[derive(Clone, Debug)]
@@ -53,6 +55,7 @@ impl OldMembers {
     pub async fn read(cluster: &dyn RecoveryClient, endpoint: &str) -> Result<Self, OriginsError> {
         let mut old = Self { endpoint: endpoint.to_owned(), ..Self::default() };
         for origin in cluster.read_origins(endpoint).await? {
+            old.progress = (old.progress.0.max(origin.bumped_revision), old.progress.1 + 1);
             let Some(left) = origin.separation.left_behind else { continue };
             old.runs.push(origin.run.clone());
             for member in left.members {
@@ -68,13 +71,29 @@ impl OldMembers {
         Ok(old)
     }
 
+    /// Reads the list at the first of one cluster's endpoints that tells it.
+    pub async fn read_first(cluster: &dyn RecoveryClient, endpoints: &[String]) -> Result<Self, OriginsError> {
+        let mut result = Ok(Self::default());
+        for endpoint in endpoints {
+            result = Self::read(cluster, endpoint).await;
+            if result.is_ok() {
+                break;
+            }
+        }
+        result
+    }
+
+    /// Says what a command has left out because the list cannot be read.
+    pub fn describe_unread(error: &OriginsError) -> String {
+        format!("not checked whether a recovery has left old members behind: {error}")
+    }
+
     /// Reads the list at all endpoints, and returns that of the latest recovery, or else `known`. An endpoint may lead to the old
     /// cluster, which knows of nobody.
     pub async fn read_latest(cluster: &dyn RecoveryClient, endpoints: &[String], known: Option<Self>) -> Option<Self> {
         let last = known.iter().map(|old| &old.endpoint).filter(|url| !endpoints.contains(url));
         let lists = join_all(last.chain(endpoints).map(|url| Self::read(cluster, url))).await;
-        // An id begins with its time.
-        known.into_iter().chain(lists.into_iter().flatten()).max_by_key(|old| old.runs.iter().max().cloned())
+        known.into_iter().chain(lists.into_iter().flatten()).max_by_key(|old| old.progress)
     }
 
     /// Whether this recovery has left members behind, and all of them have been taken off.
@@ -122,13 +141,8 @@ impl OldMembers {
 
     /// Takes off the old members whose addresses the cluster's own members have, so that they stay off when those members leave.
     /// A failure only brings back a warning.
-    pub async fn take_off_succeeded(cluster: &dyn RecoveryClient, endpoints: &[String]) {
-        for endpoint in endpoints {
-            if let Ok(old) = Self::read(cluster, endpoint).await {
-                let _ = old.mark(cluster, |member| old.has_successor(member)).await;
-                return;
-            }
-        }
+    pub async fn take_off_succeeded(&self, cluster: &dyn RecoveryClient) {
+        let _ = self.mark(cluster, |member| self.has_successor(member)).await;
     }
 
     /// Returns the addresses of old members at which an etcd runs.
@@ -233,8 +247,7 @@ pub(super) fn explain_unread(error: &OriginsError) -> Option<Cause> {
         OriginsError::Later(_) => true,
         OriginsError::Unreadable(error) => matches!(error.reason, Reason::PermissionDenied | Reason::Other),
     };
-    let message = format!("not checked whether a recovery has left old members behind: {error}");
-    is_lasting.then(|| Cause::new(Severity::Info, "old-members-unknown", message))
+    is_lasting.then(|| Cause::new(Severity::Info, "old-members-unknown", OldMembers::describe_unread(error)))
 }
 
 /// Returns an old member's name with its address.

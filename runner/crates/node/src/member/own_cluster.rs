@@ -2,7 +2,7 @@
 
 use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
-use runner_core::diagnosis::{Known, Lineage, RecoveryClient, Relation, relate};
+use runner_core::diagnosis::{Fact, Known, Lineage, RecoveryClient, Relation, relate};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
 use runner_kubernetes::KubernetesSettings;
@@ -147,15 +147,21 @@ impl OwnCluster {
         self.current.contains(url) || self.earlier.contains(url)
     }
 
-    /// A recovery keeps the cluster's id, but its member gets another one.
-    async fn has_parted_from(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> bool {
-        let Some(ours) = self.known.holdings.as_ref().map(|holdings| &holdings.lineage) else { return false };
+    /// Whether a recovery lies between this node's data and the member that answers under the cluster's id.
+    async fn has_parted_from(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> Fact {
+        // Without data, the node has no side.
+        let Some(ours) = self.known.holdings.as_ref().map(|holdings| &holdings.lineage) else { return Fact::No };
         if ours.list_members().any(|member| member.id == answering) {
-            return false;
+            return Fact::No;
         }
-        let Ok(list) = client.member_list(url).await else { return false };
+        let Ok(list) = client.member_list(url).await else { return Fact::Unknown };
         let theirs = Lineage::from(&list).with_records(client, url).await;
-        matches!(relate(ours, &theirs), Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_))
+        match relate(ours, &theirs) {
+            Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_) => Fact::Yes,
+            Relation::Same => Fact::No,
+            _ if theirs.origins.is_some() || self.known.own.is_some_and(|own| list.get(own).is_some()) => Fact::No,
+            _ => Fact::Unknown,
+        }
     }
 
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
@@ -167,8 +173,11 @@ impl OwnCluster {
             for (url, answer) in urls.iter().zip(join_all(urls.iter().map(|url| client.status(url))).await) {
                 match answer {
                     Ok(status) if status.cluster_id != self.id => {}
-                    Ok(status) if self.has_parted_from(&*client, url, status.member_id).await => parted = Some(url),
-                    Ok(_) => found.push(url.clone()),
+                    Ok(status) => match self.has_parted_from(&*client, url, status.member_id).await {
+                        Fact::No => found.push(url.clone()),
+                        Fact::Yes => parted = Some(("has parted", url)),
+                        Fact::Unknown => parted = parted.or(Some(("may have parted", url))),
+                    },
                     Err(error) => errors.push(error),
                 }
             }
@@ -178,8 +187,8 @@ impl OwnCluster {
         }
 
         let doing = format!("cannot reach the cluster of this node's member ({:x})", self.id);
-        if let Some(url) = parted {
-            let text = format!("{doing}: a recovery has parted it from the cluster at {url}");
+        if let Some((verb, url)) = parted {
+            let text = format!("{doing}: a recovery {verb} it from the cluster at {url}");
             return Err(Failure::new(Outcome::Unreachable, text)
                 .hint(format!("{} compares this node's data with that cluster's", runner!("status")))
                 .hint("to work on that cluster, give its --endpoints"));

@@ -47,8 +47,10 @@ pub(crate) async fn execute_run(
     forbid_bootstraps(state, (&plan, run_config), PodRestart::IfSafe, host).await;
     let endpoints = [plan.client_urls.clone(), plan.endpoints.clone()].concat();
     let outcome = host.execute(OpenRun { operation, plan, run_config, journal, state }).await?;
-    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, run_config.cluster_without_quorum()) {
-        OldMembers::take_off_succeeded(&*cluster, &endpoints).await;
+    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, run_config.cluster_without_quorum())
+        && let Ok(old) = OldMembers::read_first(&*cluster, &endpoints).await
+    {
+        old.take_off_succeeded(&*cluster).await;
     }
     Ok(outcome)
 }

@@ -186,7 +186,9 @@ impl Leaving {
     ) -> Result<Outcome, CommandError> {
         let name = &self.member.plan.name;
         let client = cluster.trust().cluster()?;
-        let next = runner_recovery::check_is_given_up(&*client, &self.describe_as_former(journal), run).await?;
+        let next =
+            runner_recovery::check_is_given_up(&*client, &self.describe_as_former(journal), run, |text| host.warn(text))
+                .await?;
         let question = format!(
             "Stop {name} for good, without asking its cluster? That cluster stops when half of its voters have left, and all its \
              writes since the recovery are given up."

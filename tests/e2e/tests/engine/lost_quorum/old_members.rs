@@ -45,6 +45,8 @@ async fn every_node_warns_until_too_few_old_members_are_left() {
     assert!(removal.contains("nobody has cleaned"), "{removal}");
     run(later.command("remove"), &["a"]).await.expect_code(2);
     run(later.command("remove"), &["a", "--dry-run"]).await.expect_code(0);
+    // A playbook that repeats a removal knows nothing about the old node's data.
+    run(later.command("remove"), &["a", "--yes", "--if-present"]).await.expect_code(0);
     assert_eq!(list_codes(&later).await, ["old-members-left"]);
     run(later.command("remove"), &["a", "--yes"]).await.expect_code(0);
     assert_eq!(list_codes(&c).await, [""; 0]);
@@ -160,12 +162,33 @@ async fn no_flag_restores_beside_the_snapshots_own_members_after_a_node_was_foun
 #[tokio::test]
 async fn a_password_among_the_arguments_is_neither_printed_nor_stored() {
     let scratch = Scratch::new();
-    let node = Node::plan(&scratch, "a", &newest(), Tls::Off);
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    kill(&b).await;
+    let journal = fs::read(a.state_dir.join("a/journal")).unwrap();
     for flag in ["--user=root:sesame", "--endpoints=http://root:sesame@127.0.0.1:1"] {
-        let refused = recover(&node, &["--yes", "--output=json", flag]).await;
-        assert!(!format!("{refused:?}").contains("sesame") && !node.state_dir.exists(), "{refused:?}");
+        let refused = recover(&a, &["--yes", "--output=json", flag]).await;
+        assert!(!format!("{refused:?}").contains("sesame"), "{refused:?}");
+        assert_eq!(fs::read(a.state_dir.join("a/journal")).unwrap(), journal);
         assert_ends(refused, 2, "ETCDCTL_PASSWORD");
     }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn an_old_node_does_not_take_a_recovered_cluster_without_a_quorum_for_its_own() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    kill(&a).await;
+    kill(&b).await;
+    recover_with_bump(&c, &[]).await;
+    let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
+    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    kill(&later).await;
+
+    let file = scratch.join("old.db");
+    run(a.command("snapshot"), &[file.to_str().unwrap()]).await.expect_code(13);
+    assert!(!file.exists());
+    run(a.command("start"), &[]).await.expect_code(10);
 }
 
 #[tokio::test]
