@@ -3,8 +3,8 @@
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{
-    Comparison, Fact, Holdings, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Separation, choose_bump_above,
-    relate,
+    Comparison, Fact, Holdings, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Separation, relate,
+    suggest_recovery_above,
 };
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::{CommandError, Refusal};
@@ -96,17 +96,19 @@ pub async fn check_is_given_up(
         return Err(refusals::refuse_other_recovery(name, run));
     }
     // The cluster may have lost its quorum to the same command on its other nodes.
-    match OldMembers::read_latest(cluster, &member.plan.client_urls, None).await {
+    let endpoints: Vec<_> = lineage.list_members().flat_map(|member| member.client_urls.clone()).collect();
+    match OldMembers::read_latest(cluster, &endpoints, None).await {
         Some(old) if old.has_cleaned_all(run) => return Err(refusals::refuse_cleaned_recovery(run)),
         Some(_) => {}
         None => warn(&format!("not checked whether an old node still has its data, because {name} has no working cluster")),
     }
     let revision = member.holdings.as_ref().and_then(|holdings| holdings.position.revision);
-    let bump = choose_bump_above(lineage.find_highest_start().max(revision.unwrap_or_default()));
+    let recover =
+        suggest_recovery_above(lineage.find_highest_start().max(revision.unwrap_or_default()), lineage.list_members());
     Ok(format!(
         "when all nodes of this cluster have left, run {} on the old node with the highest revision; do not merely start the \
          old members, or clients will miss writes",
-        runner!("recover --bump-revision={bump}").elsewhere()
+        recover.elsewhere()
     ))
 }
 

@@ -21,7 +21,7 @@ pub use links::Links;
 pub use members::{explain_refused_removal, find_out_of_reach};
 pub use old_members::{OldMembers, Returnee, describe_old};
 pub use presence::Presence;
-pub use separation::{Fence, LeftBehind, Separation, USUAL_BUMP, choose_bump_above};
+pub use separation::{Fence, LeftBehind, Separation, USUAL_BUMP, choose_bump_above, suggest_recovery_above};
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
 pub use survey::{MAX_ROUNDS, Survey, Witness};
 pub(crate) use urls::{find_local_peer_url, is_local};

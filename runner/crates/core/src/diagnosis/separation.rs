@@ -1,9 +1,12 @@
 //! What keeps a recovered cluster and its old members apart, and the way back to the old members' writes.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Lineage, RecoveryClient, Relation, list_names, relate};
 use crate::cluster::{Member, MemberId};
+use crate::printed_command::PrintedCommand;
 use crate::runner;
 use crate::text::quote_for_shell;
 
@@ -57,7 +60,20 @@ pub fn choose_bump_above(highest: u64) -> u64 {
 pub(super) struct WayBack {
     run: String,
     names: String,
-    bump: u64,
+    /// The last step.
+    recover: PrintedCommand,
+}
+
+/// Returns the command that recovers above this revision. It names the members of the cluster that is given up, so
+/// that the recovery asks them, and lists them as old members.
+pub fn suggest_recovery_above<'a>(highest: u64, given_up: impl Iterator<Item = &'a Member>) -> PrintedCommand {
+    let urls: BTreeSet<&str> = given_up.flat_map(|member| member.client_urls.first()).map(String::as_str).collect();
+    let bump = choose_bump_above(highest);
+    match urls.len() {
+        // The only member has left by then.
+        0 | 1 => runner!("recover --bump-revision={bump}"),
+        _ => runner!("recover --bump-revision={bump} --endpoints={}", quote_for_shell(&Vec::from_iter(urls).join(","))),
+    }
 }
 
 impl WayBack {
@@ -71,15 +87,21 @@ impl WayBack {
         let (Relation::Descendant(origin) | Relation::Sibling(origin)) = relate(ours, theirs) else { return None };
         let term = cluster.status(endpoint).await.ok().map(|status| status.raft_term);
         let highest = theirs.find_highest_start().max(term.max(cluster.read_revision(endpoint).await).unwrap_or_default());
-        Some(Self { run: origin.run.clone(), names: list_names(theirs.list_members()), bump: choose_bump_above(highest) })
+        let recover = suggest_recovery_above(highest, theirs.list_members());
+        // A copy was made to work beside its source.
+        (!origin.separation.is_copy).then(|| Self {
+            run: origin.run.clone(),
+            names: list_names(theirs.list_members()),
+            recover,
+        })
     }
 
     /// `is_here` says whether this node has the old data.
     pub(super) fn list_steps(&self, is_here: bool) -> Vec<String> {
-        let Self { run, names, bump } = self;
+        let Self { run, names, recover } = self;
         let recover = match is_here {
-            true => format!("{} here", runner!("recover --bump-revision={bump}").without_endpoints()),
-            false => format!("{} on that node", runner!("recover --bump-revision={bump}").elsewhere()),
+            true => format!("{} here", recover.clone().without_endpoints()),
+            false => format!("{} on that node", recover.clone().elsewhere()),
         };
         vec![
             format!(
@@ -90,7 +112,7 @@ impl WayBack {
             // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
             "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
             format!(
-                "second, run {} on each node of {names}",
+                "second, run {} on each node of {names}; a node that is off must stay off until you can run that there",
                 runner!("leave --give-up-recovery={}", quote_for_shell(run)).elsewhere()
             ),
             format!("third, run {recover}, so that no client sees revisions go back"),

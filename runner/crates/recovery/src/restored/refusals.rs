@@ -50,8 +50,11 @@ pub(super) fn refuse_other_recovery(name: &str, run: &str) -> Refusal {
 }
 
 pub(super) fn refuse_cleaned_recovery(run: &str) -> Refusal {
-    let text = format!("no old member of the recovery {} is left, so there is nothing to go back to", quote_for_shell(run));
-    Refusal::new(Code::NotOfThatRecovery, text).hint("to take only this member out, run the same command without that flag")
+    let text = format!("every old member of the recovery {} was cleaned or taken off the list", quote_for_shell(run));
+    Refusal::new(Code::NotOfThatRecovery, text).hint(
+        "only if an old node still has its data and prints the way back now: stop etcd on every node of this cluster, and then run the \
+         same command again",
+    )
 }
 
 pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Refusal {
@@ -137,8 +140,8 @@ mod tests {
         hint: run this only on the nodes of the recovered cluster, and leave an old node's data as it is
         hint: if this is such a node and its database is damaged, stop its etcd for good, and move its data aside
 
-        no old member of the recovery RUN is left, so there is nothing to go back to [not-of-that-recovery]
-        hint: to take only this member out, run the same command without that flag
+        every old member of the recovery RUN was cleaned or taken off the list [not-of-that-recovery]
+        hint: only if an old node still has its data and prints the way back now: stop etcd on every node of this cluster, and then run the same command again
 
         URL still lists this node's member (a1) [still-a-member]
         hint: if that is the recovered cluster, this node belongs to it and needs nothing; otherwise give only the --endpoints that `runner recover` has printed

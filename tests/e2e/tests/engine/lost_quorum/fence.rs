@@ -330,3 +330,34 @@ async fn a_restore_on_a_new_machine_says_that_there_is_no_fence() {
     assert!(question.contains("There is no fence") && !question.contains("The fence:"), "{question}");
     wait_for_advice(&new, "[old-members-left]").await;
 }
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_way_back_remembers_the_given_up_members_that_were_off() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let pair = [Off::switch(&a).await, Off::switch(&b).await];
+    let recovered: serde_json::Value =
+        serde_json::from_str(&recover_with_bump(&c, &["--output=json"]).await.stdout).unwrap();
+    let later = ["d", "e"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+    for node in &later {
+        run(node.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
+    drop(pair);
+    let give_up = ["--yes", "--give-up-recovery", recovered["run"].as_str().unwrap()];
+
+    // A stopped member asks the others whether there is anything to go back to.
+    for name in ["a", "b"] {
+        run(c.command("remove"), &[name, "--yes"]).await.expect_code(0);
+    }
+    let first = Off::switch(&later[0]).await;
+    run(later[0].command("leave"), &give_up).await.expect_refusal(Code::NotOfThatRecovery);
+
+    let off = [first, Off::switch(&later[1]).await];
+    let given_up = run(c.command("leave"), &give_up).await.expect_code(0);
+    let printed = find_printed(&given_up, "runner recover ");
+    recover_with_bump(&a, &printed.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    let _booted = off.each_ref().map(Off::boot);
+    write_keys(&later[0], "second", 1).await;
+    run(a.command("status"), &["--check"]).await.expect_code(5);
+}

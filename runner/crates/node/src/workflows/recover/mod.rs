@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use runner_core::runner;
@@ -51,9 +52,13 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
     if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
         let (journal, mut recovery) = open_unfinished(&state)?;
-        if recovery.request.snapshot != args.request.snapshot || (args.request.is_copy && !recovery.request.is_copy) {
+        // The way back from another recovery needs its own bump.
+        let needs_higher_bump = args.request.revision_bump > USUAL_BUMP.max(recovery.request.revision_bump);
+        let needs_copy = args.request.is_copy && !recovery.request.is_copy;
+        if recovery.request.snapshot != args.request.snapshot || needs_copy || needs_higher_bump {
             let mut failure = recovery.refuse_other_command();
-            failure.message.push_str(", and it began with other data, or not as a copy");
+            failure.message.push_str(", and it began with other data, with a lower --bump-revision, or not as a copy");
+            failure.hints.extend(needs_higher_bump.then(|| "after that, run this command again".to_owned()));
             return Err(failure.into());
         }
         use_connection(&mut recovery.setup, args.connection)?;
