@@ -85,6 +85,7 @@ spec:
             - watch
             - --all
             - --voters=3
+            - --policy-first
             - --health-address=127.0.0.1:2383
           env:
             - {name: RUNNER_STATE_DIR, value: /var/lib/runner/state}

@@ -114,7 +114,7 @@ enum Command {
     /// Create, build, test, accept and publish plugins
     #[command(subcommand)]
     Plugin(plugin::Command),
-    /// Check or test a policy file, or print the format's JSON Schema; needs no cluster
+    /// Check or test a policy file, or store one in the cluster
     #[command(subcommand)]
     Policy(policy::Command),
     /// Show the active defaults and profile, or check a profile file

@@ -157,12 +157,41 @@ impl Change {
         Participant { id: Some(member.id), name: member.name.clone(), labels }
     }
 
+    /// Fills in who takes part, from [`Self::member_labels`] and the run's labels. `joining` has the labels of its Node.
+    #[doc(hidden)]
+    pub fn set_participants(
+        &mut self,
+        list: Option<&MemberList>,
+        leaving: Option<&Member>,
+        mut joining: Option<Participant>,
+        is_standby: bool,
+    ) {
+        self.leaving = leaving.map(|member| self.describe_member(member));
+        if let Some(joining) = &mut joining {
+            joining.labels.extend(self.labels.clone());
+            self.member_labels.extend(joining.id.map(|id| (id.to_string(), joining.labels.clone())));
+        }
+        let id = joining.as_ref().and_then(|joining| joining.id);
+        self.joining = joining;
+        if let Some(list) = list {
+            self.set_voters_after(list, !is_standby || list.voters().any(|voter| Some(voter.id) == id));
+        }
+    }
+
     /// Works out [`Self::voters_after`] from today's members. A standby gets no vote.
     pub fn set_voters_after(&mut self, list: &MemberList, gets_vote: bool) {
         let is_changed = |member: &Member| self.joining.iter().chain(&self.leaving).any(|it| it.id == Some(member.id));
         let staying = list.voters().filter(|voter| !is_changed(voter)).map(|voter| self.describe_member(voter));
         self.voters_after = staying.chain(self.joining.clone().filter(|_| gets_vote)).collect();
     }
+}
+
+/// Returns which label of a run has another value than the Node of the member that joins has, in a sentence.
+pub fn find_contradiction(given: &Labels, node: &str, of_node: &Labels) -> Option<String> {
+    given.iter().find_map(|(key, value)| {
+        let other = of_node.get(key).filter(|other| *other != value)?;
+        Some(format!("{key}={value} contradicts the Node {node}, which has {key}={other}"))
+    })
 }
 
 impl Triggers {

@@ -1,6 +1,6 @@
 //! The policies that a cluster requires, and whether a run has one of them.
 //!
-//! etcd holds only names and digests. Nothing that runs, and no grant, comes from there.
+//! The requirement has only names and digests. No component and no grant comes from etcd.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -39,9 +39,9 @@ pub struct AppliedPolicy {
     /// Which policy it is.
     #[serde(flatten)]
     pub id: PolicyId,
-    /// Where it was read.
+    /// Where it was read: a file, or a key in etcd.
     pub file: PathBuf,
-    /// The flag that changes what the policy decides. Such a policy meets no requirement.
+    /// What loosens the policy, such as a flag. Such a policy meets no requirement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub altered_by: Option<String>,
 }

@@ -1,12 +1,16 @@
 //! What the record of a run holds besides its events.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::Problem;
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
-use crate::pipeline::{Backups, Gate};
+use crate::pipeline::{Backups, Finding, Gate, PolicyEngine};
+use crate::policy_keys::{StoredEntry, refuse_stored};
+use crate::refusal::Refusal;
 use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
@@ -53,6 +57,32 @@ pub struct PolicySummary {
     pub added_backups: Option<Arc<dyn Backups>>,
 }
 
+/// What the policies that a cluster stores add to a run.
+#[derive(Clone, Default)]
+pub struct StoredRules {
+    /// Their enforced plugins. The summary of this engine names the policies.
+    pub judges: Option<Arc<dyn PolicyEngine>>,
+    /// Their plugins in monitor mode.
+    pub monitors: Option<Arc<dyn PolicyEngine>>,
+    /// Their gate, unless the run overrides them.
+    pub gate: Option<Gate>,
+    /// How long the run waits for an approval, if they have a say in that.
+    pub approval_timeout: Option<Duration>,
+    /// Why some of them cannot be used.
+    pub unusable: Vec<Refusal>,
+    /// What the run says about them.
+    pub notes: Vec<Finding>,
+}
+
+/// A plugin that could not be loaded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnusablePlugin {
+    /// What is wrong with it.
+    pub problem: Problem,
+    /// Whether it might refuse the change that was asked about.
+    pub has_say: bool,
+}
+
 /// The user of this process, and its machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -65,6 +95,17 @@ pub struct Author {
     pub sudo_user: Option<String>,
     /// The host name.
     pub host: String,
+}
+
+impl StoredRules {
+    /// Returns the rules of a program that cannot load stored policies.
+    pub fn refuse_all(stored: &[StoredEntry]) -> Self {
+        let refuse = |entry: &StoredEntry| match entry {
+            Ok(policy) => refuse_stored(&policy.id.name, "this program cannot ask a stored policy"),
+            Err(refusal) => refusal.clone(),
+        };
+        Self { unusable: stored.iter().map(refuse).collect(), ..Self::default() }
+    }
 }
 
 impl Author {

@@ -111,6 +111,12 @@ pub trait WatchHost {
 
     /// Takes the voters' endpoints after each look: over the years, all given ones may be replaced.
     fn note_endpoints(&self, _endpoints: &[String]) {}
+
+    /// Whether the policy has changed since the last call, so that a learner that was refused need not wait.
+    #[doc(hidden)]
+    fn take_policy_change(&mut self) -> bool {
+        false
+    }
 }
 
 /// The loop's state.
@@ -183,6 +189,9 @@ impl<H: WatchHost> Controller<'_, H> {
         loop {
             let cluster = self.host.cluster();
             let lock = self.host.lock();
+            if self.host.take_policy_change() {
+                self.watcher.forget_failures();
+            }
             let Some(look) = stopped.run_until_cancelled(self.watcher.look(&*cluster, &*lock, &say)).await else {
                 return Ok(());
             };

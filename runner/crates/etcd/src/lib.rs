@@ -18,13 +18,13 @@ use peer_port::Newcomer;
 use runner_core::cluster::{
     Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
+use runner_core::policy_keys::PolicyKeys;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
 
 pub use hash::DataHash;
 pub use lock::{EtcdLock, LEASE_TTL, PREFIX as LOCK_PREFIX};
 pub use read::KeyValue;
-pub use requirement::StoredRequirement;
 pub use snapshot::{Piece, Snapshot};
 
 #[doc(hidden)]
@@ -40,11 +40,11 @@ mod members;
 mod metrics;
 mod peer_port;
 mod peers;
+mod policy_keys;
 mod proxy;
 mod quota;
 mod read;
 mod recovery;
-mod requirement;
 mod snapshot;
 mod user;
 
@@ -319,8 +319,12 @@ impl Cluster for EtcdCluster {
         links::lacks_connection_from(voter, learner, list).await
     }
 
-    async fn read_requirement(&self, endpoint: &str) -> Result<Option<runner_core::requirement::Requirement>> {
-        self.read_stored_requirement(endpoint).await?.requirement
+    async fn read_policy_keys(&self, endpoint: &str) -> Result<PolicyKeys> {
+        policy_keys::read(self, endpoint).await
+    }
+
+    async fn write_policy_keys(&self, endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
+        policy_keys::write(self, endpoint, before, after).await
     }
 
     async fn is_forced(&self, endpoint: &str) -> Option<bool> {

@@ -50,12 +50,24 @@ impl PluginConfig {
     /// Returns the questions that the plugin has rules for, or `None` if its component cannot be read. Compiles nothing.
     #[doc(hidden)]
     pub fn list_active_roles(&self) -> Option<Vec<Role>> {
-        let component = self.embedded.map_or_else(|| source::read(&self.path), source::Embedded::read).ok()?;
-        let names = ComponentNames::of(&self.name, &component.bytes).ok()?;
-        let mut roles = ComponentInterface::of_names(names.imports, names.exports).roles;
+        let (mut roles, _) = self.read_roles()?;
         let idle_roles = Habits::of(self).idle_roles;
         roles.retain(|role| !idle_roles.contains(role));
         Some(roles)
+    }
+
+    /// Returns the roles of a plugin that could not be loaded. Neither its settings nor a file that is not the pinned one tell them.
+    pub(crate) fn list_trusted_roles(&self) -> Option<Vec<Role>> {
+        let (roles, digest) = self.read_roles()?;
+        let is_meant = self.find_builtin().is_some() || self.digest.as_ref().is_none_or(|pinned| *pinned == digest);
+        Some(roles).filter(|roles| is_meant && !roles.is_empty())
+    }
+
+    /// Also returns the component's digest.
+    fn read_roles(&self) -> Option<(Vec<Role>, String)> {
+        let component = self.embedded.map_or_else(|| source::read(&self.path), source::Embedded::read).ok()?;
+        let names = ComponentNames::of(&self.name, &component.bytes).ok()?;
+        Some((ComponentInterface::of_names(names.imports, names.exports).roles, source::digest_text(&component.digest)))
     }
 
     /// Whether this is the built-in check of the disk.

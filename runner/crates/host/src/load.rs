@@ -16,7 +16,8 @@ use super::interface_name::{Granted, InterfaceName};
 use super::limits::Limits;
 use super::link::{self, Linked};
 use super::load_error::LoadError;
-use super::record::{Identity, Question, Recorder};
+use super::loading::Loading;
+use super::record::{Identity, Question};
 use super::redact::Redactor;
 use super::role::Role;
 use super::roles::{Exports, configuration_role};
@@ -136,11 +137,25 @@ pub(super) fn compile(
     cache: Option<&Cache>,
     long: &dyn Fn(u64),
 ) -> Result<Compiled, LoadError> {
-    let Bytes { bytes, digest } = embedded.map_or_else(|| source::read(path), Embedded::read)?;
-    let found = source::digest_text(&digest);
-    if let Some(pinned) = pinned.filter(|pinned| *pinned != found) {
-        return Err(LoadError::NotPinned { found, pinned: pinned.to_owned() });
+    compile_read(engine, read_pinned(path, embedded, pinned)?, cache, long)
+}
+
+fn read_pinned(path: &Path, embedded: Option<Embedded>, pinned: Option<&str>) -> Result<Bytes, LoadError> {
+    let component = embedded.map_or_else(|| source::read(path), Embedded::read)?;
+    let found = source::digest_text(&component.digest);
+    match pinned.filter(|pinned| *pinned != found) {
+        Some(pinned) => Err(LoadError::NotPinned { found, pinned: pinned.to_owned() }),
+        None => Ok(component),
     }
+}
+
+fn compile_read(
+    engine: &Engine,
+    component: Bytes,
+    cache: Option<&Cache>,
+    long: &dyn Fn(u64),
+) -> Result<Compiled, LoadError> {
+    let Bytes { bytes, digest } = component;
     let (mut not_kept, mut mistrusted) = (None, None);
     let kept = cache.map_or(Ok(None), |cache| cache.get(engine, &digest));
     let component = match kept.unwrap_or_else(|why| {
@@ -223,15 +238,13 @@ pub(super) async fn link_and_instantiate(
     Ok((plugin, missing))
 }
 
-/// Loads one plugin and reports it to `sink`.
+/// Loads one plugin and reports it. Returns `None` if it would have to be compiled, and may not be.
 pub(super) async fn load(
     engine: Arc<Engine>,
     cache: Arc<Result<Option<Cache>, String>>,
     config: PluginConfig,
-    provider: Arc<dyn CapabilityProvider>,
-    sink: Arc<dyn EventSink>,
-    recorder: Option<Arc<dyn Recorder>>,
-) -> Result<Plugin, Problem> {
+    Loading { provider, sink, recorder, may_compile, .. }: Loading,
+) -> Result<Option<Plugin>, Problem> {
     let compiling = tokio::task::spawn_blocking({
         let (engine, cache) = (engine.clone(), cache.clone());
         let (path, embedded, pinned) = (config.path.clone(), config.embedded, config.digest.clone());
@@ -239,18 +252,25 @@ pub(super) async fn load(
         let long = move |bytes| sink.emit(Event::now(EventKind::PluginCompiling { plugin: plugin.clone(), bytes }));
         move || {
             let cache = cache.as_ref().as_ref().ok().and_then(Option::as_ref);
-            compile(&engine, &path, embedded, pinned.as_deref(), cache, &long)
+            let component = read_pinned(&path, embedded, pinned.as_deref())?;
+            let is_wanted =
+                may_compile || cache.is_some_and(|cache| matches!(cache.get(&engine, &component.digest), Ok(Some(_))));
+            is_wanted.then(|| compile_read(&engine, component, cache, &long)).transpose()
         }
     });
     let refuse = |error: LoadError| error.of(&config.name);
     let compiled = compiling.await.map_err(|e| refuse(LoadError::Internal(e.to_string())))?.map_err(refuse)?;
+    let prepare = async || {
+        let prepared = provider.prepare(&config.name, &config.grants).await;
+        prepared.map_err(|refused| refuse(LoadError::GrantNotThere(refused.message)))
+    };
+    let Some(compiled) = compiled else { return prepare().await.map(|_| None) };
     let (mut plugin, missing) =
         link_and_instantiate(&engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
             .await
             .map_err(refuse)?;
     plugin.callee.recorder = recorder;
-    let prepared = provider.prepare(&config.name, &config.grants).await;
-    for (name, secret) in prepared.map_err(|refused| refuse(LoadError::GrantNotThere(refused.message)))? {
+    for (name, secret) in prepare().await? {
         plugin.callee.redactor.learn(&name, &secret);
     }
     if let Some(configuration) = plugin.exports.configuration.clone() {
@@ -265,7 +285,7 @@ pub(super) async fn load(
         digest: source::digest_text(&compiled.digest),
         notes: notes(&compiled, &config, &missing, not_kept),
     }));
-    Ok(plugin)
+    Ok(Some(plugin))
 }
 
 fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kept: Option<&String>) -> Vec<String> {

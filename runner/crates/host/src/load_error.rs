@@ -116,7 +116,9 @@ impl LoadError {
                 hints.push(format!("see what it asks for with {}", runner!("plugin inspect")));
                 hints
             }
-            Self::GrantNotThere(_) => one("correct the plugin's grants in the policy file, or create what they name"),
+            Self::GrantNotThere(_) => {
+                one("give this node what the grant names, as the other nodes have it; or correct the grant")
+            }
             Self::WrongShape(_) => one("build it against an unchanged wit/plugin.wit"),
             Self::DoesNotStart(fault) | Self::SettingsNotChecked(fault) => {
                 fault.log.iter().map(|line| format!("it logged: {line}")).collect()

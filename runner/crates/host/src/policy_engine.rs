@@ -1,7 +1,7 @@
 //! Asks the plugins the pipeline's questions. All plugins of a role are asked concurrently, each in its own guarded
 //! call.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,12 +12,11 @@ use futures::future::{BoxFuture, Shared, join_all};
 use futures::{FutureExt, TryFutureExt};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::cache::Cache;
 use super::call::{Called, Trace};
-use super::engine::Engine;
 use super::habits::Habits;
-use super::load::{self, Plugin, PluginConfig, default_failure_policy};
-use super::load_error::{self, LoadError};
+use super::load::{Plugin, PluginConfig};
+use super::load_error;
+use super::loading::{Failed, Loaded, Loading};
 use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, health_check_role, notifier_role, promotion_role};
@@ -28,18 +27,17 @@ use runner_core::Problem;
 use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
-use runner_core::pipeline::{
-    Answer, FailurePolicy, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict,
-};
-use runner_core::summary::PolicySummary;
+use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::policy_keys::StoredEntry;
+use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
 
 /// The least time between two questions to a plugin that has approved and may ask a server.
 const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The plugins of a run. Loading starts at once, in the background. Dropping this ends loading and every call.
 pub struct Plugins {
-    /// Names, failure policies and modes, for the answers of plugins that could not be loaded.
-    configured: Vec<(String, Option<FailurePolicy>, Mode)>,
+    /// The names and modes of the plugins that this asks.
+    configured: Vec<(String, Mode)>,
     /// Which plugins this asks.
     asked: Asked,
     loaded: Shared<BoxFuture<'static, Loaded>>,
@@ -62,6 +60,10 @@ struct History {
 #[doc(hidden)]
 pub type Reload = Box<dyn Fn() -> Result<Option<Plugins>, Problem> + Send + Sync>;
 
+/// Starts to load the policies that a cluster stores.
+#[doc(hidden)]
+pub type LoadStored = Box<dyn Fn(&[StoredEntry]) -> StoredRules + Send + Sync>;
+
 /// What a run says about its plugins as a whole.
 #[derive(Default)]
 #[non_exhaustive]
@@ -78,6 +80,9 @@ pub struct RunSettings {
     /// Reads their policy again.
     #[doc(hidden)]
     pub reload: Option<Reload>,
+    /// Loads the cluster's policies beside them.
+    #[doc(hidden)]
+    pub load_stored: Option<LoadStored>,
 }
 
 /// Which plugins a question is put to.
@@ -86,21 +91,6 @@ enum Asked {
     Everybody,
     In(Mode),
     Nobody,
-}
-
-type Loaded = Result<Arc<[Arc<Plugin>]>, LoadFailure>;
-
-/// Why some plugin cannot be used, and those that can.
-#[derive(Clone)]
-struct LoadFailure {
-    problem: Problem,
-    usable: Arc<[Arc<Plugin>]>,
-}
-
-impl From<Problem> for LoadFailure {
-    fn from(problem: Problem) -> Self {
-        Self { problem, usable: Arc::new([]) }
-    }
 }
 
 impl Asked {
@@ -144,11 +134,15 @@ impl Plugins {
         sink: Arc<dyn EventSink>,
         recorder: Option<Arc<dyn Recorder>>,
     ) -> Self {
-        let configured = configs.iter().map(|c| (c.name.clone(), c.failure_policy, c.mode)).collect();
+        Self::load_with(configs, Loading { cache_dir, provider, sink, recorder, may_compile: true })
+    }
+
+    /// Starts to load these plugins in this way.
+    #[doc(hidden)]
+    pub fn load_with(configs: Vec<PluginConfig>, loading: Loading) -> Self {
+        let configured = configs.iter().map(|c| (c.name.clone(), c.mode)).collect();
         let habits = Arc::new(configs.iter().map(|config| (config.name.clone(), Habits::of(config))).collect());
-        let loading = AbortOnDropHandle::new(tokio::spawn(load_all(configs, cache_dir, provider, sink, recorder)));
-        let loaded = loading.map(|ended| ended.unwrap_or_else(|e| Err(LoadError::Internal(e.to_string()).of("*").into())));
-        let loaded = loaded.boxed().shared();
+        let loaded = loading.start(configs).boxed().shared();
         Self {
             configured,
             asked: Asked::Everybody,
@@ -158,6 +152,12 @@ impl Plugins {
             habits,
             history: Mutex::default(),
         }
+    }
+
+    /// Waits until the plugins are loaded, and returns the names of those that were left out because they would have to be compiled.
+    #[doc(hidden)]
+    pub async fn list_uncompiled(&self) -> Vec<String> {
+        self.loaded.clone().await.uncompiled.to_vec()
     }
 
     /// Returns the same plugins with these settings.
@@ -253,15 +253,8 @@ impl Plugins {
     where
         T: Send + 'static,
     {
-        let plugins = match self.loaded.clone().await {
-            Ok(plugins) => plugins,
-            // One broken plugin must not keep an override from those who audit it.
-            Err(failure) if role == Role::Notifier && self.settings.input.override_reason.is_some() => failure.usable,
-            Err(failure) => {
-                return self.no_answers(role, &failure.problem).into_iter().filter(|it| is_chosen(&it.plugin)).collect();
-            }
-        };
-        let asked = plugins.iter().filter(|plugin| self.asked.has(plugin.mode) && is_chosen(&plugin.callee.name));
+        let Loaded { usable, failed, .. } = self.loaded.clone().await;
+        let asked = usable.iter().filter(|plugin| self.asked.has(plugin.mode) && is_chosen(&plugin.callee.name));
         let having: Vec<_> = asked.filter_map(|plugin| find(&plugin.exports).map(|indices| (plugin, indices))).collect();
         // Handing a call over to another thread and back takes longer than a short call itself. A guest lets the other
         // futures of this task run, too (see `Callee::store`), but the host's answer to a granted question may not.
@@ -285,27 +278,36 @@ impl Plugins {
                 }
             }
         });
-        join_all(asked).await
-    }
-
-    /// Returns the answers of plugins that could not be loaded but are asked all the same: every one of them failed.
-    fn no_answers<T>(&self, role: Role, error: &Problem) -> Vec<Answer<T>> {
-        let fault = PluginFault { kind: FaultKind::Instantiate, message: error.message.clone(), log: Vec::new() };
-        let answer = |(name, policy, _): &(String, Option<FailurePolicy>, Mode)| Answer {
-            plugin: name.clone(),
-            result: Err(fault.clone()),
-            failure_policy: policy.unwrap_or_else(|| default_failure_policy(role)),
-            waivers: Arc::new([]),
-            usage: Usage::default(),
-        };
-        self.configured.iter().map(answer).collect()
+        let mut answers = join_all(asked).await;
+        let failed = failed.iter().filter(|it| self.asked.has(it.mode) && is_chosen(&it.name) && it.may_have(role));
+        answers.extend(failed.map(|plugin| plugin.answer(role)));
+        answers
     }
 }
 
 #[async_trait]
 impl PolicyEngine for Plugins {
     async fn ready(&self) -> Result<(), Problem> {
-        self.loaded.clone().await.map(|_| ()).map_err(|failure| failure.problem)
+        let mut problems: Vec<_> = self.loaded.clone().await.failed.iter().map(|plugin| plugin.problem.clone()).collect();
+        problems.dedup();
+        load_error::join(problems).map_or(Ok(()), Err)
+    }
+
+    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
+        let describe = |plugin: &Failed| {
+            let is_judge = plugin.may_have(Role::HealthCheck) || plugin.may_have(Role::Promotion);
+            let is_asked = self.asked.has(plugin.mode) && self.find_triggers(&plugin.name).is_asked_about(change);
+            UnusablePlugin { problem: plugin.problem.clone(), has_say: is_judge && is_asked && plugin.mode == Mode::Enforce }
+        };
+        self.loaded.clone().await.failed.iter().map(describe).collect()
+    }
+
+    async fn is_partly_ready(&self) -> bool {
+        !self.loaded.clone().await.usable.is_empty()
+    }
+
+    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
+        self.settings.load_stored.as_ref().map_or_else(|| StoredRules::refuse_all(stored), |load| load(stored))
     }
 
     async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
@@ -349,9 +351,7 @@ impl PolicyEngine for Plugins {
             ask.boxed()
         };
         let mut answers = self.ask(Role::Promotion, is_chosen, |exports| exports.promotion.clone(), question).await;
-        if let Ok(plugins) = self.loaded.clone().await {
-            slow_down_for_servers(&mut answers, &plugins);
-        }
+        slow_down_for_servers(&mut answers, &self.loaded.clone().await.usable);
         let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::Promotion));
         answers.retain(|answer| !(answer.result == Ok(Verdict::Approve) && is_idle(&answer.plugin)));
         answers
@@ -417,50 +417,4 @@ fn lost<T>(why: &str) -> Called<T> {
     let fault =
         PluginFault { kind: FaultKind::Instantiate, message: format!("could not be called: {why}"), log: Vec::new() };
     Called { result: Err(fault), usage: Usage::default(), trace: Trace::default() }
-}
-
-async fn load_all(
-    configs: Vec<PluginConfig>,
-    cache_dir: Option<PathBuf>,
-    provider: Arc<dyn CapabilityProvider>,
-    sink: Arc<dyn EventSink>,
-    recorder: Option<Arc<dyn Recorder>>,
-) -> Loaded {
-    if configs.is_empty() {
-        return Ok(Arc::new([]));
-    }
-    let mut names = BTreeSet::new();
-    let twice = configs.iter().filter(|c| !names.insert(&c.name)).map(|c| LoadError::SameName.of(&c.name));
-    if let Some(error) = load_error::join(twice.collect()) {
-        return Err(error.into());
-    }
-    let plugins = configs.len();
-    let prepared = tokio::task::spawn_blocking(move || {
-        let open = |dir: PathBuf| Cache::open(&dir).map_err(|e| format!("{}: {e}", dir.display()));
-        (Engine::new(plugins), cache_dir.map(open).transpose())
-    });
-    let internal = |e: String| Problem::new(format!("plugins cannot be run on this machine: {e}"));
-    let (engine, cache) = prepared.await.map_err(|e| internal(e.to_string()))?;
-    let (engine, cache) = (Arc::new(engine.map_err(|e| internal(e.to_string()))?), Arc::new(cache));
-    let loading = configs.into_iter().map(|c| {
-        AbortOnDropHandle::new(tokio::spawn(load::load(
-            engine.clone(),
-            cache.clone(),
-            c,
-            provider.clone(),
-            sink.clone(),
-            recorder.clone(),
-        )))
-    });
-    let (mut plugins, mut errors) = (Vec::new(), Vec::new());
-    for ended in join_all(loading).await {
-        match ended.unwrap_or_else(|e| Err(internal(e.to_string()))) {
-            Ok(plugin) => plugins.push(Arc::new(plugin)),
-            Err(error) => errors.push(error),
-        }
-    }
-    match load_error::join(errors) {
-        Some(problem) => Err(LoadFailure { problem, usable: plugins.into() }),
-        None => Ok(plugins.into()),
-    }
 }

@@ -26,6 +26,7 @@ mod node;
 mod preparation;
 mod proposal;
 mod restored;
+mod restored_policies;
 mod separation;
 mod settling;
 #[cfg(test)]

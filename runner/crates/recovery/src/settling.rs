@@ -2,11 +2,10 @@
 
 use runner_core::cluster::{Alarm, AlarmKind, Member, MemberId, Reason, advice};
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::requirement::Requirement;
 use runner_core::{etcdctl, runner};
 
 use crate::advice::name_alarm;
-use crate::{Host, LocalMember, Recovery};
+use crate::{Host, LocalMember, Recovery, restored_policies};
 
 /// Removes what the old members have left behind, and writes the recovery's origin. Can be repeated.
 ///
@@ -30,23 +29,10 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
     }
 
-    // The requirement is a key, so a snapshot or a survivor that was behind brings back an earlier one.
-    let since = if recovery.request.snapshot.is_some() { "since this snapshot" } else { "while this member was behind" };
-    match cluster.read_requirement(endpoint).await {
-        Ok(Some(Requirement { later_key: Some(key), .. })) => host.warn(&format!("before a node joins, note that {key}")),
-        Ok(Some(requirement)) => host.warn(&format!(
-            "the restored data requires {requirement}, so the nodes that join need that policy; if the cluster has \
-             required another version {since}, repeat {} before a node joins",
-            runner!("policy require FILE")
-        )),
-        Ok(None) => host.warn(&format!(
-            "the restored data requires no policy; if the cluster has required one {since}, repeat {}",
-            runner!("policy require FILE")
-        )),
-        Err(error) => host.warn(&format!(
-            "cannot read whether the restored data requires a policy: {error}; {} shows that",
-            runner!("policy require")
-        )),
+    match cluster.read_policy_keys(endpoint).await {
+        Ok(keys) => restored_policies::describe(&keys, recovery).iter().for_each(|text| host.warn(text)),
+        Err(error) => host
+            .warn(&format!("cannot read which policies the restored data has: {error}; {} shows that", runner!("status"))),
     }
 
     // This write also raises NOSPACE again if the database is still above the quota.

@@ -5,6 +5,7 @@
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
 use runner_core::diagnosis::{Origin, Position};
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
 use super::bolt::{Database, Direction, ReadAt};
@@ -46,6 +47,23 @@ pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, 
         is_whole
     })?;
     if is_whole { Ok(origins.into_iter().collect()) } else { Err(ContentsError::Malformed("keys")) }
+}
+
+/// Returns the keys in which the data keeps its rules. Reads the whole file.
+pub fn read_policy_keys<F: ReadAt + ?Sized>(file: &F) -> Result<PolicyKeys, ContentsError> {
+    let database = Database::open_preallocated(file)?.allow_large_pages();
+    let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
+    let mut found = PolicyKeys::default();
+    database.visit(&keys, Direction::Ascending, &mut |_, value| {
+        // The entry of a deletion has no value.
+        match KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(PolicyKeys::PREFIX.as_bytes())) {
+            Some(pair) if pair.value.is_empty() => found.values.remove(&pair.key),
+            Some(pair) => found.values.insert(pair.key, pair.value),
+            None => None,
+        };
+        true
+    })?;
+    Ok(found)
 }
 
 /// Returns the members that the cluster has removed.

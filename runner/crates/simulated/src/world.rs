@@ -15,7 +15,8 @@ use runner_core::pipeline::{
     Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
-use runner_core::summary::PolicySummary;
+use runner_core::policy_keys::StoredEntry;
+use runner_core::summary::{PolicySummary, StoredRules};
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
 
 /// The etcd versions that are simulated.
@@ -95,6 +96,8 @@ pub struct Verdicts {
     pub delivery_time: Mutex<Duration>,
     /// The plugins that the policy's file has got.
     pub amendment: Mutex<Option<Arc<Self>>>,
+    /// What a stored policy adds to a run.
+    pub stored: Mutex<StoredRules>,
     /// What they are as a whole.
     pub summary: Mutex<PolicySummary>,
 }
@@ -544,6 +547,10 @@ impl PolicyEngine for Verdicts {
 
     fn summarize(&self) -> PolicySummary {
         self.summary.lock().unwrap().clone()
+    }
+
+    fn load_stored(&self, _stored: &[StoredEntry]) -> StoredRules {
+        self.stored.lock().unwrap().clone()
     }
 
     fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {

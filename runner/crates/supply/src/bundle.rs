@@ -6,10 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use std::path::Path;
+use std::path::{Component, Path};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use flate2::read::GzDecoder;
 use flate2::{Compression, GzBuilder};
+use serde::{Deserialize, Serialize};
 use tar::{Archive, Builder, EntryType, Header};
 
 use super::candidate::Candidate;
@@ -18,6 +21,7 @@ use super::signature::{self, Signature};
 use super::store::{component_file, signature_file};
 use super::{Digest, PublicKey, Store, SupplyError, check, files};
 use runner_core::text::one_line;
+use runner_core::user_file::describe_excess;
 
 /// The largest policy, in bytes.
 pub const MAX_POLICY: u64 = 4 << 20;
@@ -26,6 +30,23 @@ pub const MAX_POLICY: u64 = 4 << 20;
 const MAX_ARCHIVE: u64 = 1 << 30;
 
 const POLICY: &str = "policy.yaml";
+
+/// The files that the policy names. Only a bundle that needs them has this part, which 0.1.0 refuses.
+const POLICY_FILES: &str = "policy-files.json";
+const POLICY_FILES_VERSION: u64 = 1;
+const MAX_POLICY_FILES: u64 = 256 << 20;
+
+/// A policy's rule files and components, by their paths below the policy's folder.
+#[doc(hidden)]
+pub type PolicyFiles = BTreeMap<String, Vec<u8>>;
+
+#[derive(Serialize, Deserialize)]
+struct EncodedFiles {
+    version: u64,
+    /// The contents in base64.
+    #[serde(default)]
+    files: BTreeMap<String, String>,
+}
 
 /// The content of a bundle that is to be written.
 #[derive(Debug)]
@@ -70,6 +91,26 @@ impl Bundle {
         parts.extend(policy.map(|policy| (POLICY.to_owned(), policy)));
         parts.extend(files);
         Ok(Self { lock, parts })
+    }
+
+    /// Creates a bundle with a policy and no accepted plugin.
+    #[doc(hidden)]
+    pub fn of_policy(policy: Vec<u8>) -> Self {
+        let lock = Lock::default();
+        Self { parts: vec![(lock::FILE.to_owned(), lock.to_text().into_bytes()), (POLICY.to_owned(), policy)], lock }
+    }
+
+    /// Adds the files that the policy names. Fails with their size if they are too large.
+    #[doc(hidden)]
+    pub fn add_policy_files(&mut self, files: &PolicyFiles) -> Result<(), String> {
+        let files = files.iter().map(|(path, content)| (path.clone(), STANDARD.encode(content))).collect();
+        let part = EncodedFiles { version: POLICY_FILES_VERSION, files };
+        let text = serde_json::json!(part).to_string();
+        if text.len() as u64 > MAX_POLICY_FILES {
+            return Err(describe_excess(text.len() as u64, MAX_POLICY_FILES));
+        }
+        self.parts.extend((!part.files.is_empty()).then(|| (POLICY_FILES.to_owned(), text.into_bytes())));
+        Ok(())
     }
 
     /// The names of the plugins in it.
@@ -121,18 +162,58 @@ impl Loaded {
     ///
     /// The archive is not a bundle, or something in it differs from its lock. In that case nothing was written.
     pub fn read(path: &Path, key: Option<&PublicKey>, cache: Option<&Path>) -> Result<Self, SupplyError> {
+        Self::read_with_files(path, key, cache).map(|(loaded, _)| loaded)
+    }
+
+    /// Also returns the files that the policy names.
+    #[doc(hidden)]
+    pub fn read_with_files(
+        path: &Path,
+        key: Option<&PublicKey>,
+        cache: Option<&Path>,
+    ) -> Result<(Self, PolicyFiles), SupplyError> {
         let bytes = files::read(path, MAX_ARCHIVE, "the bundle")?;
         let bad = |reason: String| SupplyError::BadBundle { path: path.to_owned(), reason };
         let mut parts = unpack(&bytes).map_err(bad)?;
         let lock = parts.remove(lock::FILE).ok_or_else(|| bad("it has no plugins.lock".to_owned()))?;
         let lock = Lock::parse(&lock, &path.join(lock::FILE))?;
         let policy = parts.remove(POLICY);
+        let files = parts.remove(POLICY_FILES).map(|part| decode_files(&part)).transpose().map_err(bad)?.unwrap_or_default();
+        // Only an accepted plugin has its signature with it.
+        if let Some((key, (name, _))) = key.zip(files.iter().find(|(_, content)| content.starts_with(b"\0asm"))) {
+            let what = format!("{} in the bundle", one_line(name, 200));
+            return Err(SupplyError::NotSigned { what, key: key.fingerprint().short() });
+        }
         let mut candidates = Vec::new();
         for entry in lock.entries() {
             candidates.push(candidate(entry, &parts, key, cache, &bad)?);
         }
-        Ok(Self { candidates, policy, digest: Digest::of(&bytes) })
+        Ok((Self { candidates, policy, digest: Digest::of(&bytes) }, files))
     }
+}
+
+/// Whether a file at this path, from some folder, lies below that folder and is not hidden.
+#[doc(hidden)]
+pub fn is_below_folder(path: &Path) -> bool {
+    let is_plain = |part| {
+        matches!(part, Component::CurDir)
+            || matches!(part, Component::Normal(name) if !name.as_encoded_bytes().starts_with(b"."))
+    };
+    path.file_name().is_some() && path.components().all(is_plain)
+}
+
+fn decode_files(part: &[u8]) -> Result<PolicyFiles, String> {
+    let damaged = || format!("its file {POLICY_FILES} is damaged");
+    let version = serde_json::from_slice::<serde_json::Value>(part).map_err(|_| damaged())?["version"].clone();
+    if version != POLICY_FILES_VERSION {
+        return Err("a later runner has written it: upgrade runner".to_owned());
+    }
+    let encoded: EncodedFiles = serde_json::from_slice(part).map_err(|_| damaged())?;
+    let decode = |(path, content): (String, String)| match is_below_folder(Path::new(&path)) {
+        true => Ok((path, STANDARD.decode(content).map_err(|_| damaged())?)),
+        false => Err(format!("the policy's file {:?} does not lie below the policy's folder", one_line(&path, 100))),
+    };
+    encoded.files.into_iter().map(decode).collect()
 }
 
 fn candidate(
@@ -218,7 +299,7 @@ fn unpack(bytes: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, String> {
 /// The names and largest sizes of what may follow this lock.
 fn expected(lock: &[u8]) -> Result<BTreeMap<String, u64>, String> {
     let lock = Lock::parse(lock, Path::new(lock::FILE)).map_err(|e| e.to_string())?;
-    let mut expected = BTreeMap::from([(POLICY.to_owned(), MAX_POLICY)]);
+    let mut expected = BTreeMap::from([(POLICY.to_owned(), MAX_POLICY), (POLICY_FILES.to_owned(), MAX_POLICY_FILES)]);
     for entry in lock.entries() {
         expected.insert(component_file(&entry.digest), entry.size.min(runner_host::MAX_SIZE));
         expected.extend(entry.signer.iter().map(|signer| (signature_file(&signer.signature), signature::MAX_SIZE)));

@@ -5,7 +5,7 @@
 //! ([`resolve()`]) never uses the network and never follows a tag. Only [`Candidate::fetch`] does, for `runner plugin
 //! add` and `update`, where the operator decides.
 
-pub use bundle::{Bundle, Loaded, MAX_POLICY};
+pub use bundle::{Bundle, Loaded, MAX_POLICY, PolicyFiles, is_below_folder};
 pub use candidate::{Bytes, Candidate, FetchSpec};
 pub use difference::Difference;
 pub use digest::Digest;

@@ -9,6 +9,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
+use runner_core::change::InitiatorKind;
 use runner_core::cluster::AlarmKind;
 use runner_core::event::EventSink;
 use runner_core::terms::{Outcome, RunKind};
@@ -52,6 +53,7 @@ struct ClusterState {
     /// In seconds since 1970.
     certificate_expiry: Option<i64>,
     is_blocked_by_policy: bool,
+    repairs: Vec<(InitiatorKind, bool)>,
     old_members: Option<OldMemberCount>,
     run_began: Option<Instant>,
     last_run: Option<LastRun>,
@@ -106,6 +108,11 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().is_blocked_by_policy = is_blocked;
     }
 
+    /// Takes whether the policy would let each initiator replace a dead voter, as far as that is known.
+    pub fn set_repairs(&self, cluster: &'static str, repairs: Vec<(InitiatorKind, bool)>) {
+        self.lock().entry(cluster).or_default().repairs = repairs;
+    }
+
     /// Takes the number of members that a recovery has left behind.
     pub fn set_old_members(&self, cluster: &'static str, count: OldMemberCount) {
         self.lock().entry(cluster).or_default().old_members = Some(count);
@@ -142,6 +149,8 @@ impl WatchMetrics {
         let wanted = register("wanted_voters", "How many voters the cluster is to have");
         let blocked =
             register("watcher_blocked_by_policy", "Whether the watcher's policy is unusable, or not the required one");
+        let repair_allowed =
+            register("repair_allowed", "Whether the policy would let this initiator replace any one dead voter");
         let running = register("run_in_progress", "Whether a promotion or a removal is under way");
         let expiry = register("client_certificate_expiry_timestamp_seconds", "When the watcher's certificate for etcd ends");
         let old_left =
@@ -165,6 +174,9 @@ impl WatchMetrics {
             reachable.set(&labels, health.is_some());
             wanted.set(&labels, state.wanted_voters as f64);
             blocked.set(&labels, state.is_blocked_by_policy);
+            for (initiator, is_allowed) in &state.repairs {
+                repair_allowed.set(&[&labels[..], &[("initiator", initiator.to_string())]].concat(), *is_allowed);
+            }
             running.set(&labels, state.run_began.is_some());
             if let Some(seconds) = state.certificate_expiry {
                 expiry.set(&labels, seconds as f64);

@@ -10,6 +10,7 @@ use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
 use runner_node::member::seal;
 use runner_node::policy::choice::Chosen;
+use runner_node::policy::effective::Flags;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{Planned, RunLimits, plan};
 use runner_node::setup::run_config::{Certificates, RunConfig, run_config};
@@ -170,7 +171,8 @@ impl JoinArgs {
     /// Reads the plugins and the policy, and merges the policy's limits with those of the command line.
     fn resolve_limits(&self, defaults: &Defaults, external: bool) -> Result<(Chosen, RunLimits), Failure> {
         let mut chosen = self.plugins.chosen(defaults)?;
-        let limits = self.limits.resolve(self.seed.seed, defaults, &mut chosen, external)?;
+        let flags = Flags { spec: self.limits.to_spec(self.seed.seed), watch: None, is_external: external };
+        let limits = chosen.combine(&flags, defaults)?.limits;
         Ok((chosen, limits))
     }
 }

@@ -48,25 +48,16 @@ impl PluginArgs {
         let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));
         let mut overrides = Vec::new();
         let source = self.policy.choose_source(&policies, &self.store, defaults, &mut overrides);
-        let mut files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
+        let files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
         let override_reason = self.policy.override_policy.clone();
 
         let choice = PluginChoice {
             store: self.store.to_absolute(),
             plugin_settings: self.plugin_settings.clone(),
             plugin_failure: self.plugin_failure.clone(),
+            is_overridden: override_reason.is_some(),
         };
-        let mut chosen = match choice.read(&files, paths.clone(), overrides.clone(), defaults) {
-            // A mistake in a policy must not stand in the way in an emergency.
-            Err(failure) if override_reason.is_some() && !files.is_empty() => {
-                overrides.push(format!("the policy is left out, with its backup and its notifiers: {}", failure.message));
-                let alone = PluginChoice::with_store(self.store.to_absolute());
-                files.retain(|file| alone.read(std::slice::from_ref(file), Vec::new(), Vec::new(), defaults).is_ok());
-                let read_rest = |files: &[PathBuf]| choice.read(files, paths.clone(), overrides.clone(), defaults);
-                read_rest(&files).or_else(|_| read_rest(&[])).map_err(|_| failure)?
-            }
-            read => read?,
-        };
+        let mut chosen = choice.read(&files, paths, overrides, defaults)?;
         if override_reason.is_some() {
             chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
         }

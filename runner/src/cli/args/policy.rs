@@ -85,6 +85,12 @@ impl PolicyArgs {
         {
             overrides.push(format!("{} is used in place of this node's policy, {}", first.display(), of_node.display()));
         }
+        if let Some(of_node) = defaults.find_node_policy().filter(|_| files.is_empty())
+            && let Some(ignored) =
+                Some(of_node.with_extension("yml")).filter(|it| it.exists() && !is_same_file(it, &of_node))
+        {
+            overrides.push(format!("{} is ignored, because there is {}", ignored.display(), of_node.display()));
+        }
         let node_policy = defaults.node_policy.clone().filter(|_| files.is_empty());
         let source = PolicySource { files, node_policy, store: store.to_absolute(), ..PolicySource::default() };
         PolicySource { stamp: Some(source.take_stamp()), ..source }
@@ -175,7 +181,7 @@ mod tests {
 
         // A link to nothing is a policy that cannot be read, not the absence of one.
         std::os::unix::fs::symlink(folder.path().join("target.yaml"), &of_node).unwrap();
-        assert_eq!(choose(None, &[]), (vec![of_node.clone()], 0));
+        assert_eq!(choose(None, &[]), (vec![of_node.clone()], 1));
 
         std::fs::write(&of_node, "").unwrap();
         std::fs::write(&other, "").unwrap();

@@ -5,20 +5,27 @@ use std::sync::Arc;
 
 use clap::Subcommand;
 use runner_core::change::ChangeKind;
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::refusal::CommandError;
 use runner_core::requirement::PolicyId;
+use runner_core::text::one_line;
 use runner_host::{MISTAKE_CODE, Plugins, Role};
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_node::policy::profile_rules::{self, Mandatory};
+use runner_node::policy::profile_rules::{self, Mandatory, ReadPolicy};
+use runner_node::workflows::policy_edit::PolicyEditor;
 use serde::Serialize;
 
 use crate::capabilities::OfflineProvider;
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::confirm::confirmed;
+use crate::cli::wiring::inquiry::Inquiry;
 use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
@@ -26,8 +33,13 @@ use crate::report::Buffer;
 use crate::supply::Store;
 use crate::terms::Word as _;
 
+mod apply;
+mod delete;
+mod get;
 mod require;
 mod test;
+
+const MAX_LIST_CHARS: usize = 2000;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
@@ -41,7 +53,13 @@ pub(crate) enum Command {
     },
     /// Test a whole policy against scenario files: a change in, the expected decision out, no cluster
     Test(test::Args),
-    /// Make the cluster refuse every change of its members without this policy; or show, change or lift that
+    /// Store a policy in the cluster, where it applies to every change by any node or watcher
+    Apply(Box<apply::Args>),
+    /// List the policies that the cluster stores, or print one
+    Get(Box<get::Args>),
+    /// Delete a policy that the cluster stores
+    Delete(Box<delete::Args>),
+    /// Make the cluster refuse every change from a node that lacks this policy file; or show, change or lift that
     Require(Box<require::Args>),
     /// Print the JSON Schema of policy files, for editors
     Schema,
@@ -81,6 +99,9 @@ struct CheckedPlugin {
 pub(crate) async fn run(command: Command, context: &Context) -> CommandResult<CommandError> {
     let shown = match command {
         Command::Test(args) => return Ok(test::run(&args, context).await?),
+        Command::Apply(args) => return apply::run(*args, context).await,
+        Command::Get(args) => return get::run(*args, context).await,
+        Command::Delete(args) => return delete::run(*args, context).await,
         Command::Require(args) => return require::run(*args, context).await,
         Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
         Command::Check { file, store } => {
@@ -96,6 +117,34 @@ pub(crate) async fn run(command: Command, context: &Context) -> CommandResult<Co
     Ok(ExitStatus::Success)
 }
 
+/// Reads the rules of the cluster that the arguments lead to.
+async fn open_cluster(
+    cluster: ClusterArgs,
+    state: &StateArgs,
+    context: &Context,
+) -> Result<(Inquiry, PolicyEditor), Failure> {
+    let inquiry = Inquiry::prepare(cluster, state, context).await?;
+    inquiry.unreached.clone().map_or(Ok(()), Err)?;
+    let editor = PolicyEditor::open(Arc::clone(&inquiry.client), &inquiry.known.endpoints).await?;
+    Ok((inquiry, editor))
+}
+
+/// Asks before the cluster's rules change, unless `yes`.
+fn confirm(question: &str, yes: bool) -> Result<(), Failure> {
+    match if yes { Some(true) } else { confirmed(question) } {
+        Some(true) => Ok(()),
+        Some(false) => Err(Failure::bad_input("nothing was changed")),
+        None => Err(Failure::bad_input(format!("nothing was changed, because there is no terminal to ask on: {question}"))
+            .hint("if so, give --yes")),
+    }
+}
+
+fn describe_missing(name: &str, keys: &PolicyKeys) -> Failure {
+    let names = one_line(&keys.list_names().join(", "), MAX_LIST_CHARS);
+    let hint = if names.is_empty() { "it stores no policy at all".to_owned() } else { format!("it stores {names}") };
+    Failure::bad_input(format!("the cluster stores no policy named {name:?}")).hint(hint)
+}
+
 /// Reads a policy. Returns it with its plugins and the profile's mandatory ones, in the order of reports.
 fn read_policy(
     path: PathBuf,
@@ -104,16 +153,27 @@ fn read_policy(
 ) -> Result<(PolicyFile, Vec<ChosenPlugin>, PolicyId), Failure> {
     let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
     let mut mandatory = Mandatory::of(defaults, store)?;
-    let (own, id) = mandatory.apply_policy(&file, store)?;
+    let ReadPolicy { id, added, .. } = mandatory.apply_policy(&file, store)?.require_whole()?;
     profile_rules::check_floors(defaults, Gate::default(), Some(&file))?;
     let mut chosen = mandatory.plugins;
-    chosen.extend(own);
+    chosen.extend(added);
     chosen.sort_by_key(|plugin| plugin.order);
     Ok((file, chosen, id))
 }
 
 async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
     let (file, chosen, id) = read_policy(path, store.as_ref(), defaults)?;
+    let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
+    let passed_over = file.passed_over.iter().map(other).collect();
+    Ok(Checked { passed_over, ..check_plugins(id, file.path, &chosen, defaults).await? })
+}
+
+async fn check_plugins(
+    id: PolicyId,
+    file: PathBuf,
+    chosen: &[ChosenPlugin],
+    defaults: &Defaults,
+) -> Result<Checked, Failure> {
     let told = Arc::new(Buffer::default());
     let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     let provider = Arc::new(OfflineProvider::default());
@@ -122,14 +182,13 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
     refuse_mistakes(&told)?;
     let events = told.events();
     let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
-    let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     Ok(Checked {
         policy: id.name,
         digest: id.digest,
         warnings: chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect(),
         plugins,
-        passed_over: file.passed_over.iter().map(other).collect(),
-        file: file.path,
+        passed_over: Vec::new(),
+        file,
     })
 }
 
@@ -155,8 +214,11 @@ fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<St
         (!plugin.has_role(Role::HealthCheck, program)).then_some(text)
     } else {
         // Whoever has listed the operations may mean only the member that a replacement removes.
+        // A rule that needs the member that joins would refuse every removal.
         let is_about_removals = mentions(&[r#"\"remove\""#, "'remove'"])
-            || (plugin.triggers.operations.is_none() && mentions(&["leaving", "votersAfter"]));
+            || (plugin.triggers.operations.is_none()
+                && mentions(&["leaving", "votersAfter"])
+                && !mentions(&["joining", "newcomer"]));
         is_about_removals.then(|| {
             format!("{name} has a rule about members that leave, but no removal asks it: add `remove` to its `operations`")
         })

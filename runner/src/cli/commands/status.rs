@@ -59,7 +59,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             let _ = context.printer.data(&format!("{known:#}"));
         }
     })?;
-    let reading = Reading::take(&inquiry, runs, context).await;
+    let reading = Reading::take(&inquiry, runs, true, context).await;
     let has_members = reading.diagnosis.view.is_some();
     // It is not an error if nothing reads stdout any more.
     if is_json {

@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 52] = [
+const PAGES: [(&str, &str, &str); 55] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -67,6 +67,9 @@ const PAGES: [(&str, &str, &str); 52] = [
     ("policy", "check policy.yaml", ""),
     ("policy check", "policy.yaml", "store"),
     ("policy test", "policy.yaml", "only junit"),
+    ("policy apply", "policy.yaml", "yes dry-run endpoints"),
+    ("policy get", "production", "file endpoints"),
+    ("policy delete", "production", "yes endpoints"),
     ("policy require", "policy.yaml", "add lift endpoints"),
     ("policy schema", "", ""),
     ("profile", "show", ""),

@@ -10,8 +10,9 @@ use std::sync::{Arc, OnceLock};
 use async_trait::async_trait;
 use clap::parser::ValueSource;
 use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::policy_keys::StoredEntry;
 use runner_core::printed_command::{self, PrintedCommand, Program};
-use runner_core::summary::{PolicySummary, RunSummary};
+use runner_core::summary::{PolicySummary, RunSummary, StoredRules, UnusablePlugin};
 use runner_node::member::supervisor::Supervisor;
 use runner_node::paths::{absolute, is_same_file};
 use runner_node::policy::choice::is_policy;
@@ -386,6 +387,18 @@ impl PolicyEngine for Completing<dyn PolicyEngine> {
 
     fn summarize(&self) -> PolicySummary {
         self.inner.summarize()
+    }
+
+    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
+        self.inner.list_unusable(change).await
+    }
+
+    async fn is_partly_ready(&self) -> bool {
+        self.inner.is_partly_ready().await
+    }
+
+    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
+        self.inner.load_stored(stored)
     }
 
     fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::workflow::Workflow;
 use runner_node::host::OpenRun;
-use runner_node::policy::builtins;
+use runner_node::policy::{builtins, large_settings};
 use runner_node::setup::run_config::RunConfig;
 use runner_report::history::EARLIER_PART_SUFFIX;
 
@@ -49,7 +50,14 @@ pub(crate) async fn execute_until(
     services.monitors = services.monitors.map(|monitors| commands.before(monitors) as _);
     let interrupt = begins(&mut services);
     let run = plan.run.clone();
-    let mut kept = serde_json::to_value(run_config).unwrap_or_default();
+    let mut kept = run_config.clone();
+    if Workflow::parse(&plan).is_ok_and(|workflow| matches!(workflow, Workflow::Join { .. })) {
+        large_settings::keep_apart(&mut kept.plugins, state.folder());
+    } else {
+        // A promotion or a removal has its journal only in memory.
+        kept.plugins.clear();
+    }
+    let mut kept = serde_json::to_value(kept).unwrap_or_default();
     commands.store(&mut kept);
     let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;
     if let Some(session) = session {

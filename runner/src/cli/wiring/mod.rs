@@ -3,6 +3,6 @@
 pub(crate) mod execution;
 pub(crate) mod host;
 pub(crate) mod inquiry;
+pub(crate) mod policy_status;
 pub(crate) mod promotions;
-pub(crate) mod requirement_status;
 pub(crate) mod trial;

@@ -4,12 +4,16 @@
 use std::sync::Arc;
 
 use runner_core::change::{ChangeKind, Occasion};
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::AppliedPolicy;
 use runner_node::distribution::Distribution;
 use runner_node::host::OpenRun;
+use runner_node::policy::cluster_policies::ClusterPolicies;
+use runner_node::policy::effective::{Effective, Flags, GivenTimeout, WatchFlags};
 use runner_node::policy::policy_source::Stamp;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{self, Planned, RunLimits};
+use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::setup::run_plugins::PluginPlace;
 use runner_node::setup::trust::Trust;
@@ -23,6 +27,8 @@ use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::print::policy_notes::print_policy_notes;
+use crate::cluster::View;
+use crate::cluster::etcd::EtcdCluster;
 use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
 use crate::event::NullSink;
@@ -42,6 +48,9 @@ pub(crate) struct PromotionArgs {
     state: StateArgs,
     #[command(flatten)]
     limits: LimitArgs,
+    /// The arguments of a watcher, and the cluster's policies as it has last read them.
+    #[arg(skip)]
+    pub(crate) watcher: Option<(WatchFlags, ClusterPolicies)>,
 }
 
 /// Everything that the promotions of one command have in common.
@@ -68,7 +77,7 @@ pub(crate) struct Promotions {
 impl PromotionArgs {
     /// Creates the arguments of a command that has no limits of its own.
     pub(crate) fn new(cluster: ClusterArgs, plugins: PluginArgs, state: StateArgs) -> Self {
-        Self { cluster, plugins, state, limits: LimitArgs::default() }
+        Self { cluster, plugins, state, limits: LimitArgs::default(), watcher: None }
     }
 
     /// Whether the policy is to be overridden.
@@ -86,10 +95,16 @@ impl PromotionArgs {
         let defaults = &context.defaults;
         let kubernetes = self.cluster.kubernetes.settings(defaults, "", false)?;
         let mut chosen = self.plugins.chosen(defaults)?;
-        let limits = self.limits.resolve(None, defaults, &mut chosen, true)?;
+        let watch = self.watcher.as_ref().map(|(flags, _)| flags.clone());
+        let mut effective =
+            chosen.combine(&Flags { spec: self.limits.to_spec(None), watch, is_external: true }, defaults)?;
+        if let Some((_, stored)) = &self.watcher {
+            // The watcher shortens the time for each of its runs.
+            effective = stored.tighten(effective, chosen.input.approval_timeout.replace(GivenTimeout::ByCommand));
+        }
+        let Effective { limits, watch } = effective;
         self.cluster.trust.check()?;
         let trust = self.cluster.trust.trust(defaults);
-        let watch = chosen.spec.watch.clone();
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
         let run_config = run_config(defaults, trust.clone(), launcher, chosen, kubernetes.clone());
         let run_config = RunConfig { kubernetes: None, ..run_config };
@@ -181,9 +196,21 @@ impl Promotions {
         self
     }
 
-    /// Fails unless every plugin can be loaded and accepts its settings.
+    /// Fails if a plugin that may refuse a promotion cannot be loaded.
     pub(crate) async fn try_plugins(&self, program: &Distribution) -> Result<(), Failure> {
-        self.load_outside_run(&self.run_config, program)?.ready().await.map_err(Failure::bad_input)
+        let unusable = self.load_outside_run(&self.run_config, program)?.list_unusable(ChangeKind::Promote).await;
+        unusable.into_iter().find(|plugin| plugin.has_say).map_or(Ok(()), |plugin| Err(Failure::bad_input(plugin.problem)))
+    }
+
+    /// See [`RunConfig::rehearse`].
+    pub(crate) async fn rehearse(
+        &self,
+        client: Arc<EtcdCluster>,
+        view: &View,
+        keys: &PolicyKeys,
+        program: &Distribution,
+    ) -> Rehearsal {
+        self.run_config.rehearse(Stage { client, view, keys, except: &self.watch.except, is_quick: false }, program).await
     }
 
     /// Starts to load the notifiers that want to be told on this occasion.

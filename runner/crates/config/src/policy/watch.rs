@@ -42,6 +42,10 @@ pub struct Watch {
 }
 
 impl Watch {
+    /// The default of `voters`.
+    #[doc(hidden)]
+    pub const USUAL_VOTERS: u16 = 3;
+
     /// Returns the key of an invalid value and what is wrong with it, or `None` if all are valid.
     pub fn trouble(&self) -> Option<(&'static str, &'static str)> {
         let short = |time: Option<HumanDuration>| time.is_some_and(|time| time.0 < SLOW_START);

@@ -1,6 +1,7 @@
 //! The types of an etcd cluster (members, status, endpoint roles, error classes) and the calls that runner makes to
 //! one.
 
+use crate::policy_keys::PolicyKeys;
 use crate::unchecked;
 use async_trait::async_trait;
 use jiff::Timestamp;
@@ -110,11 +111,17 @@ pub trait Cluster: Send + Sync {
         true
     }
 
-    /// Returns which policy the cluster requires, as the voter at this endpoint has it. By default a cluster stores none.
+    /// Returns the cluster's rules, as the voter at this endpoint has them. Needs no quorum. By default a cluster stores none.
     #[doc(hidden)]
-    async fn read_requirement(&self, _endpoint: &str) -> Result<Option<crate::requirement::Requirement>> {
-        unchecked::note("Cluster::read_requirement", "whether the cluster requires a policy");
-        Ok(None)
+    async fn read_policy_keys(&self, _endpoint: &str) -> Result<PolicyKeys> {
+        unchecked::note("Cluster::read_policy_keys", "whether the cluster stores or requires a policy");
+        Ok(PolicyKeys::default())
+    }
+
+    /// Makes the keys those of `after` at once, if they are still as they were read. Returns whether they were.
+    #[doc(hidden)]
+    async fn write_policy_keys(&self, endpoint: &str, _before: &PolicyKeys, _after: &PolicyKeys) -> Result<bool> {
+        Err(ClusterError::new(Reason::Other, "this client cannot write the cluster's policies", endpoint))
     }
 
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer

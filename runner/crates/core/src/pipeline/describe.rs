@@ -11,7 +11,7 @@ use super::plan::workflow::Role;
 use super::run::Run;
 use super::{Failure, Finding, NodeSource};
 use crate::Problem;
-use crate::change::{Change, Labels, Participant};
+use crate::change::{Change, Labels, Participant, find_contradiction};
 use crate::cluster::View;
 use crate::terms::{Outcome, Severity};
 
@@ -63,17 +63,13 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
 
 /// Fails if the operator has given a label another value than the Node of the member that joins has.
 fn check_labels(given: &Labels, node: &str, of_node: &Labels) -> Result<(), Failure> {
-    let find = |(key, value)| Some((key, value, of_node.get(key).filter(|other| *other != value)?));
-    let Some((key, value, other)): Option<(&String, &String, _)> = given.iter().find_map(find) else { return Ok(()) };
-    Err(Failure::new(
-        Outcome::CheckRefused,
-        format!("--label {key}={value} contradicts the Node {node}, which has {key}={other}"),
-    )
-    .hint("omit that label; or, if the Node is wrong or is that of an earlier machine, correct or delete the Node"))
+    let Some(contradiction) = find_contradiction(given, node, of_node) else { return Ok(()) };
+    Err(Failure::new(Outcome::CheckRefused, format!("--label {contradiction}"))
+        .hint("omit that label; or, if the Node is wrong or is that of an earlier machine, correct or delete the Node"))
 }
 
 /// Fills in the labels of the Nodes of these names.
-async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<String, Labels>) -> Result<(), Problem> {
+pub(crate) async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<String, Labels>) -> Result<(), Problem> {
     let read_all = async {
         for (name, labels) in labels {
             *labels = nodes.node(name).await?.unwrap_or_default().labels;
@@ -105,25 +101,17 @@ fn build_change(run: &Run, view: Option<&View>) -> Change {
         ..Change::default()
     };
 
-    change.leaving = leaving.map(|member| change.describe_member(member));
     // A learner leaves first whether it runs or not.
     let is_silent = |id| view.and_then(|view| view.get(id)).is_none_or(|seen| seen.status.is_err());
     change.leaving_is_lost =
         leaving.is_some_and(|member| run.workflow.is_leaving_as_down() && (member.voter() || is_silent(member.id)));
 
-    if run.workflow.adds_member() && !run.checks.is_for_worker {
+    let joining = (run.workflow.adds_member() && !run.checks.is_for_worker).then(|| {
         // A successor may have the address of the member that it replaces.
         let listed = list.as_ref().and_then(|list| list.by_peer_urls(&run.plan.peer_urls)).map(|member| member.id);
         let id = listed.filter(|id| leaving.is_none_or(|old| old.id != *id));
-        let mut labels = labels_of(input.own_node.as_ref().unwrap_or(&run.plan.name));
-        labels.extend(change.labels.clone());
-        change.member_labels.extend(id.map(|id| (id.to_string(), labels.clone())));
-        change.joining = Some(Participant { id, name: run.plan.name.clone(), labels });
-    }
-    if let Some(list) = &list {
-        let id = change.joining.as_ref().and_then(|joining| joining.id);
-        let has_vote = list.voters().any(|voter| Some(voter.id) == id);
-        change.set_voters_after(list, has_vote || !run.workflow.is_join_as(Role::Standby));
-    }
+        Participant { id, name: run.plan.name.clone(), labels: labels_of(input.own_node.as_ref().unwrap_or(&run.plan.name)) }
+    });
+    change.set_participants(list.as_ref(), leaving, joining, run.workflow.is_join_as(Role::Standby));
     change
 }

@@ -25,8 +25,8 @@ use crate::owned::{ours, refused};
 use crate::terms::Outcome;
 use crate::user_file::{check_size, describe_excess};
 
-/// The size of the largest journal that is read. One usually has a few KiB.
-const MAX_JOURNAL_BYTES: u64 = 16 << 20;
+/// The size of the largest journal that is read. One usually has a few KiB, but 0.1.0 has kept all of a run's rule files in it.
+const MAX_JOURNAL_BYTES: u64 = 64 << 20;
 
 /// One record of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

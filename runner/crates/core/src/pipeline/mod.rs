@@ -48,7 +48,7 @@ pub(crate) mod replacement;
 mod backoff;
 mod backup;
 mod claim;
-mod describe;
+pub(crate) mod describe;
 mod execute;
 mod findings;
 pub(crate) mod forced;

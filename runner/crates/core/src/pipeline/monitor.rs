@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -36,9 +37,13 @@ pub(super) const GRACE: Duration = Duration::from_millis(50);
 
 impl Monitored {
     /// Starts to ask the health checks.
-    pub(super) fn ask_checks(&mut self, monitors: &Arc<dyn PolicyEngine>, view: &Arc<View>, newcomer: &Newcomer) {
-        let (monitors, seen, newcomer) = (Arc::clone(monitors), Arc::clone(view), newcomer.clone());
-        let call = tokio::spawn(async move { monitors.check(&seen, &newcomer).await });
+    pub(super) fn ask_checks(&mut self, monitors: Vec<Arc<dyn PolicyEngine>>, view: &Arc<View>, newcomer: &Newcomer) {
+        if monitors.is_empty() {
+            return;
+        }
+        let (seen, newcomer) = (Arc::clone(view), newcomer.clone());
+        let call =
+            tokio::spawn(async move { join_all(monitors.iter().map(|it| it.check(&seen, &newcomer))).await.concat() });
         self.checks = Some((Arc::clone(view), AbortOnDropHandle::new(call)));
     }
 
@@ -47,16 +52,18 @@ impl Monitored {
     /// answers.
     pub(super) fn ask_promotion(
         &mut self,
-        monitors: &Arc<dyn PolicyEngine>,
+        monitors: Vec<Arc<dyn PolicyEngine>>,
         view: &Arc<View>,
         candidate: MemberId,
         window: &Arc<[Sample]>,
     ) -> Duration {
-        if self.promotion.is_some() || self.due.is_some_and(|due| Instant::now() < due) {
+        if monitors.is_empty() || self.promotion.is_some() || self.due.is_some_and(|due| Instant::now() < due) {
             return Duration::ZERO;
         }
-        let (monitors, view, window) = (Arc::clone(monitors), Arc::clone(view), Arc::clone(window));
-        let call = tokio::spawn(async move { monitors.evaluate(&view, candidate, &window).await });
+        let (view, window) = (Arc::clone(view), Arc::clone(window));
+        let call = tokio::spawn(async move {
+            join_all(monitors.iter().map(|it| it.evaluate(&view, candidate, &window))).await.concat()
+        });
         self.promotion = Some(AbortOnDropHandle::new(call));
         GRACE
     }

@@ -13,9 +13,10 @@ use super::findings;
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services};
+use super::{DataDir, Failure, Gate, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
+use crate::summary::StoredRules;
 use crate::terms::Outcome;
 use crate::{runner, unchecked};
 
@@ -48,6 +49,10 @@ pub(super) struct Run {
     pub(super) services: Services,
     /// The plugins that the policy has got since the run began.
     pub(super) amendment: Option<Arc<dyn PolicyEngine>>,
+    /// What the cluster's policies add today.
+    pub(super) stored: StoredRules,
+    /// The gate without the cluster's policies, which may be deleted while the run waits.
+    pub(super) own_gate: Gate,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -91,10 +96,12 @@ impl Run {
         Self {
             endpoints: plan.endpoints.clone(),
             cluster,
+            own_gate: plan.gate,
             plan,
             workflow,
             services,
             amendment: None,
+            stored: StoredRules::default(),
             journal,
             cancel,
             view: None,
@@ -130,12 +137,17 @@ impl Run {
 
     /// Returns the enforced plugins, and those in monitor mode if there are any.
     pub(super) fn engines(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        self.judges().chain(&self.services.monitors)
+        self.judges().chain(self.monitors())
     }
 
-    /// Returns the enforced plugins: those that the run began with, and those that it has got since.
+    /// Returns the plugins in monitor mode.
+    pub(super) fn monitors(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
+        self.services.monitors.iter().chain(&self.stored.monitors)
+    }
+
+    /// Returns the enforced plugins: those that the run began with, those that its files have got since, and the cluster's.
     pub(super) fn judges(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        std::iter::once(&self.services.policy).chain(&self.amendment)
+        std::iter::once(&self.services.policy).chain(&self.amendment).chain(&self.stored.judges)
     }
 
     /// Whether the policy's checks still have a say: the run has something to change, and has not changed the voters yet.

@@ -87,6 +87,10 @@ codes! {
     UpgradeNeeded = "upgrade-needed",
     PolicyRequired = "policy-required",
     PolicyUnusable = "policy-unusable",
+
+    // Refusals of `policy apply` and `policy require`
+    PolicyOutdated = "policy-outdated",
+    TooManyPolicies = "too-many-policies",
 }
 
 impl Code {

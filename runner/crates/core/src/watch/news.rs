@@ -45,7 +45,6 @@ pub(super) async fn deliver_all(mut news: UnboundedReceiver<Notice>, load: LoadN
 /// Sends the news, and keeps what some notifier has not taken, or needs again.
 async fn deliver(untold: &mut BTreeMap<MemberId, Notice>, load: &LoadNotifiers) -> Result<(), Problem> {
     let notifiers = load()?;
-    notifiers.ready().await?;
 
     let mut result = Ok(());
     for (id, notice) in std::mem::take(untold) {

@@ -40,7 +40,6 @@ pub async fn alert_on_policy(
 /// Returns whether the news has to be repeated for some notifier.
 async fn deliver(trouble: Option<Problem>, subject: &str, load: &LoadNotifiers) -> Result<bool, Problem> {
     let notifiers = load()?;
-    notifiers.ready().await?;
     let repeats = trouble.is_some() && notifiers.summarize().repeats_alerts;
 
     let (outcome, Problem { message, hints }) = match trouble {

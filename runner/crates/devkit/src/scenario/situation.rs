@@ -8,7 +8,7 @@ use super::cluster::{ClusterFacts, MemberFacts, MemberRole, RAFT_INDEX, find};
 use super::facts::{LagFacts, SamplesFacts};
 use super::file::Scenario;
 use super::shorthand::Time;
-use runner_core::change::{Change, ChangeKind, InitiatorKind};
+use runner_core::change::{Change, ChangeKind, InitiatorKind, find_contradiction};
 use runner_core::cluster::{Member, MemberId, MemberView, View};
 use runner_core::pipeline::{Newcomer, Sample};
 use runner_host::{Question, Role};
@@ -50,7 +50,7 @@ impl Situation {
         let window = if role == Role::Promotion { builder.make_window()? } else { Vec::new() };
         let listed = builder.settle_joining(role, &window)?;
         let newcomer = builder.describe_newcomer(listed.and_then(|id| builder.view.get(id)));
-        let change = builder.describe_change(listed, is_lost);
+        let change = builder.describe_change(listed, is_lost)?;
 
         // A member that is down, or a learner, leaves before its successor is added. A successor that runs already is
         // judged while the old member is still listed.
@@ -199,7 +199,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn describe_change(&self, listed: Option<MemberId>, is_lost: bool) -> Change {
+    fn describe_change(&self, listed: Option<MemberId>, is_lost: bool) -> Result<Change, Mistake> {
         let members = self.view.members.iter().zip(&self.cluster.members);
         let mut change = Change {
             run: self.change.run.clone(),
@@ -211,24 +211,21 @@ impl<'a> Builder<'a> {
             override_reason: self.change.override_reason.clone(),
             ..Change::default()
         };
-        change.leaving = self.leaving.as_ref().map(|member| change.describe_member(member));
 
         let member = listed.and_then(|id| self.view.get(id)).map(|seen| &seen.member);
-        if change.operation != ChangeKind::Remove {
-            let mut joining = member.map(|member| change.describe_member(member)).unwrap_or_default();
-            if joining.name.is_empty() {
-                joining.name.clone_from(&self.scenario.newcomer.name);
-            }
-            joining.labels.extend(self.scenario.newcomer.labels.clone());
-            joining.labels.extend(change.labels.clone());
-            change.member_labels.extend(listed.map(|id| (id.to_string(), joining.labels.clone())));
-            change.joining = Some(joining);
+        let mut joining = member.map(|member| change.describe_member(member)).unwrap_or_default();
+        if joining.name.is_empty() {
+            joining.name.clone_from(&self.scenario.newcomer.name);
+        }
+        joining.labels.extend(self.scenario.newcomer.labels.clone());
+        let joining = (change.operation != ChangeKind::Remove).then_some(joining);
+        if let Some(what) = joining.as_ref().and_then(|it| find_contradiction(&change.labels, &it.name, &it.labels)) {
+            return Err(Mistake { keys: &["change", "labels"], what: format!("{what}; a run is refused for that") });
         }
         // Without voters, the scenario is about a run that ended before it saw the cluster.
-        if self.has_voters() {
-            change.set_voters_after(&self.view.list(), !self.change.standby || member.is_some_and(Member::voter));
-        }
-        change
+        let list = self.has_voters().then(|| self.view.list());
+        change.set_participants(list.as_ref(), self.leaving.as_ref(), joining, self.change.standby);
+        Ok(change)
     }
 
     fn has_voters(&self) -> bool {
@@ -283,8 +280,7 @@ mod tests {
 
     #[test]
     fn the_member_that_joins_has_the_runs_labels_and_an_id_once_it_is_added() {
-        let facts =
-            format!("{ZONES}newcomer: {{name: cp-4, labels: {{zone: a, rack: r}}}}\nchange: {{labels: {{zone: d}}}}");
+        let facts = format!("{ZONES}newcomer: {{name: cp-4, labels: {{rack: r}}}}\nchange: {{labels: {{zone: d}}}}");
         let checked = situate(&facts, Role::HealthCheck);
         let zones: Vec<&str> = checked.change.voters_after.iter().map(|voter| voter.labels["zone"].as_str()).collect();
         assert_eq!(zones, ["a", "b", "c", "d"]);
@@ -294,6 +290,12 @@ mod tests {
         let id = promoted.change.joining.as_ref().unwrap().id.unwrap();
         assert_eq!(promoted.change.member_labels[&id.to_string()]["rack"], "r");
         assert_eq!(list_voters_after(&promoted), ["cp-1", "cp-2", "cp-3", "cp-4"]);
+    }
+
+    #[test]
+    fn a_label_that_contradicts_the_node_is_a_mistake() {
+        let text = "name: a\nnewcomer: {labels: {zone: a}}\nchange: {labels: {zone: eu-a}}\nexpect: {decision: allowed}\n";
+        assert!(of_bytes("s.yaml".as_ref(), text.as_bytes()).unwrap_err().to_string().contains("contradicts the Node"));
     }
 
     #[test]

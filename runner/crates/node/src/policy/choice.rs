@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
+use super::effective::GivenTimeout;
 use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
 use super::store::StoreFolder;
@@ -32,6 +33,8 @@ pub struct PluginChoice {
     pub store: StoreFolder,
     pub plugin_settings: Vec<(String, String)>,
     pub plugin_failure: Vec<(String, String)>,
+    /// Whether what cannot be read is left out.
+    pub is_overridden: bool,
 }
 
 /// The plugins of a run, and its policies.
@@ -42,6 +45,8 @@ pub struct Chosen {
     pub policies: Vec<PolicyFile>,
     /// The name and digest of each of those.
     pub applied: Vec<AppliedPolicy>,
+    /// The plugins of each of those, before a flag or another policy has changed them.
+    pub demanded: Vec<Vec<ChosenPlugin>>,
     /// What they say together, apart from their plugins and backups.
     pub spec: Spec,
     pub backups: Vec<Backup>,
@@ -59,6 +64,9 @@ pub struct PluginInput {
     pub override_reason: Option<String>,
     /// Whether the members' labels are read from Kubernetes.
     pub reads_nodes: bool,
+    /// Who has set the time for an approval, for the cluster's policies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approval_timeout: Option<GivenTimeout>,
     /// Shared by all runs of a watcher.
     #[serde(skip)]
     pub told: Arc<Told>,
@@ -88,18 +96,37 @@ impl PluginChoice {
         mut overrides: Vec<String>,
         defaults: &Defaults,
     ) -> Result<Chosen, Failure> {
-        let policies: Vec<_> =
-            files.iter().map(|path| PolicyFile::read(path).map_err(Failure::bad_input)).collect::<Result<_, _>>()?;
+        let mut leave_out = |what: &str, failure: Failure| match self.is_overridden {
+            // A mistake in a policy must not stand in the way in an emergency.
+            true => {
+                overrides.push(format!("{what}: {}", failure.message));
+                Ok(())
+            }
+            false => Err(failure),
+        };
+        let mut policies = Vec::new();
+        for path in files {
+            match PolicyFile::read(path) {
+                Ok(file) => policies.push(file),
+                Err(error) => {
+                    leave_out("the policy is left out, with its backup and its notifiers", Failure::bad_input(error))?
+                }
+            }
+        }
         let idle = policies.is_empty() && paths.is_empty() && defaults.profile.is_none();
-        let store = if idle { None } else { self.store.open(defaults)? };
+        let store = match if idle { Ok(None) } else { self.store.open(defaults) } {
+            Err(failure) if paths.is_empty() && defaults.profile.is_none() => {
+                leave_out("the plugin store is left out", failure).map(|()| None)?
+            }
+            store => store?,
+        };
         let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
-        let (mut of_policies, mut applied) = (Vec::new(), Vec::new());
+        let (mut of_policies, mut applied, mut demanded) = (Vec::new(), Vec::new(), Vec::new());
         for file in &policies {
-            let (own, id) = mandatory.apply_policy(file, store.as_ref())?;
-            let own = add_plugins(&mut of_policies, own, &id.name);
-            let mut policy = AppliedPolicy::new(id, file.path.clone());
-            policy.altered_by = self.find_altering_flag(&own).map(str::to_owned);
-            applied.push(policy);
+            let read = mandatory.apply_policy(file, store.as_ref())?;
+            read.unread.into_iter().try_for_each(|failure| leave_out("a plugin is left out", failure))?;
+            demanded.push([add_plugins(&mut of_policies, read.added, &read.id.name), read.mandatory].concat());
+            applied.push(AppliedPolicy::new(read.id, file.path.clone()));
         }
         let mut plugins = mandatory.plugins.clone();
         plugins.extend(of_policies);
@@ -128,22 +155,7 @@ impl PluginChoice {
         for backup in policies.iter().filter_map(|file| file.policy.spec.backup.clone()) {
             backups.extend((!backups.contains(&backup)).then_some(backup));
         }
-        Ok(Chosen { plugins, policies, applied, spec, backups, overrides, ..Chosen::default() })
-    }
-
-    /// Returns the flag that makes one of a policy's plugins decide otherwise.
-    fn find_altering_flag(&self, plugins: &[ChosenPlugin]) -> Option<&'static str> {
-        plugins.iter().find_map(|plugin| {
-            let find = |pairs: &[(String, String)]| {
-                pairs.iter().find(|(name, _)| *name == plugin.name).map(|(_, text)| text.clone())
-            };
-            let is_ignored = plugin.failure_policy == Some(FailurePolicy::Ignore);
-            if find(&self.plugin_settings).is_some() {
-                Some("--plugin-settings")
-            } else {
-                find(&self.plugin_failure).is_some_and(|text| text != "fail" && !is_ignored).then_some("--plugin-failure")
-            }
-        })
+        Ok(Chosen { plugins, policies, applied, demanded, spec, backups, overrides, ..Chosen::default() })
     }
 
     /// Applies the settings and failure policies of the command line. The first `ruled` plugins come from the profile
@@ -180,7 +192,8 @@ impl PluginChoice {
         }
         let stray =
             settings.keys().map(|n| (n, "--plugin-settings")).chain(policies.keys().map(|n| (n, "--plugin-failure")));
-        if let Some((name, flag)) = stray.into_iter().next() {
+        // The flag may be about a plugin that the override has left out.
+        if let Some((name, flag)) = stray.into_iter().next().filter(|_| !self.is_overridden) {
             let names: Vec<&str> = plugins.iter().map(|p| p.name.as_str()).collect();
             let known = if names.is_empty() {
                 "no plugins were given".to_owned()

@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 use runner_config::grants::{Grants, SecretSource};
 use runner_config::policy::{self, Diagnostic, PolicyFile};
 use runner_core::pipeline::{Failure, Waiver};
+use runner_core::requirement::PolicyId;
 use runner_host as plugins;
 use runner_host::Limits;
 use runner_supply as supply;
-use runner_supply::{Resolved, Store};
+use runner_supply::{Digest, Resolved, Store};
 
 use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
+use super::rule_files::RuleFiles;
 use crate::paths::{absolute, locate_component};
 
 /// Returns what a policy grants the plugin in this file.
@@ -30,6 +32,55 @@ pub fn granted(policy: &Path, component: &Path) -> Result<Grants, Failure> {
         Failure::bad_input(text).hint("a plugin that is not in the policy is granted nothing")
     })?;
     Ok(from_folder(plugin.grants.clone(), file.folder()))
+}
+
+/// A plugin of a policy, with the number of its entry and its component's digest.
+pub struct Entry {
+    pub index: usize,
+    pub plugin: ChosenPlugin,
+    pub digest: String,
+}
+
+/// Returns a policy's plugins in the order of the file, and its id. An entry that cannot be read leaves the others as they are, and
+/// makes the digest one that no whole policy has.
+///
+/// A plugin from the store is used as it was accepted, or not at all.
+pub fn read_entries(
+    file: &PolicyFile,
+    rule_files: RuleFiles<'_>,
+    store: Option<&Store>,
+) -> Result<(Vec<Result<Entry, Diagnostic>>, PolicyId), Diagnostic> {
+    let (mut entries, mut content) = (Vec::new(), file.to_canonical_json()?);
+    for (index, plugin) in file.policy.spec.plugins.iter().enumerate() {
+        let at = |key: &str, what: String| file.plugin_diagnostic(index, key, what);
+        let read = |resolved: Resolved| {
+            let digest = resolved.digest.to_string();
+            let mut plugin = applied(file.folder(), plugin, ChosenPlugin::resolved(resolved));
+            if let serde_json::Value::Object(settings) = &mut plugin.settings {
+                plugin.rule_files = rule_files.inline(&plugin.path, settings).map_err(|what| at("settings", what))?;
+            }
+            Ok(Entry { index, plugin, digest })
+        };
+        match components(file.folder(), plugin, store, &at) {
+            Ok(found) => entries.extend(found.into_iter().map(read)),
+            Err(diagnostic) => entries.push(Err(diagnostic)),
+        }
+    }
+    for entry in &mut entries {
+        let Ok(Entry { index, plugin, digest }) = entry else {
+            content.push_str("\nunread");
+            continue;
+        };
+        if !plugin.rule_files.is_empty() {
+            plugin.settings.sort_all_objects();
+            content.push_str(&format!("\n{index} {}", plugin.settings));
+        }
+        // A built-in plugin counts by its name, so that the policy is the same after an upgrade of runner.
+        if !plugins::Builtin::is_source(&plugin.path) {
+            content.push_str(&format!("\n{index} {} {digest}", plugin.name));
+        }
+    }
+    Ok((entries, PolicyId::new(file.policy.metadata.name.0.clone(), Digest::of(content.as_bytes()).to_string())))
 }
 
 /// Returns the component files of an entry: one file, or those of a folder. Sources are relative to `folder`; `at`
@@ -79,7 +130,7 @@ pub fn applied(folder: &Path, plugin: &policy::Plugin, plain: ChosenPlugin) -> C
         name: plugin.name.as_ref().map_or(plain.name, |name| name.0.clone()),
         settings: plugin.settings.clone().into(),
         failure_policy: plugin.failure_policy.map(|policy| policy.0),
-        limits: limits(&plugin.limits),
+        limits: convert_limits(&plugin.limits),
         grants: from_folder(plugin.grants.clone(), folder),
         // The entry's own digest comes first. If it differs from the accepted one, loading the plugin reports that.
         digest: plugin.digest.as_ref().map(|digest| digest.0.clone()).or(plain.digest),
@@ -91,7 +142,7 @@ pub fn applied(folder: &Path, plugin: &policy::Plugin, plain: ChosenPlugin) -> C
     }
 }
 
-fn limits(given: &policy::Limits) -> Limits {
+pub(crate) fn convert_limits(given: &policy::Limits) -> Limits {
     let usual = Limits::default();
     Limits {
         cpu: given.cpu.map_or(usual.cpu, |span| span.0),

@@ -10,10 +10,11 @@ use runner_core::pipeline::{Failure, FailurePolicy, Mode};
 use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_host as plugins;
-use runner_supply::{Digest, Store};
+use runner_supply::Store;
 
 use super::chosen_plugin::ChosenPlugin;
-use super::{plugin_entries, rule_files};
+use super::plugin_entries::{self, Entry};
+use super::rule_files::RuleFiles;
 use crate::defaults::Defaults;
 
 /// The hint for a refused entry: what a policy may say instead.
@@ -24,6 +25,24 @@ const MAY: &str = "a policy may add plugins, and set `failurePolicy: Fail` for a
 pub struct Mandatory {
     profile: Option<Arc<ProfileFile>>,
     pub plugins: Vec<ChosenPlugin>,
+}
+
+/// The plugins of one policy.
+pub struct ReadPolicy {
+    pub id: PolicyId,
+    /// Those that it adds to the profile's, in the order of the file.
+    pub added: Vec<ChosenPlugin>,
+    /// The mandatory ones that it has an entry about, as it wants them.
+    pub mandatory: Vec<ChosenPlugin>,
+    /// Why its other entries cannot be used.
+    pub unread: Vec<Failure>,
+}
+
+impl ReadPolicy {
+    /// Fails unless every entry can be used.
+    pub fn require_whole(self) -> Result<Self, Failure> {
+        self.unread.first().cloned().map_or(Ok(self), Err)
+    }
 }
 
 impl Mandatory {
@@ -57,42 +76,22 @@ impl Mandatory {
         Ok(Self { profile: Some(Arc::clone(profile)), plugins })
     }
 
-    /// Returns the plugins that a policy adds, in the order of the file, and the policy's id. Applies its entries about mandatory plugins, as
-    /// far as the profile allows.
-    ///
-    /// A plugin from the store is used as it was accepted, or not at all.
-    pub fn apply_policy(
-        &mut self,
-        file: &PolicyFile,
-        store: Option<&Store>,
-    ) -> Result<(Vec<ChosenPlugin>, PolicyId), Failure> {
-        let mut chosen = Vec::new();
-        let mut content = file.to_canonical_json().map_err(Failure::bad_input)?;
-        for (i, plugin) in file.policy.spec.plugins.iter().enumerate() {
-            let at = |key: &str, what: String| file.plugin_diagnostic(i, key, what);
-            for resolved in plugin_entries::components(file.folder(), plugin, store, &at).map_err(Failure::bad_input)? {
-                let (digest, mut one) = (
-                    resolved.digest.to_string(),
-                    plugin_entries::applied(file.folder(), plugin, ChosenPlugin::resolved(resolved)),
-                );
-                if let serde_json::Value::Object(settings) = &mut one.settings {
-                    let files = rule_files::inline(&one.path, settings, file.folder());
-                    one.rule_files = files.map_err(|what| Failure::bad_input(at("settings", what)))?;
-                }
-                if !one.rule_files.is_empty() {
-                    one.settings.sort_all_objects();
-                    content.push_str(&format!("\n{i} {}", one.settings));
-                }
-                // A built-in plugin counts by its name, so that the policy is the same after an upgrade of runner.
-                if !plugins::Builtin::is_source(&one.path) {
-                    content.push_str(&format!("\n{i} {} {digest}", one.name));
-                }
-                if !self.takes(file, i, plugin, &digest, &one.name).map_err(Failure::bad_input)? {
-                    chosen.push(one);
-                }
+    /// Reads a policy's plugins. Applies its entries about mandatory plugins, as far as the profile allows.
+    pub fn apply_policy(&mut self, file: &PolicyFile, store: Option<&Store>) -> Result<ReadPolicy, Failure> {
+        let (entries, id) =
+            plugin_entries::read_entries(file, RuleFiles::Folder(file.folder()), store).map_err(Failure::bad_input)?;
+        let mut read = ReadPolicy { id, added: Vec::new(), mandatory: Vec::new(), unread: Vec::new() };
+        for entry in entries {
+            let taken = entry.and_then(|Entry { index, plugin, digest }| {
+                Ok((self.takes(file, index, &file.policy.spec.plugins[index], &digest, &plugin.name)?, plugin))
+            });
+            match taken {
+                Ok((true, plugin)) => read.mandatory.extend(self.plugins.iter().find(|it| it.name == plugin.name).cloned()),
+                Ok((false, plugin)) => read.added.push(plugin),
+                Err(diagnostic) => read.unread.push(Failure::bad_input(diagnostic)),
             }
         }
-        Ok((chosen, PolicyId::new(file.policy.metadata.name.0.clone(), Digest::of(content.as_bytes()).to_string())))
+        Ok(read)
     }
 
     /// Applies a policy's entry to a mandatory plugin. Returns false if the entry is about another plugin.

@@ -5,6 +5,7 @@ pub mod etcd_user;
 pub mod launcher;
 pub mod planned;
 pub mod policy_notes;
+pub mod rehearsal;
 pub mod resumed_policy;
 pub mod run_config;
 pub mod run_plugins;

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use runner_core::change::ChangeKind;
 use runner_core::pipeline::{Finding, Severity};
+use runner_core::requirement::AppliedPolicy;
 use runner_host::Role;
 
 use super::run_config::RunConfig;
@@ -16,7 +17,9 @@ impl RunConfig {
     pub fn list_policy_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
         let mut notes = vec![match &self.policy {
             Some(policy) => make_note(Severity::Info, "policy", format!("using the policy {policy}"), None),
-            None if self.plugins.is_empty() => make_note(Severity::Info, "no-policy", "no policy applies".to_owned(), None),
+            None if self.plugins.is_empty() => {
+                make_note(Severity::Info, "no-policy", "no policy file applies".to_owned(), None)
+            }
             None => make_note(Severity::Info, "no-policy", "no policy file applies, only single plugins".to_owned(), None),
         }];
         if let Some(profile) = &self.profile {
@@ -29,6 +32,15 @@ impl RunConfig {
         }
         notes.extend(self.list_disk_notes(change, program));
         notes
+    }
+
+    /// Does the same for a configuration that has the cluster's policies.
+    pub(super) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+        let describe = |policy: &AppliedPolicy| {
+            make_note(Severity::Info, "cluster-policy", format!("using the cluster's policy {}", policy.id), None)
+        };
+        let skipped = self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change));
+        self.policies.iter().map(describe).chain(skipped).collect()
     }
 
     /// Returns the plugins that judge other changes, but not this one.

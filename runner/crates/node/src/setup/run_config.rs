@@ -30,6 +30,7 @@ use crate::distribution::Distribution;
 use crate::policy::choice::{Chosen, PluginInput};
 use crate::policy::chosen_plugin::ChosenPlugin;
 use crate::policy::policy_source::PolicySource;
+use crate::policy::{builtins, large_settings};
 use crate::state::MemberState;
 
 /// How many backups of a cluster are usually kept.
@@ -135,6 +136,18 @@ impl RunConfig {
     /// Returns the plan and the configuration that the journal's run began with.
     pub(crate) fn of_journal(journal: &Journal) -> Result<(JoinPlan, Self), Failure> {
         Self::of_state(journal.state())
+    }
+
+    /// Does the same for a run that goes on: its plugins get the components and the settings that are kept beside the journal.
+    pub(crate) fn of_unfinished(
+        journal: &Journal,
+        state: &MemberState,
+        warn: impl Fn(&str),
+    ) -> Result<(JoinPlan, Self), Failure> {
+        let (plan, mut config) = Self::of_journal(journal)?;
+        builtins::restore_versions(&mut config.plugins, state.folder(), &warn);
+        large_settings::restore(&mut config.plugins, state.folder(), &warn);
+        Ok((plan, config))
     }
 
     pub(crate) fn of_state(state: &JournalState) -> Result<(JoinPlan, Self), Failure> {

@@ -58,7 +58,7 @@ pub(crate) async fn undo(state: &MemberState, trust: Trust, host: &dyn Host) -> 
     if !journal.state().unfinished() {
         return Ok(());
     }
-    let (plan, mut run_config) = RunConfig::of_journal(&journal)?;
+    let (plan, mut run_config) = RunConfig::of_unfinished(&journal, state, |text| host.warn(text))?;
     if !was_reset(journal.state(), &RunFiles(&run_config))? {
         return Ok(());
     }

@@ -9,7 +9,7 @@ use runner_launch::UNFINISHED;
 use super::join::execute_run;
 use super::reset::{RunFiles, print_notice};
 use crate::host::Host;
-use crate::policy::{builtins, profile_rules};
+use crate::policy::profile_rules;
 use crate::setup::resumed_policy::{self, GivenPolicy};
 use crate::setup::run_config::RunConfig;
 use crate::state::{MemberState, StateDir};
@@ -56,8 +56,7 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
     let operation = if policy.is_some() { Operation::Resume } else { Operation::Rollback };
     let (_, state) = chosen(args)?;
     let mut journal = state.unfinished_journal()?;
-    let (mut plan, mut run_config) = RunConfig::of_journal(&journal)?;
-    builtins::restore_versions(&mut run_config.plugins, state.folder(), |text| host.warn(text));
+    let (mut plan, mut run_config) = RunConfig::of_unfinished(&journal, &state, |text| host.warn(text))?;
     let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
     plan.endpoints.splice(0..0, given?);
     let judged = journal.state().promoted || journal.state().undo_intended;

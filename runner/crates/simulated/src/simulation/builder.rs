@@ -270,7 +270,7 @@ impl Builder {
             shared: Arc::new(Shared {
                 state: Mutex::new(State::new(self.0)),
                 crashes: Mutex::new(Vec::new()),
-                requirement: Mutex::default(),
+                policy_keys: Mutex::default(),
             }),
         }
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::policy_keys::PolicyKeys;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::answers::{self, TIMED_OUT_APPLY};
@@ -85,8 +86,13 @@ impl Cluster for SimulatedCluster {
         self.caller.call(Op::MemberList, endpoint, None, answer).await
     }
 
-    async fn read_requirement(&self, _endpoint: &str) -> Result<Option<runner_core::requirement::Requirement>> {
-        Ok(self.caller.shared.requirement.lock().unwrap().clone())
+    async fn read_policy_keys(&self, _endpoint: &str) -> Result<PolicyKeys> {
+        Ok(self.caller.shared.policy_keys.lock().unwrap().clone())
+    }
+
+    async fn write_policy_keys(&self, _endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
+        let mut keys = self.caller.shared.policy_keys.lock().unwrap();
+        Ok((*keys == *before).then(|| keys.clone_from(after)).is_some())
     }
 
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {

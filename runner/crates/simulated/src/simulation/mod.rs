@@ -42,6 +42,7 @@ pub use seeder::{Miscopy, SimulatedSeeder};
 
 use runner_core::cluster::{MemberId, MemberList, Reason};
 use runner_core::pipeline::DataDir;
+use runner_core::policy_keys::PolicyKeys;
 use state::State;
 
 mod answers;
@@ -74,7 +75,7 @@ pub struct Simulation {
 struct Shared {
     state: Mutex<State>,
     crashes: Mutex<Vec<Point>>,
-    requirement: Mutex<Option<runner_core::requirement::Requirement>>,
+    policy_keys: Mutex<PolicyKeys>,
 }
 
 /// A call in which the runner dies or is suspended.
@@ -155,7 +156,14 @@ pub enum By {
 impl Simulation {
     /// Makes the cluster require a policy.
     pub fn require(&self, requirement: runner_core::requirement::Requirement) {
-        *self.shared.requirement.lock().unwrap() = Some(requirement);
+        self.edit_policy_keys(|keys| keys.with_required(&requirement.policies, false, true).unwrap());
+    }
+
+    /// Changes the cluster's rules, and returns them.
+    pub fn edit_policy_keys(&self, edit: impl FnOnce(&PolicyKeys) -> PolicyKeys) -> PolicyKeys {
+        let mut keys = self.shared.policy_keys.lock().unwrap();
+        *keys = edit(&keys);
+        keys.clone()
     }
 
     /// Returns a builder for a simulated world.

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use runner_core::change::ChangeKind;
 use runner_core::pipeline::{Finding, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::summary::StoredRules;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_core::watch::WatchSettings;
 use runner_core::workflow::{RemovalCondition, plan_removal};
@@ -41,6 +43,8 @@ enum Freeze {
     AddedToTheFile(Wait),
     MissingOnThisNode,
     RequiredMeanwhile(Wait),
+    Stored,
+    StoredMeanwhile(Wait),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -130,8 +134,11 @@ impl Way {
 impl Freeze {
     fn wait(self) -> Option<Wait> {
         match self {
-            Self::Begins(wait) | Self::AddedToTheFile(wait) | Self::RequiredMeanwhile(wait) => Some(wait),
-            Self::FromTheStart | Self::MissingOnThisNode => None,
+            Self::Begins(wait)
+            | Self::AddedToTheFile(wait)
+            | Self::RequiredMeanwhile(wait)
+            | Self::StoredMeanwhile(wait) => Some(wait),
+            Self::FromTheStart | Self::MissingOnThisNode | Self::Stored => None,
         }
     }
 
@@ -145,6 +152,13 @@ impl Freeze {
                 judge_everything(&amendment);
                 *plugins.amendment.lock().unwrap() = Some(Arc::new(amendment));
             }
+            Self::Stored | Self::StoredMeanwhile(_) => {
+                let freeze = Arc::new(Verdicts { findings: vec![closed()].into(), ..Verdicts::default() });
+                judge_everything(&freeze);
+                let mut rules = StoredRules::default();
+                *(if is_overridden { &mut rules.monitors } else { &mut rules.judges }) = Some(freeze);
+                store(plugins, simulation, rules);
+            }
             Self::MissingOnThisNode | Self::RequiredMeanwhile(_) => {
                 simulation.require(Requirement::new([name_policy("freeze")]))
             }
@@ -154,6 +168,12 @@ impl Freeze {
 
 fn name_policy(name: &str) -> PolicyId {
     PolicyId::new(name.to_owned(), format!("sha256:{name}"))
+}
+
+fn store(plugins: &Verdicts, simulation: &Simulation, rules: StoredRules) {
+    *plugins.stored.lock().unwrap() = rules;
+    let policy = StoredPolicy::new(name_policy("freeze"), String::new(), Default::default());
+    simulation.edit_policy_keys(|keys| keys.with_stored(&policy, true).unwrap());
 }
 
 fn judge_everything(plugins: &Verdicts) {
@@ -173,7 +193,7 @@ fn play(way: Way, freeze: Option<Freeze>, is_overridden: bool) -> (Vec<Outcome>,
     let mut frozen = Arc::clone(&enforced);
     if is_overridden {
         enforced.input.lock().unwrap().override_reason = Some("INC-1".to_owned());
-        if !matches!(freeze, Some(Freeze::AddedToTheFile(_))) {
+        if !matches!(freeze, Some(Freeze::AddedToTheFile(_) | Freeze::Stored | Freeze::StoredMeanwhile(_))) {
             frozen = world.share_monitors();
             judge_everything(&frozen);
         }
@@ -226,10 +246,11 @@ fn play(way: Way, freeze: Option<Freeze>, is_overridden: bool) -> (Vec<Outcome>,
 #[test]
 fn no_run_changes_the_voters_in_a_freeze_unless_it_is_overridden() {
     let waits = [Wait::Lock, Wait::Approval, Wait::Gate];
-    let later = waits
-        .into_iter()
-        .flat_map(|wait| [Freeze::Begins(wait), Freeze::AddedToTheFile(wait), Freeze::RequiredMeanwhile(wait)]);
-    let freezes: Vec<_> = [Freeze::FromTheStart, Freeze::MissingOnThisNode].into_iter().chain(later).collect();
+    let later = waits.into_iter().flat_map(|wait| {
+        [Freeze::Begins(wait), Freeze::AddedToTheFile(wait), Freeze::RequiredMeanwhile(wait), Freeze::StoredMeanwhile(wait)]
+    });
+    let freezes: Vec<_> =
+        [Freeze::FromTheStart, Freeze::MissingOnThisNode, Freeze::Stored].into_iter().chain(later).collect();
     let mut wrong = Vec::new();
     for way in Way::ALL {
         assert!(play(way, None, false).1, "{way:?} changes nothing even without a freeze");
@@ -250,7 +271,9 @@ fn no_run_changes_the_voters_in_a_freeze_unless_it_is_overridden() {
 
 #[test]
 fn a_replacement_that_has_removed_its_voter_finishes() {
-    for freeze in [Freeze::Begins, Freeze::AddedToTheFile, Freeze::RequiredMeanwhile].map(|freeze| freeze(Wait::Approval)) {
+    for freeze in [Freeze::Begins, Freeze::AddedToTheFile, Freeze::RequiredMeanwhile, Freeze::StoredMeanwhile]
+        .map(|freeze| freeze(Wait::Approval))
+    {
         let (outcomes, _, world) = play(Way::ReplaceDown, Some(freeze), false);
         assert_eq!((outcomes, world.simulation.members().voters().count()), (vec![Outcome::Joined], 3), "{}", world.story());
     }
@@ -285,10 +308,54 @@ fn one_of_the_accepted_policies_is_enough() {
 }
 
 #[test]
-fn an_undo_does_not_depend_on_the_requirement() {
+fn an_undo_does_not_depend_on_the_clusters_rules() {
     let world = Way::Resume.set_up();
     world.simulation.require(Requirement::new([name_policy("freeze")]));
+    Freeze::Stored.begin(&world.share_verdicts(), &world.simulation, false);
 
     assert_eq!(virtually(world.run(Operation::Rollback)).outcome, Outcome::RolledBackOnRequest);
     assert!(world.simulation.at_baseline());
+}
+
+#[test]
+fn a_deleted_policy_ends_the_wait_for_its_approval() {
+    let world = Way::Join.set_up();
+    let wait = Verdict::Wait { reason: "no ticket".to_owned(), retry_after: Some(Duration::from_secs(1)) };
+    let judges = Arc::new(Verdicts { promotion: vec![wait; 1000].into(), ..Verdicts::default() });
+    store(world.verdicts(), &world.simulation, StoredRules { judges: Some(judges), ..StoredRules::default() });
+    let delete = async {
+        sleep(Duration::from_secs(60)).await;
+        assert_eq!(world.simulation.members().learners().count(), 1);
+        world.simulation.edit_policy_keys(|keys| keys.without_stored("freeze").unwrap());
+    };
+
+    assert_eq!(virtually(async { tokio::join!(world.run(Operation::Join), delete).0 }).outcome, Outcome::Joined);
+}
+
+#[test]
+fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rules() {
+    let mut world = Way::ReplaceDown.set_up();
+    (world.plan_mut().timeouts.approval, world.plan_mut().on_approval_timeout) = (Duration::ZERO, OnApprovalTimeout::Leave);
+    delay_approval(&world, 1);
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
+    let judges = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
+    store(world.verdicts(), &world.simulation, StoredRules { judges: Some(Arc::new(judges)), ..StoredRules::default() });
+
+    assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::PluginRefused, "{}", world.story());
+    assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::Joined);
+}
+
+#[test]
+fn a_change_restores_the_marker() {
+    let world = Way::Remove.set_up();
+    store(world.verdicts(), &world.simulation, StoredRules::default());
+    let undone = world.simulation.edit_policy_keys(|keys| {
+        let mut keys = keys.clone();
+        keys.values.remove(Requirement::KEY.as_bytes());
+        keys
+    });
+    assert!(undone.lacks_marker());
+
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Removed);
+    assert!(!world.simulation.edit_policy_keys(Clone::clone).lacks_marker());
 }

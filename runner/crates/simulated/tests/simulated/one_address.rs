@@ -116,7 +116,7 @@ fn a_run_names_the_checks_that_a_wrapper_does_not_forward() {
     };
     assert_eq!(list_unchecked(false), [""; 0]);
     let warnings = list_unchecked(true);
-    for method in ["Cluster::connected", "Cluster::read_requirement", "Cluster::is_forced", "Cluster::downgrade_target"] {
+    for method in ["Cluster::connected", "Cluster::read_policy_keys", "Cluster::is_forced", "Cluster::downgrade_target"] {
         assert_eq!(warnings.iter().filter(|warning| warning.ends_with(method)).count(), 1, "{warnings:#?}");
     }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
-use runner_node::policy::rule_files;
+use runner_node::policy::rule_files::RuleFiles;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -120,7 +120,9 @@ impl Args {
             (Some(plugin), None) => {
                 let mut plugin = plugin.clone();
                 let folder = path.parent().unwrap_or(path);
-                rule_files::inline(Path::new(&plugin.source.0), &mut plugin.settings, folder).map_err(Failure::bad_input)?;
+                RuleFiles::Folder(folder)
+                    .inline(Path::new(&plugin.source.0), &mut plugin.settings)
+                    .map_err(Failure::bad_input)?;
                 Ok(Some(plugin))
             }
             (None, _) => Err(Failure::bad_input(format!("{} has no plugin {component}", path.display()))

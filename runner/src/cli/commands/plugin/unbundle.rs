@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use runner_node::policy::bundled;
 use serde_json::json;
 
 use super::add::only_signature_differs;
@@ -9,7 +10,7 @@ use crate::cli::args::store::{KeyArgs, StoreArgs, accept, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::pipeline::Failure;
-use crate::supply::{self, Candidate, Difference, Digest, Loaded, Lock, SupplyError};
+use crate::supply::{Candidate, Difference, Digest, Loaded, Lock, SupplyError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -18,7 +19,7 @@ pub(in crate::cli) struct Args {
     /// The digest that the archive must have, as `runner plugin bundle` printed it
     #[arg(long, value_name = "sha256:…")]
     digest: Option<Digest>,
-    /// Where to write the bundle's policy
+    /// Where to write the bundle's policy; its rule files and components go beside it
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Accept changes to accepted plugins without asking; give it only after reading them
@@ -36,8 +37,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut change = store.change()?;
     progress(context)(&format!("verifying and compiling the contents of {}", args.file.display()));
     let (file, cache) = (args.file.clone(), context.defaults.plugin_cache());
-    let reading = tokio::task::spawn_blocking(move || Loaded::read(&file, key.as_ref(), cache.as_deref()));
-    let loaded = reading.await.map_err(|e| Failure::bad_input(format!("the bundle could not be read: {e}")))??;
+    let reading = tokio::task::spawn_blocking(move || Loaded::read_with_files(&file, key.as_ref(), cache.as_deref()));
+    let (loaded, files) = reading.await.map_err(|e| Failure::bad_input(format!("the bundle could not be read: {e}")))??;
     if let Some(expected) = args.digest.filter(|digest| *digest != loaded.digest) {
         let what = args.file.display().to_string();
         return Err(SupplyError::WrongDigest { what, found: loaded.digest, expected }.into());
@@ -55,10 +56,16 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if !changed.is_empty() {
         accept("the update from the bundle", "Accept these differences?", args.yes)?;
     }
-    write_policy(&args, &loaded)?;
+    if let (Some(path), Some(policy)) = (&args.policy, &loaded.policy) {
+        bundled::install(path, policy, &files)?;
+    }
     change.accept(&loaded.candidates)?;
     let names: Vec<&str> = loaded.candidates.iter().map(|candidate| candidate.entry.name.as_str()).collect();
-    let mut text = format!("accepted: {} ({})", names.join(", "), store.path().display());
+    let mut text = format!(
+        "accepted: {} ({})",
+        if names.is_empty() { "no plugin".to_owned() } else { names.join(", ") },
+        store.path().display()
+    );
     match (&loaded.policy, &args.policy) {
         (Some(_), Some(path)) => text += &format!("\npolicy: {}", path.display()),
         (Some(_), None) => text += "\nthe bundle also has a policy; write it to a file with --policy FILE",
@@ -79,17 +86,4 @@ fn sort<'a>(candidates: &'a [Candidate], lock: &Lock) -> (Vec<(crate::supply::En
         }
     }
     (changed, new)
-}
-
-/// Writes the bundle's policy to the file that `--policy` names. Refuses to replace a file that has other content.
-fn write_policy(args: &Args, loaded: &Loaded) -> Result<(), Failure> {
-    let (Some(path), Some(policy)) = (&args.policy, &loaded.policy) else { return Ok(()) };
-    if !path.exists() {
-        return Ok(supply::write_file(path, policy)?);
-    }
-    if supply::read_file(path, supply::MAX_POLICY, "the policy")? != *policy {
-        return Err(Failure::bad_input(format!("{} already exists with different content", path.display()))
-            .hint("give another file with --policy, or move this one aside"));
-    }
-    Ok(())
 }

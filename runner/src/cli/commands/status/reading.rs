@@ -1,6 +1,9 @@
 //! One look at the cluster, and what `runner status` prints of it.
 
-use runner_core::diagnosis::{Diagnosis, diagnose};
+use std::cmp::Reverse;
+
+use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
+use runner_node::setup::rehearsal::Rehearsal;
 use runner_node::state::unfinished::Run;
 use runner_report::{Stream, status};
 use serde_json::{Value, json};
@@ -9,7 +12,7 @@ use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::print::joins;
 use crate::cli::wiring::inquiry::Inquiry;
-use crate::cli::wiring::requirement_status::RequirementStatus;
+use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus, list_warnings, render_rehearsal};
 use crate::clock;
 use crate::cluster::Cluster as _;
 use crate::kubernetes::{self, Api, Joins};
@@ -24,11 +27,33 @@ pub(super) struct Reading {
     joins: Option<Result<Joins, String>>,
     /// The policy that the cluster requires, if it requires one or does not tell.
     requirement: Option<Result<RequirementStatus, String>>,
+    stored: Vec<StoredStatus>,
+    rehearsal: Option<Rehearsal>,
 }
 
 impl Reading {
-    pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, context: &Context) -> Self {
+    /// A rehearsal loads the plugins, which is too much for a look every second.
+    pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, rehearses: bool, context: &Context) -> Self {
         let mut diagnosis = diagnose(&*inquiry.client, &inquiry.known).await;
+        let (mut requirement, mut stored, mut rehearsal) = (None, Vec::new(), None);
+        if let Some((view, endpoint)) =
+            diagnosis.view.as_ref().and_then(|view| Some((view, view.endpoints().into_iter().next()?)))
+        {
+            match inquiry.client.read_policy_keys(&endpoint).await {
+                Ok(keys) => {
+                    let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+                    requirement =
+                        own.judge(&keys).map_err(|failure| context.commands.complete(&failure.message)).transpose();
+                    stored = StoredStatus::list(&keys);
+                    if rehearses && view.leader_view().is_some() {
+                        rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, &context.defaults)).await;
+                    }
+                    diagnosis.causes.extend(list_warnings(&keys, rehearsal.as_ref()).into_iter().map(Cause::from));
+                    diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
+                }
+                Err(error) => requirement = Some(Err(error.to_string())),
+            }
+        }
         if let Some(supervisor) = context.commands.supervisor() {
             diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
         }
@@ -46,13 +71,7 @@ impl Reading {
             }
             None => None,
         };
-        let requirement = match diagnosis.view.as_ref().and_then(|view| view.endpoints().into_iter().next()) {
-            Some(endpoint) => inquiry.client.read_requirement(&endpoint).await.transpose(),
-            None => None,
-        };
-        let judge = |requirement| RequirementStatus::judge(requirement, &StoreArgs::of_variable(), &context.defaults);
-        let requirement = requirement.map(|read| read.map(judge).map_err(|error| error.to_string()));
-        Self { diagnosis, failure, runs, joins, requirement }
+        Self { diagnosis, failure, runs, joins, requirement, stored, rehearsal }
     }
 
     pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
@@ -65,6 +84,8 @@ impl Reading {
             Ok(requirement) => requirement.render_text(),
             Err(error) => stream.style.clean(&format!("cannot read which policy the cluster requires: {error}")),
         }));
+        lines.extend(self.stored.iter().map(|policy| stream.style.clean(&policy.render_text())));
+        lines.extend(self.rehearsal.iter().flat_map(render_rehearsal).map(|line| stream.style.clean(&line)));
         lines.join("\n")
     }
 
@@ -75,6 +96,12 @@ impl Reading {
             Some(Ok(requirement)) => value["policyRequirement"] = json!(requirement),
             Some(Err(error)) => value["policyRequirement"] = json!({ "error": error }),
             None => {}
+        }
+        if !self.stored.is_empty() {
+            value["clusterPolicies"] = json!(self.stored);
+        }
+        if let Some(rehearsal) = &self.rehearsal {
+            value["rehearsal"] = json!(rehearsal);
         }
         match &self.failure {
             Some(failure) => value["error"] = json!(failure.message),
@@ -101,6 +128,7 @@ impl Reading {
             "causes": causes.collect::<Vec<_>>(),
             "joins": joins.collect::<Vec<_>>(),
             "runs": self.runs,
+            "stored": self.stored,
             "requirement": self.requirement.as_ref().map(|requirement| requirement.as_ref().ok()),
         })
     }

@@ -42,7 +42,7 @@ async fn follow(args: &Args, context: &Context) -> Result<(), Failure> {
     let mut shown = None;
     loop {
         let (runs, _) = find_unfinished(&args.state.resolve(&context.defaults)?);
-        let reading = Reading::take(&inquiry, runs, context).await;
+        let reading = Reading::take(&inquiry, runs, false, context).await;
         let summary = Some(reading.summarize());
         if redraws || summary != shown {
             // The terminal may have been resized.

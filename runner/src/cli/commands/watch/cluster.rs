@@ -10,33 +10,36 @@ use runner_core::diagnosis::RecoveryClient;
 use runner_core::watch::{
     LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, alert_on_policy, follow_old_members, watch,
 };
+use runner_node::policy::cluster_policies::ClusterPolicies;
 use runner_telemetry::WatchMetrics;
 use tokio::sync::watch::{Receiver, Sender};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::Args;
 use super::health::{Health, State};
 use super::policy::WatchedPolicy;
+use super::rehearsals::Rehearsals;
 use crate::Problem;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::promotions::Promotions;
 use crate::cluster::Cluster;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
 use crate::config::clusters::ClusterEntry;
+use crate::config::policy::Watch;
 use crate::kubernetes::NodeReader;
 use crate::pipeline::{Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Outcome, Services, Wanted};
 use crate::report::Printer;
 use crate::terms::RunKind;
 use crate::tls::pem;
 
-/// How often the policy's files are looked at, and the cluster's requirement.
+/// How often the policy's files are looked at, and the cluster's rules.
 const POLICY_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// After how many looks a policy that blocks the watcher is read anew, although its files look the same.
 const ROUNDS_BETWEEN_READS: usize = 5;
 
-/// The usual number of voters.
-const VOTERS: u16 = 3;
+/// How long a new watcher waits for the cluster's policies before it begins to look.
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often a cluster is searched for that cannot be found.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -57,16 +60,24 @@ struct Host<'a> {
     client: &'a Mutex<Arc<EtcdCluster>>,
     /// What the loop was started with.
     settings: WatchSettings,
+    /// The version of the policy that the loop knows of.
+    policy_version: usize,
 }
 
 /// Combines the arguments with the cluster's policy, which wins if it is the cluster's own in a list. Sends no request.
-fn prepare(args: &Args, entry: Option<&ClusterEntry>, context: &Context) -> Result<(Promotions, WatchSettings), Failure> {
-    let mut promotions = match entry {
-        Some(entry) => args.promotion.prepare_entry(entry, context)?,
-        None => args.promotion.prepare(context)?,
+fn prepare(
+    args: &Args,
+    entry: Option<&ClusterEntry>,
+    stored: ClusterPolicies,
+    context: &Context,
+) -> Result<(Promotions, WatchSettings), Failure> {
+    let mut promotion = args.promotion.clone();
+    promotion.watcher = Some((args.to_flags(entry.is_some_and(|entry| entry.policy.is_some())), stored));
+    let promotions = match entry {
+        Some(entry) => promotion.prepare_entry(entry, context)?,
+        None => promotion.prepare(context)?,
     };
-    let own = entry.is_some_and(|entry| entry.policy.is_some());
-    let wished = args.over(std::mem::take(&mut promotions.watch), own)?;
+    let wished = promotions.watch.clone();
     let by_node = wished.members.iter().chain(&wished.except).find(|selector| selector.needs_node());
     if let Some(selector) = by_node.filter(|_| promotions.kubernetes.is_none()) {
         return Err(Failure::bad_input(format!("{selector} needs the Kubernetes API"))
@@ -77,7 +88,7 @@ fn prepare(args: &Args, entry: Option<&ClusterEntry>, context: &Context) -> Resu
         wanted: Wanted {
             members: wished.members,
             except: wished.except,
-            voters: usize::from(wished.voters.unwrap_or(VOTERS)),
+            voters: usize::from(wished.voters.unwrap_or(Watch::USUAL_VOTERS)),
             max_lag: promotions.limits.gate.max_lag,
             stall: promotions.limits.timeouts.stall,
         },
@@ -97,7 +108,7 @@ impl Watched {
     /// Reads the policy of the only cluster, or of this entry of a list. Sends no request.
     pub(super) fn new(args: &Args, entry: Option<&ClusterEntry>, context: Context) -> Result<Self, Failure> {
         let (args, entry, shared) = (args.clone(), entry.cloned(), context.clone());
-        let policy = WatchedPolicy::new(Box::new(move || prepare(&args, entry.as_ref(), &shared)))?;
+        let policy = WatchedPolicy::new(Box::new(move |stored| prepare(&args, entry.as_ref(), stored, &shared)))?;
         let health = Arc::new(Health::new(context.printer.cluster));
         let metrics = context.telemetry.watch.clone().expect("the command creates them first");
         metrics.add_cluster(health.cluster, policy.current().1.wanted.voters);
@@ -121,7 +132,11 @@ impl Watched {
     /// Fails if the arguments cannot be used, or if another cluster answers in the place of this one.
     pub(super) async fn watch(self, stop: Interrupt) -> Result<(), Failure> {
         let Some(client) = stop.undo.run_until_cancelled(Box::pin(self.find())).await else { return Ok(()) };
-        let client = Mutex::new(client?);
+        let client = client?;
+        let _ = timeout(FIRST_READ_TIMEOUT, Box::pin(self.read_keys(&client, &self.list_endpoints()))).await;
+        // A failure is reported with the next look at the policy.
+        let _ = Box::pin(self.policy.refresh(false, &self.context, |text| self.say(text))).await;
+        let client = Mutex::new(client);
 
         let (trouble, troubles) = tokio::sync::watch::channel(None);
         let subject = self.printer().cluster.map_or_else(|| "policy".to_owned(), |name| format!("policy of {name}"));
@@ -158,7 +173,8 @@ impl Watched {
                 outdated.undo.cancel();
                 pending().await
             };
-            let mut host = Host { watched: self, client, settings: wanted.clone() };
+            let mut host =
+                Host { watched: self, client, settings: wanted.clone(), policy_version: self.policy.get_version() };
             let report = |event| self.show(event);
             tokio::select! {
                 ended = watch(&mut host, wanted, self.list_endpoints(), &outdated, &report) => ended?,
@@ -176,33 +192,52 @@ impl Watched {
         [endpoints, found].concat()
     }
 
-    /// Follows the policy's files and the cluster's requirement, and reports when they keep the watcher from its changes.
+    /// Takes on the cluster's rules as one of these endpoints has them.
+    async fn read_keys(&self, client: &EtcdCluster, endpoints: &[String]) -> Result<(), Failure> {
+        let mut read = Err(Failure::new(Outcome::Unreachable, "the cluster has no endpoint"));
+        for endpoint in endpoints {
+            read = client
+                .read_policy_keys(endpoint)
+                .await
+                .map_err(|it| Failure::cluster("cannot read the cluster's policies", &it));
+            if read.is_ok() {
+                break;
+            }
+        }
+        self.policy.set_keys(read?, |text| self.say(text));
+        Ok(())
+    }
+
+    /// Follows the policy's files and the cluster's rules, and reports when they keep the watcher from its changes.
     async fn follow_policy(
         &self,
         client: &Mutex<Arc<EtcdCluster>>,
         settings: &Sender<WatchSettings>,
         trouble: &Sender<Option<Problem>>,
     ) -> Infallible {
-        let mut requirement = None;
+        let mut rehearsals = Rehearsals::new(self.printer().cluster.is_some());
         let mut round = 0_usize;
         loop {
             round = round.wrapping_add(1);
             sleep(POLICY_POLL_INTERVAL).await;
+            // While nobody tells, the last answer counts. Each run asks for itself.
+            let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
+            let endpoints = self.list_endpoints();
+            let next = endpoints.get(round % endpoints.len().max(1)).cloned();
+            let _ = Box::pin(self.read_keys(&client, next.as_slice())).await;
+
             let is_forced = round.is_multiple_of(ROUNDS_BETWEEN_READS) && trouble.borrow().is_some();
             let refreshed = Box::pin(self.policy.refresh(is_forced, &self.context, |text| self.say(text))).await;
             let wanted = self.policy.current().1.clone();
             if !is_same(&settings.borrow(), &wanted) {
                 settings.send_replace(wanted);
             }
-            // While nobody tells, the last answer counts. Each run asks for itself.
-            let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
-            let endpoints = self.list_endpoints();
-            if let Some(endpoint) = endpoints.get(round % endpoints.len().max(1)) {
-                requirement = Box::pin(client.read_requirement(endpoint)).await.unwrap_or(requirement);
-            }
+            let program = &self.context.defaults.distribution;
+            Box::pin(rehearsals.renew(&self.policy, client, &endpoints, program, |text| self.say(text))).await;
+            self.metrics.set_repairs(self.health.cluster, rehearsals.list_answers());
 
-            let unmet = || requirement.as_ref().and_then(|requirement| self.policy.find_objection(requirement));
-            let problem = refreshed.err().map(|failure| failure.problem).or_else(unmet);
+            let problem = refreshed.err().map(|failure| failure.problem).or_else(|| self.policy.find_objection());
+            let problem = problem.or_else(|| rehearsals.find_unusable());
             let problem =
                 problem.map(|it| Problem { message: format!("the watcher changes nothing: {}", it.message), ..it });
             if *trouble.borrow() != problem {
@@ -295,6 +330,7 @@ impl Host<'_> {
     /// Returns today's policy for the run with this plan. Fails if it cannot be used, or if it names other members than the loop's.
     async fn read_policy(&self, plan: &mut JoinPlan) -> Result<Arc<(Promotions, WatchSettings)>, Failure> {
         let Watched { policy, context, .. } = self.watched;
+        self.watched.read_keys(&self.client(), &plan.endpoints).await?;
         policy.refresh(true, context, |text| self.watched.say(text)).await?;
         let current = policy.current();
         if !is_same(&current.1, &self.settings) {
@@ -361,6 +397,11 @@ impl WatchHost for Host<'_> {
     async fn remove(&mut self, mut plan: JoinPlan, interrupt: Interrupt) -> Outcome {
         let run = async { self.read_policy(&mut plan).await?.0.remove(plan, || interrupt, &self.watched.context).await };
         self.watched.await_run(RunKind::Remove, run).await
+    }
+
+    fn take_policy_change(&mut self) -> bool {
+        let version = self.watched.policy.get_version();
+        std::mem::replace(&mut self.policy_version, version) != version
     }
 
     fn note_endpoints(&self, endpoints: &[String]) {

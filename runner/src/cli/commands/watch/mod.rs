@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use runner_node::policy::effective::WatchFlags;
 use runner_telemetry::WatchMetrics;
 
 use self::cluster::Watched;
@@ -18,6 +19,7 @@ mod cluster;
 mod health;
 mod list;
 mod policy;
+mod rehearsals;
 
 /// Arguments of `runner watch`.
 #[derive(Clone, Debug, clap::Args)]
@@ -46,6 +48,9 @@ pub(crate) struct Args {
     /// reach the members' peer ports [default: never]
     #[arg(long, value_name = "TIME")]
     replace_lost: Option<HumanDuration>,
+    /// Use these arguments only where the section `watch` of the policy says nothing
+    #[arg(long)]
+    policy_first: bool,
     /// Watch all clusters in this file, each with its own endpoints, certificates and policy; no ETCDCTL_ variable for those
     /// may be set
     #[arg(
@@ -102,60 +107,16 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
 }
 
 impl Args {
-    /// Returns what the policy says, overridden by the arguments. If it is a listed cluster's `own` policy, the arguments
-    /// only fill its gaps: they were given for all clusters.
-    ///
-    /// # Errors
-    ///
-    /// Fails if they name no learners, or if a value is out of range.
-    fn over(&self, policy: Watch, own: bool) -> Result<Watch, Failure> {
-        fn first<T>(own: bool, policy: Option<T>, argument: Option<T>) -> Option<T> {
-            if own { policy.or(argument) } else { argument.or(policy) }
-        }
-        if own && policy.all == Some(false) && policy.members.is_empty() {
-            return Err(Failure::bad_input("its policy has `all: false` and no `members`, so there is nothing to watch")
-                .hint("take the cluster off the list, or name its learners in the policy"));
-        }
-        let policy = if own && (policy.all.is_some() || !policy.members.is_empty()) {
-            policy
-        } else if own {
-            Watch { all: Some(self.all), members: self.members.clone(), ..policy }
-        } else if self.all {
-            Watch { all: Some(true), members: Vec::new(), ..policy }
-        } else if self.members.is_empty() {
-            policy
-        } else {
-            // The policy removes nobody for these learners, and a name on the command line beats the same among its
-            // exceptions.
-            let beaten =
-                |except: &Selector| self.replace_lost.is_none() && !except.needs_node() && self.members.contains(except);
-            let except = policy.except.into_iter().filter(|except| !beaten(except)).collect();
-            Watch { members: self.members.clone(), except, voters: policy.voters, ..Watch::default() }
+    /// `has_own_policy` says whether a list gives the cluster a policy: the arguments were given for all clusters then.
+    fn to_flags(&self, has_own_policy: bool) -> WatchFlags {
+        let watch = Watch {
+            all: self.all.then_some(true),
+            members: self.members.clone(),
+            except: self.except.clone(),
+            voters: self.voters,
+            remove_unstarted: self.remove_unstarted,
+            replace_lost: self.replace_lost,
         };
-        if policy.all != Some(true) && policy.members.is_empty() {
-            return Err(Failure::bad_input("which learners are to be promoted?")
-                .hint("name them, or give --all, or write `watch: {all: true}` into the policy's spec"));
-        }
-        Self::valid(Watch {
-            except: [policy.except, self.except.clone()].concat(),
-            voters: first(own, policy.voters, self.voters),
-            remove_unstarted: first(own, policy.remove_unstarted, self.remove_unstarted)
-                .filter(|_| !own || policy.members.is_empty()),
-            replace_lost: first(own, policy.replace_lost, self.replace_lost),
-            ..policy
-        })
-    }
-
-    /// The policy's own values were checked when it was read, so an invalid one is an argument's.
-    fn valid(watch: Watch) -> Result<Watch, Failure> {
-        let flag = |key| match key {
-            "removeUnstarted" => "--remove-unstarted",
-            "replaceLost" => "--replace-lost",
-            _ => "--voters",
-        };
-        match watch.trouble() {
-            Some((key, what)) => Err(Failure::bad_input(format!("{}: {what}", flag(key)))),
-            None => Ok(watch),
-        }
+        WatchFlags { watch, defers: has_own_policy || self.policy_first }
     }
 }

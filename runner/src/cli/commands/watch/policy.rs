@@ -1,11 +1,14 @@
 //! Keeps a watcher's policy up to date, and finds out when the watcher cannot obey it.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use runner_core::change::Occasion;
-use runner_core::requirement::Requirement;
+use runner_core::policy_keys::PolicyKeys;
+use runner_core::requirement::AppliedPolicy;
 use runner_core::watch::{LoadNotifiers, WatchSettings};
+use runner_node::policy::cluster_policies::ClusterPolicies;
 use runner_node::policy::policy_source::Stamp;
 use tokio::time::Instant;
 
@@ -19,26 +22,59 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 const CHANGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Reads the arguments' files. Sends no request.
-pub(super) type Prepare = Box<dyn Fn() -> Result<(Promotions, WatchSettings), Failure> + Send + Sync>;
+/// Reads the arguments' files, and combines them with the cluster's policies. Sends no request.
+pub(super) type Prepare = Box<dyn Fn(ClusterPolicies) -> Result<(Promotions, WatchSettings), Failure> + Send + Sync>;
 
 /// The last policy that could be used, and why today's cannot.
 pub(super) struct WatchedPolicy {
     prepare: Prepare,
     current: Arc<Mutex<Arc<(Promotions, WatchSettings)>>>,
     reading: tokio::sync::Mutex<Reading>,
+    /// The cluster's rules as they were last read.
+    rules: Mutex<Arc<(PolicyKeys, ClusterPolicies)>>,
+    /// Rises whenever the files or the cluster's rules change.
+    version: AtomicUsize,
 }
 
 struct Reading {
     stamp: Option<Stamp>,
+    /// The cluster's policies that the settings were made with.
+    stored: Vec<AppliedPolicy>,
     failure: Option<(Failure, Instant)>,
 }
 
 impl WatchedPolicy {
     pub(super) fn new(prepare: Prepare) -> Result<Self, Failure> {
-        let current = prepare()?;
-        let reading = Reading { stamp: current.0.policy_stamp().cloned(), failure: None };
-        Ok(Self { prepare, current: Arc::new(Mutex::new(Arc::new(current))), reading: reading.into() })
+        let current = prepare(ClusterPolicies::default())?;
+        let reading = Reading { stamp: current.0.policy_stamp().cloned(), stored: Vec::new(), failure: None };
+        let current = Arc::new(Mutex::new(Arc::new(current)));
+        Ok(Self { prepare, current, reading: reading.into(), rules: Mutex::default(), version: AtomicUsize::default() })
+    }
+
+    pub(super) fn get_version(&self) -> usize {
+        self.version.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn get_rules(&self) -> Arc<(PolicyKeys, ClusterPolicies)> {
+        Arc::clone(&self.rules.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Takes the cluster's rules, and tells `say` if its policies have changed.
+    pub(super) fn set_keys(&self, keys: PolicyKeys, say: impl Fn(&str)) {
+        let before = self.get_rules();
+        if keys.values == before.0.values {
+            return;
+        }
+        let stored = ClusterPolicies::read(&keys.list_stored());
+        if stored.list_applied() != before.1.list_applied() {
+            let names: Vec<_> = stored.list_applied().iter().map(|policy| policy.id.to_string()).collect();
+            say(&format!(
+                "the cluster stores {}",
+                if names.is_empty() { "no policy any more".to_owned() } else { names.join(" and ") }
+            ));
+        }
+        *self.rules.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new((keys, stored));
+        self.version.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(super) fn current(&self) -> Arc<(Promotions, WatchSettings)> {
@@ -65,17 +101,19 @@ impl WatchedPolicy {
         let before = self.current();
         let stamp = before.0.take_policy_stamp();
         let is_due = reading.failure.as_ref().is_some_and(|(_, at)| at.elapsed() >= RETRY_DELAY);
-        if is_forced || is_due || stamp != reading.stamp {
+        let stored = self.get_rules().1.list_applied();
+        if is_forced || is_due || stamp != reading.stamp || stored != reading.stored {
             reading.failure = self
                 .read(&before.0, reading.failure.is_some(), context)
                 .await
                 .err()
                 .map(|failure| (failure, Instant::now()));
-            reading.stamp = stamp;
+            (reading.stamp, reading.stored) = (stamp, stored);
             let now = self.current();
             if now.0.policies() != before.0.policies() {
                 let names: Vec<_> = now.0.policies().iter().map(|policy| policy.id.to_string()).collect();
                 say(&format!("the policy has changed, and is now {}", names.join(" and ")));
+                self.version.fetch_add(1, Ordering::Relaxed);
             }
         }
         reading.failure.as_ref().map_or(Ok(()), |(failure, _)| Err(failure.clone()))
@@ -88,14 +126,16 @@ impl WatchedPolicy {
         }
     }
 
-    /// Returns why this requirement refuses the watcher's changes.
-    pub(super) fn find_objection(&self, requirement: &Requirement) -> Option<Problem> {
-        requirement.find_objection(self.current().0.policies()).map(|refusal| refusal.without_code().problem)
+    /// Returns why the cluster's rules refuse the watcher's changes before any plugin is asked.
+    pub(super) fn find_objection(&self) -> Option<Problem> {
+        let (keys, stored) = &*self.get_rules();
+        let unmet = keys.find_objection(&[self.current().0.policies(), &stored.list_applied()].concat());
+        stored.unusable.first().cloned().or(unmet).map(|refusal| refusal.without_code().problem)
     }
 
     async fn read(&self, before: &Promotions, has_failed: bool, context: &Context) -> Result<(), Failure> {
         let read = async {
-            let (promotions, settings) = (self.prepare)()?;
+            let (promotions, settings) = (self.prepare)(self.get_rules().1.clone())?;
             // An editor or a deployment may have moved the file away for a moment.
             if let Some(gone) = before.policies().first().filter(|_| promotions.policies().is_empty()) {
                 return Err(Failure::bad_input(format!("{} is gone", gone.file.display()))

@@ -9,11 +9,13 @@ use super::*;
 const TEST_PATHS: [&str; 5] = ["tests", "simulat", "fixture.rs", "printed_command", "reference"];
 
 /// The files with texts that are no messages: a command's help, a comment in a generated file, or a pattern.
-const OTHER_TEXTS: [&str; 13] = [
+const OTHER_TEXTS: [&str; 15] = [
     "commands/alerts.rs",
     "commands/explain/catalogue.rs",
     "commands/kubeadm.rs",
     "commands/leave.rs",
+    "commands/policy/apply.rs",
+    "commands/policy/require.rs",
     "commands/remove.rs",
     "commands/replace.rs",
     "commands/start.rs",

@@ -355,8 +355,7 @@ async fn the_way_back_remembers_the_given_up_members_that_were_off() {
 
     let off = [first, Off::switch(&later[1]).await];
     let given_up = run(c.command("leave"), &give_up).await.expect_code(0);
-    let printed = find_printed(&given_up, "runner recover ");
-    recover_with_bump(&a, &printed.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    recover_with_bump(&a, &find_printed(&given_up, "runner recover ")).await;
     let _booted = off.each_ref().map(Off::boot);
     write_keys(&later[0], "second", 1).await;
     run(a.command("status"), &["--check"]).await.expect_code(5);

@@ -1,8 +1,8 @@
-//! What a recovery says about the policy that the cluster requires.
+//! What a recovery says about the policies that the cluster requires or stores.
 
 use runner_harness::{Node, Scratch, Tls, newest};
 
-use super::survivors::{found, kill};
+use super::survivors::{found, kill, restore, save_snapshot};
 use super::{recover, run};
 
 #[tokio::test]
@@ -31,4 +31,30 @@ async fn a_survivors_data_without_a_requirement_is_reported() {
 
     let recovered = recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0).stderr;
     assert!(recovered.contains("the restored data requires no policy"), "{recovered}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let edit = async |line: &[&str]| {
+        let mut command = a.stateless("policy");
+        command.args(line).args(["--yes", "--state-dir"]).arg(&a.state_dir);
+        run(command, &[]).await.expect_code(0)
+    };
+    let write = |name: &str| {
+        let text = format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{}}");
+        scratch.write(format!("{name}.yaml"), text).to_str().unwrap().to_owned()
+    };
+    edit(&["apply", &write("earlier")]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    edit(&["delete", "earlier"]).await;
+    edit(&["apply", &write("later")]).await;
+
+    let restored = restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0).stderr;
+    assert!(
+        restored.contains("brought back the policy earlier") && restored.contains("lost the policy later"),
+        "{restored}"
+    );
 }

@@ -8,6 +8,8 @@ use runner_harness::{compiled_cache, runner_bin};
 
 use super::{Place, done, edit, said};
 
+const SOME_CA: &str = "../../runner/crates/tls/src/pki/testdata/rsa-ca.crt";
+
 /// Returns the fenced blocks of this language in one section of a page in `docs/`.
 fn read_blocks(page: &str, heading: &str, language: &str) -> Vec<String> {
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(page)).unwrap();
@@ -100,4 +102,23 @@ fn the_http_call_in_python_passes_its_scenarios() {
     fs::write(place.path("calendar/scenarios/health-check.yaml"), read("yaml")).unwrap();
 
     assert!(done(&place.runner(&["test", "calendar"])).contains("2 passed, 0 failed"));
+}
+
+#[test]
+fn no_policy_of_the_guides_gets_a_warning() {
+    let mut checked = 0;
+    for page in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/guides")).unwrap() {
+        let text = fs::read_to_string(page.unwrap().path()).unwrap();
+        let policies =
+            text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).filter(|it| it.contains("kind: JoinPolicy"));
+        // A component of the reader's own is checked where its guide builds it.
+        for policy in policies.filter(|policy| !policy.contains(".wasm")) {
+            let place = Place::new();
+            fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(SOME_CA), place.path("ca.crt")).unwrap();
+            let output = check_policy(&place, policy);
+            assert!(!output.contains("warning"), "{policy}\n{output}");
+            checked += 1;
+        }
+    }
+    assert!(checked >= 10, "{checked}");
 }

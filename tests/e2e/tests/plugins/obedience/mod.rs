@@ -7,8 +7,10 @@ use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, eventually};
 
 mod facts;
 mod freshness;
+mod readiness;
 mod requirement;
 mod skipping;
+mod stored;
 mod watcher;
 
 const FREEZE: &str = "

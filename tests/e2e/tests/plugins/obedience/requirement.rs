@@ -16,7 +16,7 @@ async fn only_a_node_with_an_accepted_policy_changes_the_members() {
     let scratch = &stage.cluster.scratch;
     let (old, new) = (write_policy(scratch, "old", RULE), write_policy(scratch, "new", SUMMARY));
     let freeze = write_policy(scratch, "freeze", FREEZE);
-    assert_says(&run(&stage, None, &["check"]).await.expect_code(0), "no policy applies");
+    assert_says(&run(&stage, None, &["check"]).await.expect_code(0), "no policy file applies");
     run(&stage, None, &["policy", "require", show(&old)]).await.expect_code(0);
 
     run(&stage, None, &["join"]).await.expect_refusal(Code::PolicyRequired);
@@ -39,6 +39,14 @@ async fn only_a_node_with_an_accepted_policy_changes_the_members() {
     let replaced = run(&stage, None, &["policy", "require", show(&new)]).await.expect_code(0);
     assert_says(&replaced, "no longer accepts the policy old (sha256:");
     run(&stage, Some(&old), &["check"]).await.expect_code(10);
+
+    // A node from an old image repeats the rollout, or requires a file that nobody else has.
+    for flags in [&["--add"][..], &["--yes"]] {
+        run(&stage, None, &[&["policy", "require", show(&old)], flags].concat()).await.expect_refusal(Code::PolicyOutdated);
+    }
+    run(&stage, None, &["policy", "require", show(&freeze)]).await.expect_code(2);
+    let tried = run(&stage, Some(&freeze), &["check"]).await.expect_refusal(Code::PolicyRequired);
+    assert!(tried.events_of("finding").iter().any(|finding| finding["code"] == "frozen"), "{tried:?}");
 
     run(&stage, None, &["join", "--policy", show(&new), "--policy", show(&old)]).await.expect_code(0);
     let record = stage.node.records().into_iter().find(|record| record["outcome"] == "joined").unwrap();

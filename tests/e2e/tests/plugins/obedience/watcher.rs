@@ -113,3 +113,21 @@ async fn its_printed_command_keeps_the_nodes_policy() {
     pasted.args(printed.split(' ')).arg("--yes");
     on_the_node(&pasted).finish(SOON).await.expect_code(11);
 }
+
+#[tokio::test]
+async fn no_argument_gets_it_past_the_watch_of_a_required_policy() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let policy = write_policy(&stage.cluster.scratch, "prod", " []\n  watch: {members: [cp-9]}");
+    run(&stage, None, &["policy", "require", show(&policy)]).await.expect_code(0);
+    let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    learner.start();
+
+    let unit = include_str!("../../../../../runner/packaging/runner-watch.service");
+    let packaged = unit.split_once("RUNNER_WATCH_ARGS=").unwrap().1.split(['"', '\n']).next().unwrap();
+    let following = start(&stage, Some(&policy), &["watch"].into_iter().chain(packaged.split(' ')).collect::<Vec<_>>());
+    let mut loosening = start(&stage, Some(&policy), &["watch", "--all"]);
+    let end = loosening.event_that("the end of a run", SOON, |event| event["outcome"].is_string()).await;
+    assert_eq!(end["outcome"], "check-refused");
+    wait_for_words(&following, "watching for cp-9").await;
+    assert!(stage.list().await.contains(&(learner.peer_url.clone(), true)));
+}

@@ -60,7 +60,6 @@ fn count_timeouts(nodes: &[RealNode]) -> usize {
 async fn follow_section(heading: &str, plane: &ControlPlane) {
     for block in read_blocks(heading) {
         let nodes = match block.place.as_str() {
-            "every node, old and new" => &plane.nodes[..],
             "cp-1" => &plane.nodes[..1],
             "cp-4" => &plane.nodes[3..4],
             place => panic!("the guide names an unknown place: {place}"),
@@ -83,7 +82,7 @@ async fn replace_all(tool: Tool) -> usize {
     }
     let client = Client::start(&plane.nodes[..3]).await;
     if tool == Tool::Runner {
-        plane.nodes.iter().for_each(|node| node.write("/etc/runner/policy.yaml", &read_policy()));
+        plane.nodes[0].write("/root/tickets.yaml", &read_policy());
         follow_section("Prepare", &plane).await;
         let without_policy = plane.nodes[0].runner(&["remove", "n3", "--yes"]).await;
         assert!(without_policy.expect_code(11).stderr.contains("no-ticket"));

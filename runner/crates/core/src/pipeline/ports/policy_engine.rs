@@ -12,7 +12,8 @@ use crate::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
-use crate::summary::PolicySummary;
+use crate::policy_keys::StoredEntry;
+use crate::summary::{PolicySummary, StoredRules, UnusablePlugin};
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
 use crate::unchecked;
 
@@ -162,6 +163,25 @@ pub trait PolicyEngine: Send + Sync {
     fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
         unchecked::note("PolicyEngine::reload", "whether the policy's files have changed during the run");
         Ok(None)
+    }
+
+    /// Waits until the plugins are loaded, and returns those that cannot be used. By default they fail together.
+    #[doc(hidden)]
+    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
+        let problem = self.ready().await.err();
+        Vec::from_iter(problem.map(|problem| UnusablePlugin { problem, has_say: self.is_asked_about(change) }))
+    }
+
+    /// Waits until the plugins are loaded, and returns whether any of them can be called.
+    #[doc(hidden)]
+    async fn is_partly_ready(&self) -> bool {
+        self.ready().await.is_ok()
+    }
+
+    /// Starts to load the policies that the cluster stores. By default none of them can be used.
+    #[doc(hidden)]
+    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
+        StoredRules::refuse_all(stored)
     }
 }
 

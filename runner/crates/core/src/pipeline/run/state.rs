@@ -14,7 +14,8 @@ use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
 use crate::pipeline::seed::standstill::Standstill;
-use crate::pipeline::{Copied, DataDir, Window};
+use crate::pipeline::{Copied, DataDir, Failure, Window};
+use crate::policy_keys::StoredEntry;
 
 /// What the checks have found.
 #[derive(Default)]
@@ -39,8 +40,12 @@ pub(in crate::pipeline) struct CheckState {
     pub owes_backup: bool,
     /// Whether the cluster's requirement, or a policy that can no longer be used, has refused the run.
     pub is_unadmitted: bool,
-    /// The codes of the warnings about the policy that were given.
-    pub warned_codes: BTreeSet<&'static str>,
+    /// The warnings about the policy that were given.
+    pub warnings: BTreeSet<String>,
+    /// The cluster's policies that the run has loaded, and when it last read them.
+    pub stored: Option<(Vec<StoredEntry>, Instant)>,
+    /// Why the change would be refused, in a run that changes nothing and so asks the rules all the same.
+    pub objection: Option<Failure>,
 }
 
 /// The copy of a database with which the member begins.

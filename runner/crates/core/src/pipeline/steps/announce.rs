@@ -24,21 +24,16 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let earlier = cancel.run_until_cancelled(waits).await.and_then(Result::ok);
     let mut events = run.reports.events.clone();
     events.push(finished.clone());
-    let policy = Arc::clone(&run.services.policy);
     let engines: Vec<_> = run.engines().map(Arc::clone).collect();
-    // If the plugins never became ready, there is none to call. The run's outcome already says so. An override is told to
-    // those that did.
-    let told = async {
-        if policy.input().override_reason.is_none() {
-            policy.ready().await.ok()?;
-        }
-        // A notifier in monitor mode is called like any other, because no notifier can influence the run.
-        Some(join_all(engines.iter().map(|engine| engine.notify(&events))).await.into_iter().flatten().collect::<Vec<_>>())
-    };
+    // A notifier in monitor mode is called like any other, because no notifier can influence the run.
+    let told = join_all(engines.iter().map(async |engine| match engine.is_partly_ready().await {
+        true => engine.notify(&events).await,
+        false => Vec::new(),
+    }));
     let answers = tokio::select! {
         biased;
         () = cancel.cancelled() => None,
-        answers = tokio::time::timeout_at(until, told) => answers.ok().flatten(),
+        answers = tokio::time::timeout_at(until, told) => answers.ok().map(|answers| answers.concat()),
     };
     for answer in earlier.into_iter().chain(answers).flatten() {
         let (verdict, reason) = match (&answer.result, answer.failure_policy) {

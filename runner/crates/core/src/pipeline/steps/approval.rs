@@ -49,7 +49,7 @@ impl Approval {
             return Err(removed_by_other(id));
         }
         // The gate may be stricter now.
-        if policy::follow_files(run, view).await {
+        if policy::follow(run, view).await {
             return Ok(false);
         }
         match ask_round(run, view, id).await? {
@@ -88,16 +88,15 @@ pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> 
     describe_change(run, view).await?;
     let window: Arc<[Sample]> = run.member.window.to_vec().into();
     findings::tell_monitored(run, Duration::ZERO).await;
-    let grace = match &run.services.monitors {
-        Some(monitors) => run.reports.monitored.ask_promotion(monitors, view, id, &window),
-        None => Duration::ZERO,
-    };
+    let monitors = run.monitors().map(Arc::clone).collect();
+    let grace = run.reports.monitored.ask_promotion(monitors, view, id, &window);
 
-    let mut answers = run.services.policy.clone().evaluate(view, id, &window).await;
-    if let Some(amendment) = run.amendment.clone()
-        && amendment.ready().await.is_ok()
-    {
-        answers.extend(amendment.evaluate(view, id, &window).await);
+    // A file that is being edited must not end the wait.
+    let amendment = if policy::find_amendments_fault(run).await.is_none() { run.amendment.clone() } else { None };
+    let judges = [Some(Arc::clone(&run.services.policy)), amendment, run.stored.judges.clone()];
+    let mut answers = Vec::new();
+    for judge in judges.into_iter().flatten() {
+        answers.extend(judge.evaluate(view, id, &window).await);
     }
     let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();
     rulings.iter().for_each(|ruling| findings::tell_ruling(run, ruling));

@@ -32,6 +32,7 @@ mod remove;
 mod replace;
 mod seeded;
 mod start_member;
+mod stored_policies;
 mod sync;
 mod time_left;
 mod trial;

@@ -4,37 +4,63 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 
+use super::policy;
 use crate::Problem;
+use crate::change::ChangeKind;
 use crate::clock::{self, Moment};
 use crate::cluster::View;
 use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, monitor};
+use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor};
+use crate::summary::UnusablePlugin;
 use crate::terms::{Mode, Outcome, Severity, VerdictKind};
 
-/// The health checks' answers, or why the plugins cannot be used.
-pub(super) type Answers = Result<Vec<Answer<Vec<Finding>>>, Problem>;
+/// The fewest voters that survive the loss of one.
+const MIN_TOLERANT_VOTERS: usize = 3;
+
+/// What the plugins have said.
+pub(super) struct Answers {
+    /// The plugins that cannot be used and that the change can do without, or else those that stop it.
+    left_out: Result<Vec<Problem>, Problem>,
+    answers: Vec<Answer<Vec<Finding>>>,
+}
 
 /// Starts to ask the plugins in monitor mode. Returns the question to the enforced ones, which
 /// does not borrow the run, so that other checks can run beside it.
 pub(super) fn ask(run: &mut Run, view: &View) -> impl Future<Output = Answers> + use<> {
     let kind = run.workflow.change_kind();
     let is_needed = run.is_judged(view);
+    let is_urgent = policy::is_overridden(run) || is_repair(run, view);
     let (view, newcomer) = describe_question(run, view);
-    if let Some(monitors) = run.services.monitors.as_ref().filter(|monitors| is_needed && monitors.is_asked_about(kind)) {
-        run.reports.monitored.ask_checks(monitors, &view, &newcomer);
-    }
+    let is_asked = |engine: &&Arc<dyn PolicyEngine>| is_needed && engine.is_asked_about(kind);
+    let monitors = run.monitors().filter(is_asked).map(Arc::clone).collect();
+    run.reports.monitored.ask_checks(monitors, &view, &newcomer);
 
-    let engines: Vec<_> = std::iter::once(&run.services.policy).chain(&run.services.monitors).map(Arc::clone).collect();
-    let judges: Vec<_> = run.judges().filter(|judge| is_needed && judge.is_asked_about(kind)).map(Arc::clone).collect();
+    // The files' later plugins are refused where they are read.
+    let enforced = [&run.services.policy].into_iter().chain(&run.stored.judges).map(|engine| (Arc::clone(engine), true));
+    let engines: Vec<_> = enforced.chain(run.monitors().map(|engine| (Arc::clone(engine), false))).collect();
+    let judges: Vec<_> = run.judges().filter(is_asked).map(Arc::clone).collect();
     async move {
-        // A plugin that cannot be used is reported before anything is changed, whatever its mode.
-        for engine in engines {
-            engine.ready().await?;
+        let (mut stopping, mut left_out): (Vec<Problem>, Vec<Problem>) = (Vec::new(), Vec::new());
+        for (engine, is_enforced) in engines {
+            for UnusablePlugin { problem, has_say } in engine.list_unusable(kind).await {
+                let problems = if (is_enforced && has_say) || !is_urgent { &mut stopping } else { &mut left_out };
+                problems.extend((!problems.contains(&problem)).then_some(problem));
+            }
         }
-        Ok(join_all(judges.iter().map(|judge| judge.check(&view, &newcomer))).await.into_iter().flatten().collect())
+        if let Some(problem) = stopping.into_iter().reduce(Problem::and) {
+            return Answers { left_out: Err(problem), answers: Vec::new() };
+        }
+        let answers = join_all(judges.iter().map(|judge| judge.check(&view, &newcomer))).await.concat();
+        Answers { left_out: Ok(left_out), answers }
     }
+}
+
+/// Whether the cluster may need this change. Only a join into a cluster that lacks no voter can always wait.
+fn is_repair(run: &Run, view: &View) -> bool {
+    let voters = view.voters().count();
+    run.workflow.change_kind() != ChangeKind::Join || voters < MIN_TOLERANT_VOTERS || voters.is_multiple_of(2)
 }
 
 /// Asks the enforced plugins again. Of those that the run began with, it reports only the ones that no longer pass.
@@ -68,27 +94,21 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
     (Arc::new(view), newcomer)
 }
 
-/// Fails if the plugins cannot be used. A removal or an override may be urgent, and only gets a
-/// warning if no plugin has a say in it.
+/// Fails if a plugin cannot be used. A repair or an override only gets a warning, unless the plugin has a say in the change.
 pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<Finding>>>, Failure> {
-    answers.or_else(|problem| {
-        let policy = &run.services.policy;
-        let is_overridden = policy.input().override_reason.is_some();
-        let is_urgent = is_overridden || !run.workflow.adds_member();
-        if !is_urgent || policy.is_asked_about(run.workflow.change_kind()) {
-            return Err(problem.ends(Outcome::BadInput));
-        }
-        let effect = if is_overridden { "a plugin is left out" } else { "no notifier is told" };
+    let left_out = answers.left_out.map_err(|problem| problem.ends(Outcome::BadInput));
+    let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
+    for problem in left_out {
         let finding = Finding {
             severity: Severity::Warning,
             code: "plugins-unusable".to_owned(),
-            message: format!("{effect}: {}", problem.message),
+            message: format!("a plugin is left out: {}", problem.message),
             remedy: problem.hints.into_iter().next(),
             member: None,
         };
         findings::tell_all(run, &[finding], &mut Counts::default());
-        Ok(Vec::new())
-    })
+    }
+    Ok(answers.answers)
 }
 
 /// Reports the answers. Returns the first plugin's failure, or else the first refusal, of which
@@ -104,5 +124,5 @@ pub(super) async fn conclude(
     let rulings: Vec<_> =
         answers.into_iter().map(|answer| findings::take(run, view, answer, Mode::Enforce, counts)).collect();
     findings::tell_monitored(run, monitor::GRACE).await;
-    conclude_checks(&rulings, refused).map_or(Ok(()), Err)
+    conclude_checks(&rulings, run.checks.objection.take().or(refused)).map_or(Ok(()), Err)
 }

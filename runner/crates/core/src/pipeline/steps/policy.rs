@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::{check, plugin_checks};
+use super::{check, plugin_checks, stored_policies};
 use crate::Problem;
 use crate::change::InitiatorKind;
-use crate::cluster::{Reason, View};
-use crate::pipeline::backoff::{Backoff, observed};
+use crate::cluster::View;
 use crate::pipeline::describe::{describe_change, publish};
 use crate::pipeline::findings;
 use crate::pipeline::ports::backups::chain_backups;
@@ -19,9 +18,7 @@ use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, backup};
 use crate::refusal::{Code, CommandError, Refusal};
-use crate::requirement::Requirement;
 use crate::summary::PolicySummary;
-use crate::terms::Step;
 
 /// How long the health checks' answers count as fresh.
 const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
@@ -62,37 +59,47 @@ pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure>
     Ok(is_amended)
 }
 
-/// Reads the policy's files again, and fails unless the cluster accepts the run's policy. Returns whether the policy has changed.
+/// Reads the policy's files and the cluster's rules again, and fails unless the run can obey them. Returns whether they have changed.
 pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
-    if !run.is_judged(view) || run.checks.is_for_worker {
+    let is_judged = run.is_judged(view);
+    // A run that is resumed after its first change still needs the cluster's gate and promotion rules, which no journal keeps.
+    let lacks_stored = run.checks.stored.is_none() && !run.checks.is_redundant && !run.journal.state().promoted;
+    if run.checks.is_for_worker || !(is_judged || lacks_stored) {
         return Ok(false);
     }
-    let is_amended = match reload(run).await {
+    let mut is_amended = match if is_judged { reload(run).await } else { Ok(false) } {
         Ok(is_amended) => is_amended,
         Err(problem) => refuse(run, Refusal::new(Code::PolicyUnusable, problem)).map(|()| false)?,
     };
 
-    let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
-    let objection = match read_requirement(run, view).await {
-        Ok(requirement) => requirement.and_then(|requirement| requirement.find_objection(&applied)),
-        Err(CommandError::Refused(refusal)) => Some(refusal),
+    let keys = match stored_policies::read_keys(run, view).await {
+        Ok(keys) => keys,
+        Err(CommandError::Refused(refusal)) => return refuse(run, refusal).map(|()| is_amended),
         Err(CommandError::Failed(failure)) if is_overridden(run) => {
-            Some(Refusal::new(Code::PolicyRequired, failure.problem))
+            return refuse(run, Refusal::new(Code::PolicyRequired, failure.problem)).map(|()| is_amended);
         }
         Err(CommandError::Failed(failure)) => return Err(failure),
     };
-    objection.map_or(Ok(()), |refusal| refuse(run, refusal))?;
+    is_amended |= stored_policies::take_on(run, keys.list_stored());
+    stored_policies::restore_marker(run, view, &keys).await;
+
+    let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
+    let unmet = keys.find_objection(&applied).filter(|_| is_judged);
+    for refusal in run.stored.unusable.clone().into_iter().chain(unmet) {
+        refuse(run, refusal)?;
+    }
     Ok(is_amended)
 }
 
 /// Does the same during a wait for an approval, which a file that is being edited must not end.
-pub(super) async fn follow_files(run: &mut Run, view: &View) -> bool {
+pub(super) async fn follow(run: &mut Run, view: &View) -> bool {
     let reloaded = if run.is_judged(view) { reload(run).await } else { Ok(false) };
-    reloaded.unwrap_or_else(|problem| {
+    let has_new_files = reloaded.unwrap_or_else(|problem| {
         let text = format!("{}; mend it before the approval, or the change is refused", problem.message);
         warn_once(run, "policy-unusable", &text);
         false
-    })
+    });
+    stored_policies::follow(run, view).await || has_new_files
 }
 
 /// Takes on what the policy's files say now, beside what the run began with. Returns whether that is news.
@@ -104,7 +111,9 @@ async fn reload(run: &mut Run) -> Result<bool, Problem> {
     let amendment = run.services.policy.reload().map_err(explain)?;
     if let Some(amendment) = amendment.clone() {
         let PolicySummary { added_gate, added_backups, .. } = amendment.summarize();
-        run.plan.gate = added_gate.map_or(run.plan.gate, |gate| gate.tighten(run.plan.gate));
+        for gate in [&mut run.plan.gate, &mut run.own_gate] {
+            *gate = added_gate.map_or(*gate, |added| added.tighten(*gate));
+        }
         run.checks.owes_backup |= added_backups.is_some();
         run.services.backups = chain_backups(run.services.backups.take().into_iter().chain(added_backups));
         (run.amendment, run.checks.answered_at) = (Some(amendment), None);
@@ -115,40 +124,26 @@ async fn reload(run: &mut Run) -> Result<bool, Problem> {
             "the policy may have changed since the run began: its old and its new rules both apply",
         );
     }
-    if let Some(amendment) = run.amendment.as_ref().filter(|it| it.is_asked_about(run.workflow.change_kind())) {
-        amendment.ready().await.map_err(explain)?;
-    }
-    Ok(amendment.is_some())
+    find_amendments_fault(run).await.map_or(Ok(amendment.is_some()), |problem| Err(explain(problem)))
 }
 
-async fn read_requirement(run: &mut Run, view: &View) -> Result<Option<Requirement>, CommandError> {
-    let doing = "cannot read which policy the cluster requires";
-    let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
-    let mut endpoints = view.endpoints();
-    loop {
-        let endpoint = endpoints.first().or(run.endpoints.first()).cloned().unwrap_or_default();
-        match run.services.cluster.read_requirement(&endpoint).await {
-            Ok(requirement) => return Ok(requirement),
-            Err(error) if matches!(error.reason, Reason::Other | Reason::PermissionDenied) => {
-                return Err(Refusal::new(Code::PolicyRequired, format!("{doing}: {error}")).into());
-            }
-            Err(error) => backoff.wait_out(run, doing, &error).await?,
-        }
-        endpoints = observed(run, Step::Check).await?.endpoints();
-    }
+/// Returns why a plugin that the files have got, and that has a say in this change, cannot be used.
+pub(super) async fn find_amendments_fault(run: &Run) -> Option<Problem> {
+    let unusable = run.amendment.as_ref()?.list_unusable(run.workflow.change_kind()).await;
+    unusable.into_iter().find(|plugin| plugin.has_say).map(|plugin| plugin.problem)
 }
 
-fn is_overridden(run: &Run) -> bool {
+pub(super) fn is_overridden(run: &Run) -> bool {
     run.services.policy.input().override_reason.is_some()
 }
 
-fn warn_once(run: &mut Run, code: &'static str, message: &str) {
-    if run.checks.warned_codes.insert(code) {
+pub(super) fn warn_once(run: &mut Run, code: &str, message: &str) {
+    if run.checks.warnings.insert(message.to_owned()) {
         findings::warn(run, code, message);
     }
 }
 
-/// Reports the problem, and fails unless the operator overrides the policy.
+/// Reports the problem, and fails unless the operator overrides the policy. A run that changes nothing fails only after the rules.
 fn refuse(run: &mut Run, refusal: Refusal) -> Result<(), Failure> {
     if is_overridden(run) {
         warn_once(run, refusal.code().name(), &refusal.message);
@@ -156,11 +151,20 @@ fn refuse(run: &mut Run, refusal: Refusal) -> Result<(), Failure> {
     }
     run.checks.is_unadmitted = true;
 
-    let mut failure = findings::report(run, refusal);
-    if run.workflow.initiator_kind() == InitiatorKind::Operator {
-        failure.hints.push("in an emergency, give the reason with --override-policy".to_owned());
+    let failure = findings::report(run, refusal);
+    let failure = offer_override(run, failure);
+    if run.checks.is_dry_run {
+        run.checks.objection.get_or_insert(failure);
+        return Ok(());
     }
     Err(failure)
+}
+
+pub(super) fn offer_override(run: &Run, failure: Failure) -> Failure {
+    match run.workflow.initiator_kind() {
+        InitiatorKind::Operator => failure.hint("in an emergency, give the reason with --override-policy"),
+        InitiatorKind::Watcher => failure,
+    }
 }
 
 #[async_trait]

@@ -312,6 +312,11 @@ impl Watcher {
         if self.learners.values().any(near) { SOON } else { IDLE }
     }
 
+    /// Lets every learner be tried again at once.
+    pub(crate) fn forget_failures(&mut self) {
+        self.learners.values_mut().for_each(|learner| learner.failed = None);
+    }
+
     /// Notes that the promotion of this learner has failed. Returns how long it is left alone.
     pub fn failed(&mut self, id: MemberId) -> Duration {
         let learner = self.learners.entry(id).or_default();

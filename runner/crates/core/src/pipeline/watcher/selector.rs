@@ -36,7 +36,7 @@ impl Selector {
     }
 
     /// Whether it is this member's name or id.
-    pub(super) fn names(&self, member: &Member) -> bool {
+    pub(crate) fn names(&self, member: &Member) -> bool {
         matches!(self, Self::Member(name) if *name == member.name || name.parse().is_ok_and(|id: MemberId| id == member.id))
     }
 

@@ -64,9 +64,10 @@ async fn check(
             run_steps(&mut run, &[&steps::Discover, &check]).await,
             "the checks would accept this node now; nothing was changed, and promotion plugins are asked only once its learner runs",
         ),
-        (Some(CheckFor::Member), _) => {
-            (run_steps(&mut run, &[&steps::Discover, &check]).await, "a join would be accepted now")
-        }
+        (Some(CheckFor::Member), _) => (
+            run_steps(&mut run, &[&steps::Discover, &check]).await,
+            "a join would be accepted now; promotion plugins are asked only once its learner runs",
+        ),
         (Some(CheckFor::Worker), _) => {
             (run_steps(&mut run, &[&steps::Discover, &check]).await, "the cluster is healthy enough for a worker to join")
         }

@@ -241,7 +241,7 @@ impl NodeJoin<'_> {
         self.purpose.continues(journal.state())?;
         if journal.state().unfinished() {
             self.host.say("an earlier join of this member is unfinished: resuming it");
-            let (plan, mut run_config) = RunConfig::of_journal(&journal)?;
+            let (plan, mut run_config) = RunConfig::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
             let given = GivenPolicy {
                 files: prepared.run_config.policies.iter().map(|policy| policy.file.clone()).collect(),
                 override_reason: prepared.run_config.plugin_input.override_reason.clone(),

@@ -1,0 +1,131 @@
+use super::*;
+
+fn name(version: &str) -> PolicyId {
+    PolicyId::new("prod".to_owned(), format!("sha256:{version}"))
+}
+
+fn make(version: &str) -> StoredPolicy {
+    StoredPolicy::new(name(version), version.to_owned(), BTreeMap::new())
+}
+
+fn put(mut keys: PolicyKeys, key: &str, value: &str) -> PolicyKeys {
+    keys.values.insert(key.into(), value.into());
+    keys
+}
+
+fn apply_all(versions: &[&str]) -> PolicyKeys {
+    versions.iter().fold(PolicyKeys::default(), |keys, version| keys.with_stored(&make(version), false).unwrap())
+}
+
+/// Returns the requirement as runner 0.1.0 reads it.
+fn read_as_old(keys: &PolicyKeys) -> Option<Requirement> {
+    keys.values.get(Requirement::KEY.as_bytes()).map(|value| serde_json::from_slice(value).unwrap())
+}
+
+fn is_old_node_refused(keys: &PolicyKeys, version: &str) -> bool {
+    let applied = [AppliedPolicy::new(name(version), "policy.yaml".into())];
+    read_as_old(keys).is_some_and(|requirement| requirement.find_objection(&applied).is_some())
+}
+
+#[test]
+fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
+    let keys = apply_all(&["1", "2"]);
+    assert_eq!(keys.with_stored(&make("2"), false).unwrap(), keys);
+    assert_eq!(keys.with_stored(&make("1"), false).unwrap_err().code(), Code::PolicyOutdated);
+    let back = keys.with_stored(&make("1"), true).unwrap();
+    assert_eq!(back.with_stored(&make("1"), false).unwrap(), back);
+    assert_eq!(back.with_stored(&make("2"), false).unwrap_err().code(), Code::PolicyOutdated);
+
+    let deleted = keys.without_stored("prod").unwrap();
+    assert!(deleted.list_stored().is_empty() && deleted.without_stored("prod").unwrap() == deleted);
+    insta::assert_snapshot!(deleted.with_stored(&make("2"), false).unwrap_err(), @r"
+    the cluster has had the policy prod (sha256:2), and it was replaced or deleted [policy-outdated]
+    hint: this file is probably stale: `runner policy get` shows what the cluster has now
+    hint: only if the newer rules are to end for all nodes, add --go-back
+    ");
+    let commented = StoredPolicy { text: "# 2".to_owned(), ..make("2") };
+    assert_eq!(keys.with_stored(&commented, false).unwrap().list_stored(), [Ok(commented)]);
+}
+
+#[test]
+fn the_cluster_remembers_twenty_digests() {
+    let versions: Vec<_> = (0..=21).map(|version| version.to_string()).collect();
+    let keys = apply_all(&versions.iter().map(String::as_str).collect::<Vec<_>>());
+    assert_eq!(["0", "1", "20"].map(|version| keys.with_stored(&make(version), false).is_ok()), [true, false, false]);
+}
+
+#[test]
+fn a_rollout_can_be_repeated_but_not_from_a_stale_checkout() {
+    let roll_out = |keys: &PolicyKeys, version| {
+        keys.with_required(&[name(version)], true, false)?.with_required(&[name(version)], false, false)
+    };
+    let new = roll_out(&roll_out(&PolicyKeys::default(), "old").unwrap(), "new").unwrap();
+    assert_eq!(roll_out(&new, "new").unwrap(), new);
+    assert_eq!(roll_out(&new, "old").unwrap_err().code(), Code::PolicyOutdated);
+    assert!(new.without_required().unwrap().with_stored(&make("new"), false).is_ok());
+}
+
+#[test]
+fn the_old_release_is_refused_exactly_while_a_policy_is_stored() {
+    for required in [&[][..], &[name("file")]] {
+        let before = PolicyKeys::default().with_required(required, false, false).unwrap();
+        let stored = before.with_stored(&make("1"), false).unwrap();
+        assert!(["file", "1"].iter().all(|version| is_old_node_refused(&stored, version)) && !stored.lacks_marker());
+        assert_eq!(stored.read_requirement(), before.read_requirement());
+        assert!(is_old_node_refused(&stored.without_required().unwrap(), "file"));
+        assert!(is_old_node_refused(&stored.with_required(&[name("next")], false, false).unwrap(), "next"));
+        assert_eq!(read_as_old(&stored.without_stored("prod").unwrap()), read_as_old(&before));
+    }
+}
+
+#[test]
+fn a_marker_that_the_old_release_has_undone_is_restored_with_what_it_has_required() {
+    let stored = apply_all(&["1"]).with_required(&[name("file")], false, false).unwrap();
+    let held = read_as_old(&stored).unwrap().policies;
+    for (written, meant) in
+        [([held, vec![name("x")]].concat(), vec![name("file"), name("x")]), (vec![name("x")], vec![name("x")])]
+    {
+        let undone = put(stored.clone(), Requirement::KEY, &serde_json::to_string(&Requirement::new(written)).unwrap());
+        assert!(undone.lacks_marker() && !is_old_node_refused(&undone, "x"));
+        let restored = undone.with_marker();
+        assert!(!restored.lacks_marker() && is_old_node_refused(&restored, "x"));
+        assert_eq!(restored.read_requirement().unwrap().unwrap().policies, meant);
+    }
+}
+
+#[test]
+fn a_key_that_cannot_be_used_refuses_and_hides_no_other() {
+    let large = stored_key::encode(&StoredPolicy { text: "x".repeat(256 << 10), ..make("1") });
+    for value in ["damaged", &stored_key::encode(&make("1")), &large] {
+        let keys = put(apply_all(&["1"]), "/runner.dev/policies/other", value);
+        let codes: Vec<_> = keys.list_stored().into_iter().map(|entry| entry.err().map(|it| it.code())).collect();
+        assert_eq!(codes, [Some(Code::PolicyUnusable), None]);
+        assert_eq!(keys.without_stored("other").unwrap().list_names(), ["prod"]);
+    }
+}
+
+#[test]
+fn a_key_of_a_later_release_is_never_rewritten() {
+    for key in ["/runner.dev/policies/prod", RETIRED_KEY, Requirement::KEY] {
+        let keys = put(apply_all(&["1"]), key, r#"{"version":2}"#);
+        assert_eq!(keys.with_stored(&make("2"), true).unwrap_err().code(), Code::UpgradeNeeded, "{key}");
+        let after = keys.without_stored("prod").unwrap_or(keys);
+        assert_eq!(after.values[key.as_bytes()], br#"{"version":2}"#);
+    }
+}
+
+#[test]
+fn the_number_of_policies_is_limited() {
+    let add = |keys: PolicyKeys, number: usize| {
+        let id = PolicyId::new(format!("p{number}"), number.to_string());
+        keys.with_stored(&StoredPolicy { id, ..make("1") }, false)
+    };
+    let full = (0..MAX_POLICIES).try_fold(PolicyKeys::default(), add).unwrap();
+    assert!(full.list_stored().iter().all(Result::is_ok));
+    assert_eq!(add(full.clone(), MAX_POLICIES).unwrap_err().code(), Code::TooManyPolicies);
+
+    // Keys of other programs must not push a policy out of what is read.
+    let crowded =
+        (0..PolicyKeys::MAX_KEYS).fold(PolicyKeys::default(), |keys, n| put(keys, &format!("/runner.dev/policies-{n}"), ""));
+    assert!(crowded.list_stored()[0].is_err());
+}

@@ -1,0 +1,126 @@
+//! Loads the plugins of a run side by side. Each of them loads or fails by itself.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use futures::future::join_all;
+use runner_config::capabilities::CapabilityProvider;
+use runner_core::Problem;
+use runner_core::event::{EventSink, Usage};
+use runner_core::pipeline::{Answer, FailurePolicy, FaultKind, Mode, PluginFault};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::cache::Cache;
+use super::engine::Engine;
+use super::load::{self, Plugin, PluginConfig, default_failure_policy};
+use super::load_error::{self, LoadError};
+use super::record::Recorder;
+use super::role::Role;
+
+/// How plugins are loaded.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Loading {
+    /// Where compiled code is kept.
+    pub cache_dir: Option<PathBuf>,
+    /// Answers what the plugins ask of the world.
+    pub provider: Arc<dyn CapabilityProvider>,
+    /// Receives every event.
+    pub sink: Arc<dyn EventSink>,
+    /// Receives every call.
+    pub recorder: Option<Arc<dyn Recorder>>,
+    /// If not, a plugin without compiled code in the cache is left out once its digest and its grants are checked.
+    pub may_compile: bool,
+}
+
+/// The plugins, each in the order of the configuration.
+#[derive(Clone, Default)]
+pub(super) struct Loaded {
+    pub(super) usable: Arc<[Arc<Plugin>]>,
+    pub(super) failed: Arc<[Failed]>,
+    pub(super) uncompiled: Arc<[String]>,
+}
+
+/// A plugin that cannot be used.
+pub(super) struct Failed {
+    pub(super) name: String,
+    pub(super) mode: Mode,
+    pub(super) problem: Problem,
+    failure_policy: Option<FailurePolicy>,
+    /// `None` if its component does not tell.
+    roles: Option<Vec<Role>>,
+}
+
+impl Loading {
+    /// Starts to load at once. Dropping the future ends that.
+    pub(super) fn start(self, configs: Vec<PluginConfig>) -> impl Future<Output = Loaded> + use<> {
+        let list_failed = |config: &PluginConfig| Failed::new(config, Problem::new(""), None);
+        let all: Vec<_> = configs.iter().map(list_failed).collect();
+        let loading = AbortOnDropHandle::new(tokio::spawn(self.load_all(configs)));
+        async move {
+            let ended = loading.await.unwrap_or_else(|error| Err(LoadError::Internal(error.to_string()).of("*")));
+            ended.unwrap_or_else(|problem| {
+                let failed = all.into_iter().map(|plugin| Failed { problem: problem.clone(), ..plugin });
+                Loaded { failed: failed.collect(), ..Loaded::default() }
+            })
+        }
+    }
+
+    /// Fails if no plugin can be loaded.
+    async fn load_all(self, configs: Vec<PluginConfig>) -> Result<Loaded, Problem> {
+        if configs.is_empty() {
+            return Ok(Loaded::default());
+        }
+        let mut names = BTreeSet::new();
+        let twice = configs.iter().filter(|c| !names.insert(&c.name)).map(|c| LoadError::SameName.of(&c.name));
+        load_error::join(twice.collect()).map_or(Ok(()), Err)?;
+
+        let (plugins, cache_dir) = (configs.len(), self.cache_dir.clone());
+        let prepared = tokio::task::spawn_blocking(move || {
+            let open = |dir: PathBuf| Cache::open(&dir).map_err(|e| format!("{}: {e}", dir.display()));
+            (Engine::new(plugins), cache_dir.map(open).transpose())
+        });
+        let internal = |e: String| Problem::new(format!("plugins cannot be run on this machine: {e}"));
+        let (engine, cache) = prepared.await.map_err(|e| internal(e.to_string()))?;
+        let (engine, cache) = (Arc::new(engine.map_err(|e| internal(e.to_string()))?), Arc::new(cache));
+        let loading = configs.iter().map(|config| {
+            AbortOnDropHandle::new(tokio::spawn(load::load(engine.clone(), cache.clone(), config.clone(), self.clone())))
+        });
+
+        let (mut usable, mut failed, mut uncompiled) = (Vec::new(), Vec::new(), Vec::new());
+        for (ended, config) in join_all(loading).await.into_iter().zip(&configs) {
+            match ended.unwrap_or_else(|e| Err(internal(e.to_string()))) {
+                Ok(Some(plugin)) => usable.push(Arc::new(plugin)),
+                Ok(None) => uncompiled.push(config.name.clone()),
+                Err(problem) => failed.push(Failed::new(config, problem, config.list_trusted_roles())),
+            }
+        }
+        Ok(Loaded { usable: usable.into(), failed: failed.into(), uncompiled: uncompiled.into() })
+    }
+}
+
+impl Failed {
+    fn new(config: &PluginConfig, problem: Problem, roles: Option<Vec<Role>>) -> Self {
+        Self { name: config.name.clone(), mode: config.mode, problem, failure_policy: config.failure_policy, roles }
+    }
+
+    pub(super) fn may_have(&self, role: Role) -> bool {
+        self.roles.as_ref().is_none_or(|roles| roles.contains(&role))
+    }
+
+    /// Returns its answer to a question that it is asked all the same.
+    pub(super) fn answer<T>(&self, role: Role) -> Answer<T> {
+        Answer {
+            plugin: self.name.clone(),
+            result: Err(PluginFault {
+                kind: FaultKind::Instantiate,
+                message: self.problem.message.clone(),
+                log: Vec::new(),
+            }),
+            failure_policy: self.failure_policy.unwrap_or_else(|| default_failure_policy(role)),
+            waivers: Arc::new([]),
+            usage: Usage::default(),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Finds out whether this node could repair its cluster now: loads the effective policy with its grants, and asks it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
+use runner_config::grants::Grants;
+use runner_core::Problem;
+use runner_core::change::{ChangeKind, InitiatorKind};
+use runner_core::cluster::View;
+use runner_core::event::NullSink;
+use runner_core::pipeline::{Mode, PolicyEngine as _, Selector};
+use runner_core::policy_keys::PolicyKeys;
+use runner_core::rehearsal::{Repair, rehearse};
+use runner_etcd::EtcdCluster;
+use runner_host::{Loading, Plugins, RunSettings};
+use serde::Serialize;
+use tokio::time::timeout;
+
+use super::run_config::RunConfig;
+use super::run_plugins::PluginPlace;
+use crate::distribution::Distribution;
+use crate::policy::cluster_policies::ClusterPolicies;
+
+/// How long a quick rehearsal may take.
+const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// What the effective policy says about the replacement of a dead voter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Rehearsal {
+    /// The answers. There are none in a cluster that the loss of a voter would stop.
+    pub repairs: Vec<Repair>,
+    /// Why no repair would begin on this node, whatever the rules say.
+    #[serde(serialize_with = "write_messages")]
+    pub unusable: Vec<Problem>,
+    /// Why plugins would be left out of a repair.
+    #[serde(serialize_with = "write_messages")]
+    pub left_out: Vec<Problem>,
+    /// Why the requirement refuses this node.
+    pub unmet: Option<String>,
+    /// What could not be asked, one sentence each.
+    pub skipped: Vec<String>,
+}
+
+/// The cluster of a rehearsal.
+pub struct Stage<'a> {
+    pub client: Arc<EtcdCluster>,
+    pub view: &'a View,
+    pub keys: &'a PolicyKeys,
+    /// The members that the node's own settings keep a watcher from.
+    pub except: &'a [Selector],
+    /// Whether to compile no plugin, and to give up after a few seconds.
+    pub is_quick: bool,
+}
+
+/// Checks the grants as a run does, and answers no request.
+struct Silent(Arc<dyn CapabilityProvider>);
+
+impl Rehearsal {
+    /// Whether the policy would let this initiator replace any one voter, or `None` if that is not known.
+    pub fn is_allowed(&self, initiator: InitiatorKind) -> Option<bool> {
+        let mut repairs = self.repairs.iter().filter(|repair| repair.initiator == initiator).peekable();
+        let is_asked = repairs.peek().is_some();
+        let is_refused =
+            !self.unusable.is_empty() || self.unmet.is_some() || repairs.any(|repair| repair.objection.is_some());
+        (is_refused || (is_asked && self.skipped.is_empty())).then_some(!is_refused)
+    }
+}
+
+impl RunConfig {
+    /// Changes nothing, notifies nobody, and lets no plugin make a request.
+    pub async fn rehearse(&self, stage: Stage<'_>, program: &Distribution) -> Rehearsal {
+        let cluster = ClusterPolicies::read(&stage.keys.list_stored());
+        let mut config = self.clone();
+        config.plugins.extend(cluster.list_plugins(&self.plugins));
+        config.policies.extend(cluster.list_applied());
+        config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
+        let except: Vec<_> =
+            stage.except.iter().chain(cluster.policies.iter().flat_map(|it| &it.spec.watch.except)).cloned().collect();
+
+        let mut rehearsal = Rehearsal {
+            unusable: cluster.unusable.into_iter().map(|refusal| refusal.without_code().problem).collect(),
+            unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.message.clone()),
+            ..Rehearsal::default()
+        };
+        let limit = if stage.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
+        if timeout(limit, config.ask_plugins(&stage, &except, program, &mut rehearsal)).await.is_err() {
+            rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs()));
+        }
+        rehearsal
+    }
+
+    async fn ask_plugins(&self, stage: &Stage<'_>, except: &[Selector], program: &Distribution, rehearsal: &mut Rehearsal) {
+        let (cluster, endpoints) = (Arc::clone(&stage.client), stage.view.endpoints());
+        let place = PluginPlace { cluster, endpoints, sink: Arc::new(NullSink), recorder: None };
+        let (configs, loading) = match self.prepare_loading(place, program) {
+            Ok(prepared) => prepared,
+            Err(failure) => return rehearsal.unusable.push(failure.problem),
+        };
+        let loading = Loading { provider: Arc::new(Silent(loading.provider)), may_compile: !stage.is_quick, ..loading };
+        let all = Plugins::load_with(configs, loading).with_settings(self.complete_settings(RunSettings::default()));
+        let of_promotion = all.list_unusable(ChangeKind::Promote).await;
+        for (plugin, same) in all.list_unusable(ChangeKind::Replace).await.into_iter().zip(of_promotion) {
+            if plugin.has_say || same.has_say { &mut rehearsal.unusable } else { &mut rehearsal.left_out }
+                .push(plugin.problem);
+        }
+        if !rehearsal.unusable.is_empty() {
+            return;
+        }
+
+        let (uncompiled, mut settings) = (all.list_uncompiled().await, self.complete_settings(RunSettings::default()));
+        let asked =
+            self.plugins.iter().filter(|it| it.mode == Mode::Enforce && it.triggers.is_asked_about(ChangeKind::Replace));
+        for plugin in asked.filter(|plugin| plugin.is_judge(program)) {
+            let name = &plugin.name;
+            if plugin.grants != Grants::default() {
+                settings.triggers.entry(name.clone()).or_default().operations = Some(Vec::new());
+                rehearsal.skipped.push(format!("{name}, which would use its grants"));
+            } else if uncompiled.contains(name) {
+                rehearsal.skipped.push(format!("{name}, which no check or change on this node has compiled yet"));
+            }
+        }
+        let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
+        let (repairs, unread) = rehearse(&judges, stage.view, except).await;
+        rehearsal.repairs = repairs;
+        rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));
+    }
+}
+
+#[async_trait]
+impl CapabilityProvider for Silent {
+    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+        NoCapabilities.answer(plugin, grants, ask).await
+    }
+
+    async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {
+        self.0.prepare(plugin, grants).await
+    }
+}
+
+fn write_messages<S: serde::Serializer>(problems: &[Problem], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(problems.iter().map(|problem| &problem.message))
+}

@@ -1,0 +1,139 @@
+//! Changes a cluster's rules. Each change is one transaction, which fails if somebody else was faster.
+
+use std::sync::Arc;
+
+use runner_core::cluster::{Cluster as _, Reason, View};
+use runner_core::pipeline::{Failure, Outcome, observe_led};
+use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
+use runner_core::refusal::{CommandError, Refusal};
+use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::runner;
+use runner_etcd::EtcdCluster;
+
+/// How often the keys are read and written while others change them, too, as a playbook does from all of its nodes. An attempt fails
+/// only because another node's has succeeded, so this many nodes all get their turn.
+const MAX_ATTEMPTS: usize = 100;
+
+/// A cluster, and its rules as they were last read or written.
+pub struct PolicyEditor {
+    pub view: View,
+    pub keys: PolicyKeys,
+    client: Arc<EtcdCluster>,
+    endpoint: String,
+}
+
+impl PolicyEditor {
+    pub async fn open(client: Arc<EtcdCluster>, endpoints: &[String]) -> Result<Self, Failure> {
+        let view = observe_led(&*client, endpoints).await?;
+        let endpoint =
+            view.membership_endpoint().map_err(|error| Failure::cluster("cannot read the cluster", &error))?.to_owned();
+        let mut editor = Self { view, keys: PolicyKeys::default(), client, endpoint };
+        editor.read().await?;
+        Ok(editor)
+    }
+
+    /// Stores the policy in the place of the one that [`Self::keys`] has.
+    pub async fn apply(&mut self, policy: &StoredPolicy, goes_back: bool) -> Result<(), CommandError> {
+        let (name, shown) = (&policy.id.name, self.keys.find_stored(&policy.id.name));
+        self.commit(|keys| match keys.find_stored(name) {
+            now if now == shown || matches!(&now, Some(Ok(now)) if now.has_same_content(policy)) => {
+                Ok(keys.with_stored(policy, goes_back)?)
+            }
+            _ => Err(describe_race(name).into()),
+        })
+        .await
+    }
+
+    /// Deletes the policy that [`Self::keys`] has under this name.
+    pub async fn delete(&mut self, name: &str, warn: impl Fn(&str)) -> Result<(), CommandError> {
+        let (shown, key) = (self.keys.find_stored(name), self.keys.find_key(name).cloned().unwrap_or_default());
+        let edit = |keys: &PolicyKeys| match keys.find_stored(name) {
+            now if now == shown || now.is_none() => Ok(keys.without_stored(name)?),
+            _ => Err(describe_race(name).into()),
+        };
+        self.commit_or_delete(edit, &key, warn).await
+    }
+
+    /// Requires one of these policies. `confirm` gets the accepted ones that would go for one that no node may have yet.
+    pub async fn require(
+        &mut self,
+        edit: impl Fn(&PolicyKeys) -> Result<PolicyKeys, Refusal>,
+        confirm: impl Fn(&[PolicyId]) -> Result<(), Failure>,
+    ) -> Result<(), CommandError> {
+        let mut confirmed = Vec::new();
+        self.commit(|keys| {
+            let after = edit(keys)?;
+            let displaced = keys.list_displaced(&after);
+            if !displaced.is_empty() && displaced != confirmed {
+                confirm(&displaced)?;
+                confirmed = displaced;
+            }
+            Ok(after)
+        })
+        .await
+    }
+
+    pub async fn lift(&mut self, warn: impl Fn(&str)) -> Result<(), CommandError> {
+        self.commit_or_delete(|keys| Ok(keys.without_required()?), Requirement::KEY.as_bytes(), warn).await
+    }
+
+    async fn read(&mut self) -> Result<(), Failure> {
+        let read = self.client.read_policy_keys(&self.endpoint).await;
+        self.keys = read.map_err(|error| Failure::cluster("cannot read the cluster's policies", &error))?;
+        Ok(())
+    }
+
+    async fn commit(
+        &mut self,
+        edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
+    ) -> Result<(), CommandError> {
+        Ok(self.try_commit(edit).await?.map_err(|error| Failure::cluster("cannot change the cluster's policies", &error))?)
+    }
+
+    /// A full database takes no write, but a rule must still end there. So only `key` is deleted then.
+    async fn commit_or_delete(
+        &mut self,
+        edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
+        key: &[u8],
+        warn: impl Fn(&str),
+    ) -> Result<(), CommandError> {
+        let written = match self.try_commit(edit).await? {
+            Err(error) if error.reason == Reason::NoSpace => {
+                warn("the database is full, so the cluster does not remember this change, and cannot refuse the old file");
+                self.keys.values.remove(key);
+                self.client.delete_policy_key(&self.endpoint, key).await
+            }
+            written => written,
+        };
+        Ok(written.map_err(|error| Failure::cluster("cannot change the cluster's policies", &error))?)
+    }
+
+    /// The inner error is that of the write.
+    async fn try_commit(
+        &mut self,
+        mut edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
+    ) -> Result<runner_core::cluster::Result<()>, CommandError> {
+        for _ in 0..MAX_ATTEMPTS {
+            let after = edit(&self.keys)?;
+            if after == self.keys {
+                return Ok(Ok(()));
+            }
+            match self.client.write_policy_keys(&self.endpoint, &self.keys, &after).await {
+                Ok(true) => {
+                    self.keys = after;
+                    return Ok(Ok(()));
+                }
+                Ok(false) => self.read().await?,
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        Err(Failure::new(Outcome::Overtaken, "others keep changing the cluster's policies")
+            .hint("run the command again")
+            .into())
+    }
+}
+
+fn describe_race(name: &str) -> Failure {
+    Failure::new(Outcome::Overtaken, format!("somebody else has just changed the policy {name}; nothing was changed"))
+        .hint(format!("{} shows what the cluster has now", runner!("policy get {name}")))
+}

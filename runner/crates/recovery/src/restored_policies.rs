@@ -1,0 +1,59 @@
+//! Says which rules a recovered cluster has. They are keys, so a snapshot or a survivor that was behind brings back earlier ones.
+
+use std::fs::File;
+
+use runner_core::policy_keys::PolicyKeys;
+use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::runner;
+use runner_seed::stored;
+
+use crate::Recovery;
+
+/// Where the database is below a folder with old data.
+const DATABASE_PATHS: [&str; 2] = ["member/snap/db", "snap/db"];
+
+/// Returns one warning about the requirement, and one for each difference in the stored policies.
+pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
+    let is_restore = recovery.request.snapshot.is_some();
+    let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
+    let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
+    let restored = list_ids(keys);
+    let mut warnings = vec![match keys.read_requirement() {
+        Ok(Some(Requirement { later_key: Some(key), .. })) => format!("before a node joins, note that {key}"),
+        Ok(Some(requirement)) => format!(
+            "the restored data requires {requirement}, so the nodes that join need that policy; if the cluster has \
+             required another version {since}, repeat {require} before a node joins"
+        ),
+        Ok(None) if restored.is_empty() => format!(
+            "the restored data requires no policy, and stores none; if the cluster has got one {since}, repeat {apply} or {require}"
+        ),
+        Ok(None) => {
+            format!("the restored data requires no policy file; if the cluster has required one {since}, repeat {require}")
+        }
+        Err(refusal) => format!("cannot read whether the restored data requires a policy: {}", refusal.message),
+    }];
+
+    let before = is_restore.then(|| read_old_ids(recovery)).flatten();
+    warnings.extend(restored.iter().map(|policy| match &before {
+        Some(before) if !before.contains(policy) => {
+            format!("the restore has brought back the policy {policy}, which this node's old data does not have")
+        }
+        _ => format!(
+            "the restored data stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"
+        ),
+    }));
+    let lost = before.iter().flatten().filter(|policy| !restored.contains(policy));
+    warnings
+        .extend(lost.map(|policy| format!("the restore has lost the policy {policy}: repeat {apply} before a node joins")));
+    warnings
+}
+
+fn read_old_ids(recovery: &Recovery) -> Option<Vec<PolicyId>> {
+    let mut paths = recovery.old_data.iter().flat_map(|folder| DATABASE_PATHS.map(|path| folder.join(path)));
+    let file = File::open(paths.find(|path| path.is_file())?).ok()?;
+    Some(list_ids(&stored::read_policy_keys(&file).ok()?))
+}
+
+fn list_ids(keys: &PolicyKeys) -> Vec<PolicyId> {
+    keys.list_stored().into_iter().flatten().map(|policy| policy.id).collect()
+}

@@ -1,0 +1,112 @@
+//! `runner policy apply`
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use runner_core::policy_keys::StoredPolicy;
+use runner_core::refusal::CommandError;
+use runner_node::paths::absolute;
+use runner_node::policy::cluster_policies::pack;
+use serde_json::json;
+use similar::TextDiff;
+
+use super::{check_plugins, confirm, open_cluster};
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::wiring::policy_status::{OwnPolicy, list_warnings, render_rehearsal};
+
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = EXAMPLES)]
+pub(in crate::cli) struct Args {
+    /// The policy, a `.yaml` file; it takes the place of the stored policy with the same `metadata.name`
+    file: PathBuf,
+    /// Do not ask
+    #[arg(long, short)]
+    yes: bool,
+    /// Show the difference and what the policy would say to a repair; change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Store the policy although the cluster has had it before, and it was replaced or deleted
+    #[arg(long)]
+    go_back: bool,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+const EXAMPLES: &str = "\
+A stored policy applies at once, beside each node's own, and no file is copied. It can only refuse or delay: it has built-in plugins \
+without grants, a gate, `watch.except` and `timeouts.approval`. For any other policy, use `runner policy require`.
+
+This guards against mistakes, and not against etcdctl or kubeadm.";
+
+const OLD_RELEASES: &str = "while the cluster stores a policy, runner 0.1.0 refuses every change of the members; its builds without \
+    `policy require` cannot be stopped, so upgrade every node";
+
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+    let (defaults, printer) = (&context.defaults, context.printer);
+    let file = absolute(args.file);
+    let (stored, policy) = pack(&file)?;
+    let id = &stored.id;
+    let checked = check_plugins(id.clone(), file, &policy.plugins, defaults).await?;
+    checked.warnings.iter().for_each(|warning| printer.print_warning(warning));
+
+    let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
+    let after = editor.keys.with_stored(&stored, args.go_back)?;
+    let before = editor.keys.find_stored(&id.name).and_then(Result::ok);
+    let is_new = !before.as_ref().is_some_and(|before| before.has_same_content(&stored));
+    let difference = describe_difference(before.as_ref(), &stored);
+    difference.lines().for_each(|line| printer.say(&printer.stderr.style.clean(line)));
+
+    let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
+    let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, defaults)).await;
+    rehearsal.iter().flat_map(render_rehearsal).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
+    let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
+    list_warnings(&after, rehearsal.as_ref())
+        .into_iter()
+        .map(|it| it.message)
+        .chain(unmet)
+        .for_each(|it| context.print_warning(&it));
+    if editor.keys.list_names().is_empty() {
+        printer.say(OLD_RELEASES);
+    }
+
+    if !args.dry_run {
+        let question = format!("Store the policy {id} for all nodes of the cluster {:x}?", editor.view.cluster_id);
+        confirm(&question, args.yes || !is_new)?;
+        editor.apply(&stored, args.go_back).await?;
+    }
+    let text = match (is_new, args.dry_run) {
+        (false, _) => format!("the cluster stores the policy {id} already; nothing was changed"),
+        (true, true) => format!("the cluster would store the policy {id}; nothing was changed"),
+        (true, false) => format!("the cluster stores the policy {id}, which applies to every change from now on"),
+    };
+    let changed = is_new && !args.dry_run;
+    show(context, &text, &json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal }));
+    Ok(ExitStatus::Success)
+}
+
+/// Returns a unified diff of the policy and its rule files.
+fn describe_difference(before: Option<&StoredPolicy>, after: &StoredPolicy) -> String {
+    let list_files = |policy: &StoredPolicy| {
+        let mut files: BTreeMap<_, _> =
+            policy.files.iter().map(|(name, text)| ((true, name.clone()), text.clone())).collect();
+        files.insert((false, policy.id.name.clone()), policy.text.clone());
+        files
+    };
+    let (before, after) = (before.map(list_files).unwrap_or_default(), list_files(after));
+    let compare = |file: &(bool, String)| {
+        let [old, new] =
+            [&before, &after].map(|files| files.get(file).map_or_else(String::new, |text| text.replace("\r\n", "\n")));
+        let name = &file.1;
+        TextDiff::from_lines(&old, &new)
+            .unified_diff()
+            .header(&format!("{name} (stored)"), &format!("{name} (new)"))
+            .to_string()
+    };
+    before.keys().chain(after.keys()).collect::<BTreeSet<_>>().into_iter().map(compare).collect()
+}

@@ -1,0 +1,215 @@
+//! Shows a cluster's rules, and what they and this node's own policy would say to a repair.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use runner_core::change::InitiatorKind;
+use runner_core::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::runner;
+use runner_core::summary::Author;
+use runner_core::text::one_line;
+use runner_node::defaults::Defaults;
+use runner_node::policy::choice::Chosen;
+use runner_node::policy::cluster_policies::{ClusterPolicies, ClusterPolicy};
+use runner_node::setup::launcher::ChosenLauncher;
+use runner_node::setup::rehearsal::{Rehearsal, Stage};
+use runner_node::setup::run_config::run_config;
+use serde::Serialize;
+
+use super::inquiry::Inquiry;
+use crate::cli::args::policy::find_own_source;
+use crate::cli::args::store::StoreArgs;
+use crate::cluster::View;
+use crate::launch::UnmanagedLauncher;
+use crate::pipeline::{Failure, Finding, Severity};
+
+const MAX_LINE_CHARS: usize = 2000;
+
+/// The policy of a command without `--policy` on this node.
+pub(crate) struct OwnPolicy(Result<Chosen, Failure>);
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RequirementStatus {
+    #[serde(flatten)]
+    requirement: Requirement,
+    /// Whether a command without `--policy` meets it on this node.
+    is_met: bool,
+    /// The accepted policy with which it does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    met_by: Option<PolicyId>,
+    /// Why it does not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    objection: Option<String>,
+}
+
+/// A policy that the cluster stores.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct StoredStatus {
+    name: String,
+    digest: Option<String>,
+    set_at: Option<Timestamp>,
+    set_by: Option<Author>,
+    /// Why it refuses every change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+}
+
+impl OwnPolicy {
+    pub(crate) fn read(store: &StoreArgs, defaults: &Defaults) -> Self {
+        Self(find_own_source(store, defaults).read(defaults))
+    }
+
+    /// Fails if the requirement's key is damaged.
+    pub(crate) fn judge(&self, keys: &PolicyKeys) -> Result<Option<RequirementStatus>, Failure> {
+        let Some(requirement) = keys.read_requirement().map_err(|refusal| refusal.without_code())? else { return Ok(None) };
+        let own = self.0.iter().flat_map(|own| own.applied.clone());
+        let applied: Vec<AppliedPolicy> = own.chain(ClusterPolicies::read(&keys.list_stored()).list_applied()).collect();
+        let objection = match &self.0 {
+            Err(failure) if requirement.later_key.is_none() => {
+                Some(format!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
+            }
+            _ => requirement.find_objection(&applied).map(|refusal| refusal.message.clone()),
+        };
+        let has = |accepted: &&PolicyId| objection.is_none() && applied.iter().any(|own| own.id.digest == accepted.digest);
+        let met_by = requirement.policies.iter().rfind(has).cloned();
+        Ok(Some(RequirementStatus { requirement, is_met: objection.is_none(), met_by, objection }))
+    }
+
+    /// Returns `None` if no policy and no plugin applies.
+    pub(crate) async fn rehearse(
+        self,
+        inquiry: &Inquiry,
+        view: &View,
+        keys: &PolicyKeys,
+        is_quick: bool,
+        defaults: &Defaults,
+    ) -> Option<Rehearsal> {
+        let own = match self.0 {
+            Ok(own) => own,
+            Err(failure) => return Some(Rehearsal { unusable: vec![failure.problem], ..Rehearsal::default() }),
+        };
+        let (except, launcher) = (own.spec.watch.except.clone(), ChosenLauncher::Unmanaged(UnmanagedLauncher::default()));
+        let config = run_config(defaults, inquiry.trust.clone(), launcher, own, inquiry.kubernetes.clone());
+        if !config.has_policy() && keys.list_stored().is_empty() {
+            return None;
+        }
+        let stage = Stage { client: Arc::clone(&inquiry.client), view, keys, except: &except, is_quick };
+        Some(config.rehearse(stage, &defaults.distribution).await)
+    }
+}
+
+impl RequirementStatus {
+    pub(crate) fn render_text(&self) -> String {
+        let Requirement { set_at, set_by, policies, later_key, .. } = &self.requirement;
+        let mut lines = match (&self.objection, &self.met_by) {
+            (Some(objection), _) if later_key.is_some() => {
+                vec![objection.clone(), "changes from this node are refused until then".to_owned()]
+            }
+            (Some(objection), _) => {
+                vec![objection.clone(), "changes from this node are refused unless --policy names it".to_owned()]
+            }
+            (None, Some(own)) if policies.len() > 1 => {
+                vec![format!("the cluster requires {}, and this node has {own}", self.requirement)]
+            }
+            (None, _) => vec![format!("the cluster requires {}, and this node has it", self.requirement)],
+        };
+        if policies.len() > 1 {
+            lines.push(
+                "a rollout is open: a node with any of these can change the members, until only one is required".to_owned(),
+            );
+        }
+        lines.extend(set_at.zip(set_by.as_ref()).map(|(at, by)| format!("required since {at:.0}, by {by}")));
+        lines.iter().map(|line| one_line(line, MAX_LINE_CHARS)).collect::<Vec<_>>().join("\n  ")
+    }
+}
+
+impl StoredStatus {
+    pub(crate) fn list(keys: &PolicyKeys) -> Vec<Self> {
+        let describe = |(name, entry): (String, StoredEntry)| {
+            let read = entry.as_ref().map_err(Clone::clone).and_then(ClusterPolicy::read);
+            let (set_at, set_by) = entry.map(|stored| (stored.set_at, stored.set_by)).unwrap_or_default();
+            let error = read.as_ref().err().map(|refusal| refusal.message.clone());
+            Self { name, digest: read.ok().map(|policy| policy.applied.id.digest), set_at, set_by, error }
+        };
+        keys.list_names().into_iter().zip(keys.list_stored()).map(describe).collect()
+    }
+
+    pub(crate) fn get_name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn render_text(&self) -> String {
+        let since =
+            self.set_at.zip(self.set_by.as_ref()).map(|(at, by)| format!(", since {at:.0}, by {by}")).unwrap_or_default();
+        let text = match &self.digest {
+            Some(digest) => {
+                format!("the cluster stores the policy {}{since}", PolicyId::new(self.name.clone(), digest.clone()))
+            }
+            None => self.error.clone().unwrap_or_default(),
+        };
+        one_line(&text, MAX_LINE_CHARS)
+    }
+}
+
+/// Returns a sentence for each answer, and whether it is a refusal. Voters with the same answer share a sentence.
+pub(crate) fn describe_repairs(rehearsal: &Rehearsal) -> Vec<(String, bool)> {
+    let mut sentences = Vec::new();
+    for (initiator, who) in [(InitiatorKind::Operator, "by hand"), (InitiatorKind::Watcher, "by a watcher")] {
+        let mut voters: BTreeMap<&Option<String>, Vec<&str>> = BTreeMap::new();
+        for repair in rehearsal.repairs.iter().filter(|repair| repair.initiator == initiator) {
+            voters.entry(&repair.objection).or_default().push(&repair.voter);
+        }
+        for (objection, names) in &voters {
+            let subject =
+                if voters.len() == 1 { "a dead voter".to_owned() } else { format!("{}, if dead,", names.join(" or ")) };
+            let text = match objection {
+                Some(why) => format!("{subject} could not be replaced {who}: {why}"),
+                None if rehearsal.unmet.is_some() => continue,
+                None if rehearsal.skipped.is_empty() => format!("{subject} could be replaced {who}"),
+                None => format!("no rule that was asked keeps {subject} from being replaced {who}"),
+            };
+            sentences.push((one_line(&text, MAX_LINE_CHARS), objection.is_some()));
+        }
+    }
+    sentences
+}
+
+/// Returns the answers, and what was not asked.
+pub(crate) fn render_rehearsal(rehearsal: &Rehearsal) -> Vec<String> {
+    let skipped = rehearsal.skipped.iter().map(|what| one_line(&format!("not asked: {what}"), MAX_LINE_CHARS));
+    describe_repairs(rehearsal).into_iter().map(|(text, _)| text).chain(skipped).collect()
+}
+
+/// Returns the warnings about policies that cannot be loaded or are not guarded. A rule's refusal is none.
+pub(crate) fn list_warnings(keys: &PolicyKeys, rehearsal: Option<&Rehearsal>) -> Vec<Finding> {
+    let warn = |code: &str, message: String, remedy: Option<String>| Finding {
+        severity: Severity::Warning,
+        code: code.to_owned(),
+        message: one_line(&message, MAX_LINE_CHARS),
+        remedy,
+        member: None,
+    };
+    let mut warnings = Vec::new();
+    for problem in rehearsal.iter().flat_map(|it| &it.unusable) {
+        let message = format!("a repair from this node would need an override: {}", problem.message);
+        warnings.push(warn("policy-unusable", message, problem.hints.first().cloned()));
+    }
+    for problem in rehearsal.iter().flat_map(|it| &it.left_out) {
+        let message = format!("a repair from this node would leave out a plugin: {}", problem.message);
+        warnings.push(warn("plugins-unusable", message, problem.hints.first().cloned()));
+    }
+    if keys.lacks_marker() {
+        let message =
+            "runner 0.1.0 could get past the cluster's policies, because the marker that stops it is gone".to_owned();
+        let remedy = format!(
+            "repeat {} with the current policy, and upgrade the node that has runner 0.1.0",
+            runner!("policy apply FILE")
+        );
+        warnings.push(warn("policy-marker-missing", message, Some(remedy)));
+    }
+    warnings
+}

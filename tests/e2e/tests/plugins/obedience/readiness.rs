@@ -1,0 +1,125 @@
+//! A node says whether a repair would pass, and a broken plugin stops only what it has a say in.
+
+use runner_harness::{MockServer, Reply, SOON, Stage, Tls, eventually, free_port, metrics, newest, spawn_runner};
+use serde_json::{Value, json};
+
+use super::{SUMMARY, run, show, start, write_policy};
+
+const WITHOUT_SECRET: &str = "grants: {http: [{hosts: [example.com], methods: [POST]}], secrets: {url: {file: missing}}}";
+const TICKET: &str = "
+  - name: ticket
+    source: builtin:cel-rules
+    settings: {checks: [{expression: 'change.initiator == \"operator\" && change.votersAfter.size() == 3'}]}";
+
+fn list_codes(status: &Value) -> Vec<&str> {
+    let warnings = status["problems"].as_array().unwrap().iter().filter(|problem| problem["severity"] != "info");
+    warnings.map(|problem| problem["code"].as_str().unwrap()).collect()
+}
+
+#[tokio::test]
+async fn a_notifier_without_its_secret_is_a_warning_and_stops_no_repair() {
+    let mut stage = Stage::set(3, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let notifier =
+        write_policy(scratch, "notifier", &format!("\n  - {{source: 'builtin:webhook', {WITHOUT_SECRET}}}{SUMMARY}"));
+    let rule = write_policy(scratch, "rule", &format!("{TICKET}\n    {WITHOUT_SECRET}{SUMMARY}"));
+    for (policy, code) in [(&notifier, "plugins-unusable"), (&rule, "policy-unusable")] {
+        let status = run(&stage, Some(policy), &["status", "--check"]).await.expect_code(4);
+        assert_eq!(list_codes(&serde_json::from_str(&status.stdout).unwrap()), [code]);
+        let refused = run(&stage, Some(policy), &["check"]).await.expect_code(2);
+        assert!(refused.stdout.contains("--override-policy"), "{refused:?}");
+    }
+
+    stage.cluster.kill(2);
+    run(&stage, Some(&rule), &["replace", "m3", "--dry-run"]).await.expect_code(2);
+    let replaced = run(&stage, Some(&notifier), &["replace", "m3", "--yes"]).await.expect_code(0);
+    assert!(replaced.events_of("plugin-verdict").iter().any(|verdict| verdict["verdict"] == "told"), "{replaced:?}");
+}
+
+#[tokio::test]
+async fn an_override_leaves_out_only_the_broken_plugins() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let mandatory =
+        "[[plugins]]\nname = \"base\"\nsource = \"builtin:cel-rules\"\nsettings = {checks = [{expression = \"true\"}]}";
+    let profile =
+        scratch.write("acme.toml", format!("apiVersion = \"runner.dev/v1alpha1\"\nname = \"acme\"\n{mandatory}\n"));
+    let backups = scratch.join("backups");
+    std::fs::create_dir(&backups).unwrap();
+    let plugins =
+        format!("{TICKET}\n    {WITHOUT_SECRET}\n  - {{source: ./gone.wasm}}{SUMMARY}\n  backup: {{folder: backups}}");
+    let policy = write_policy(scratch, "prod", &plugins.replace("folder: backups", &format!("folder: {}", show(&backups))));
+
+    let joined =
+        run(&stage, Some(&policy), &["join", "--profile", show(&profile), "--override-policy=INC-1"]).await.expect_code(0);
+    let verdicts: Vec<_> =
+        joined.events_of("plugin-verdict").iter().map(|it| json!([it["plugin"], it["verdict"]])).collect();
+    assert!(
+        [json!(["base", "pass"]), json!(["run-summary", "told"])].iter().all(|it| verdicts.contains(it)),
+        "{verdicts:?}"
+    );
+    assert!(backups.read_dir().unwrap().next().is_some());
+}
+
+#[tokio::test]
+async fn status_and_the_watcher_rehearse_a_repair_without_a_request() {
+    let stage = Stage::set(3, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let server = MockServer::start(scratch.path(), Reply::new(200, "{}")).await;
+    let asking = format!(
+        "
+  - name: asking
+    source: builtin:cel-rules
+    settings: {{requests: [{{name: a, url: 'https://127.0.0.1:{0}/'}}], checks: [{{expression: 'responses.a.status == 200'}}]}}
+    grants: {{http: [{{hosts: [127.0.0.1], ports: [{0}], caFile: ca.crt, privateNetworks: [127.0.0.1/32]}}]}}",
+        server.port
+    );
+    let policy = write_policy(scratch, "prod", &format!("{TICKET}{asking}"));
+    run(&stage, None, &["join", "--standby"]).await.expect_code(0);
+    let address = format!("127.0.0.1:{}", free_port());
+    let _watcher = start(&stage, Some(&policy), &["watch", "--all", "--health-address", &address]);
+    eventually("the watcher's rehearsal", SOON, async || {
+        let page = metrics(&format!("http://{address}")).await.unwrap_or_default();
+        let answers: Vec<_> = page.lines().filter(|line| line.starts_with("runner_repair_allowed")).collect();
+        // A rule that was not asked leaves the operator's answer unknown.
+        if matches!(answers[..], [one] if one.contains("\"watcher\"} 0")) { Ok(()) } else { Err(page) }
+    })
+    .await;
+
+    let status: Value =
+        serde_json::from_str(&run(&stage, Some(&policy), &["status", "--check"]).await.expect_code(0).stdout).unwrap();
+    let Value::Array(repairs) = &status["rehearsal"]["repairs"] else { panic!("{status:#}") };
+    assert!(repairs.iter().all(|repair| repair["objection"].is_null() == (repair["initiator"] == "operator")), "{status:#}");
+    assert_eq!((repairs.len(), status["rehearsal"]["skipped"].as_array().unwrap().len()), (6, 1), "{status:#}");
+
+    let mut cold = super::make_command(&stage, &["status", "--output=json", "--check"]);
+    cold.env("RUNNER_POLICY", &policy).env("RUNNER_CACHE_DIR", scratch.join("cache"));
+    let status: Value =
+        serde_json::from_str(&runner_harness::Spawned::start(cold).finish(SOON).await.expect_code(0).stdout).unwrap();
+    assert_eq!(status["rehearsal"]["skipped"].as_array().unwrap().len(), 2, "{status:#}");
+    assert!(!scratch.join("cache").exists() && server.requests(200).is_empty());
+}
+
+#[tokio::test]
+async fn a_bundle_holds_all_that_the_digest_covers() {
+    let scratch = runner_harness::Scratch::new();
+    scratch.write("rules/a.rego", "package etcd\n\ndeny contains \"no\" if input.change.operation in data.frozen\n");
+    scratch.write("data.yaml", "frozen: [join]\n");
+    scratch.write("own/summary.wasm", runner::plugins::Builtin::find("builtin:run-summary".as_ref()).unwrap().component.0);
+    let plugins = "\n  - {source: 'builtin:rego', settings: {files: [rules], dataFiles: [data.yaml]}}\n  - {source: own}";
+    let (policy, target) = (write_policy(&scratch, "prod", plugins), scratch.join("target/policy.yaml"));
+    let (archive, store) = (scratch.join("bundle.tar.gz"), format!("--store={}", show(&scratch.join("store"))));
+    let run = async |line: &[&str]| spawn_runner([line, &[&store, "--output=json"]].concat()).finish(SOON).await;
+    let read_digest = async |path| {
+        serde_json::from_str::<Value>(&run(&["policy", "check", path]).await.expect_code(0).stdout).unwrap()["digest"]
+            .clone()
+    };
+
+    run(&["plugin", "bundle", show(&archive), "--policy", show(&policy)]).await.expect_code(0);
+    let stale = scratch.write("target/data.yaml", "frozen: []\n");
+    run(&["plugin", "unbundle", show(&archive), "--policy", show(&target)]).await.expect_code(2);
+    assert_eq!(scratch.join("target").read_dir().unwrap().count(), 1);
+    std::fs::remove_file(stale).unwrap();
+    run(&["plugin", "unbundle", show(&archive), "--policy", show(&target)]).await.expect_code(0);
+    assert_eq!(read_digest(show(&target)).await, read_digest(show(&policy)).await);
+}
