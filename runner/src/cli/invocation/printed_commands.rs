@@ -30,10 +30,25 @@ use crate::text::quote_for_shell;
 const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
 /// The subcommands that only need to find this node's member.
 const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume", "rollback", "snapshot", "start"];
+/// The subcommands of `policy` that work on a cluster. They get every flag that they accept, too.
+const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 9] =
-    ["yes", "dry-run", "ignore-newer", "override-policy", "if-present", "replace", "output", "color", "verbose"];
+const DROPPED_FLAGS: [&str; 13] = [
+    "yes",
+    "dry-run",
+    "ignore-newer",
+    "override-policy",
+    "if-present",
+    "replace",
+    "output",
+    "color",
+    "verbose",
+    "add",
+    "lift",
+    "go-back",
+    "file",
+];
 /// The key of the flags in a journal's set-up.
 const SETUP_KEY: &str = "flags";
 
@@ -59,10 +74,14 @@ impl PrintedCommands {
     /// kubeadm's: some are secrets, and no other command takes any of them.
     pub(crate) fn new(program: &clap::Command, matches: &clap::ArgMatches, is_kubeadms: fn(&str) -> bool) -> Self {
         let completed = program.get_subcommands().filter(|command| COMPLETED_SUBCOMMANDS.contains(&command.get_name()));
-        let accepted = completed.map(|command| {
-            let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
-            (command.get_name().to_owned(), names.map(str::to_owned).collect())
-        });
+        let of_policy = POLICY_SUBCOMMANDS
+            .into_iter()
+            .filter_map(|name| Some((format!("policy {name}"), program.find_subcommand("policy")?.find_subcommand(name)?)));
+        let accepted =
+            completed.map(|command| (command.get_name().to_owned(), command)).chain(of_policy).map(|(words, command)| {
+                let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
+                (words, names.map(str::to_owned).collect())
+            });
         let accepted = accepted.chain(NODE_SUBCOMMANDS.map(|name| (name.to_owned(), NODE_FLAGS.map(str::to_owned).into())));
 
         let mut flags = Vec::new();
@@ -71,6 +90,12 @@ impl PrintedCommands {
         {
             let own = command.get_arguments().filter(|argument| !argument.get_long().is_some_and(is_kubeadms));
             flags.extend(own.flat_map(|argument| read_flags(argument, matches)));
+            if let Some((inner, matches)) =
+                matches.subcommand().filter(|(it, _)| name == "policy" && POLICY_SUBCOMMANDS.contains(it))
+            {
+                let own = command.find_subcommand(inner).into_iter().flat_map(clap::Command::get_arguments);
+                flags.extend(own.filter(|it| !it.is_global_set()).flat_map(|argument| read_flags(argument, matches)));
+            }
         }
         // A policy among the plugins has taken the place of the variable's.
         let source = matches
@@ -194,7 +219,7 @@ impl PrintedCommands {
 
     fn choose_flags(&self, command: &PrintedCommand) -> String {
         let words: Vec<&str> = command.words.split([' ', '=']).collect();
-        match self.accepted.get(words[0]) {
+        match self.accepted.get(words[0]).or_else(|| self.accepted.get(&words.get(..2)?.join(" "))) {
             _ if command.is_elsewhere => String::new(),
             _ if command.program == Program::Etcdctl => render(self.etcdctl_flags.iter()),
             Some(accepted) => {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
@@ -13,6 +14,7 @@ use runner_core::text::one_line;
 use runner_node::defaults::Defaults;
 use runner_node::policy::choice::Chosen;
 use runner_node::policy::cluster_policies::{ClusterPolicies, ClusterPolicy};
+use runner_node::policy::effective::Flags;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::run_config;
@@ -26,6 +28,9 @@ use crate::launch::UnmanagedLauncher;
 use crate::pipeline::{Failure, Finding, Severity};
 
 const MAX_LINE_CHARS: usize = 2000;
+
+/// A gate with a longer stability is named: the cluster lacks a voter for that long.
+const MAX_UNNAMED_STABILITY: Duration = Duration::from_secs(10);
 
 /// The policy of a command without `--policy` on this node.
 pub(crate) struct OwnPolicy(Result<Chosen, Failure>);
@@ -88,16 +93,17 @@ impl OwnPolicy {
         is_quick: bool,
         defaults: &Defaults,
     ) -> Option<Rehearsal> {
-        let own = match self.0 {
-            Ok(own) => own,
+        let combine = |mut own: Chosen| Ok((own.combine(&Flags::default(), defaults)?, own));
+        let (effective, own) = match self.0.and_then(combine) {
+            Ok(combined) => combined,
             Err(failure) => return Some(Rehearsal { unusable: vec![failure.problem], ..Rehearsal::default() }),
         };
-        let (except, launcher) = (own.spec.watch.except.clone(), ChosenLauncher::Unmanaged(UnmanagedLauncher::default()));
+        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
         let config = run_config(defaults, inquiry.trust.clone(), launcher, own, inquiry.kubernetes.clone());
         if !config.has_policy() && keys.list_stored().is_empty() {
             return None;
         }
-        let stage = Stage { client: Arc::clone(&inquiry.client), view, keys, except: &except, is_quick };
+        let stage = Stage { client: Arc::clone(&inquiry.client), view, keys, own: effective, is_quick };
         Some(config.rehearse(stage, &defaults.distribution).await)
     }
 }
@@ -155,7 +161,7 @@ impl StoredStatus {
     }
 }
 
-/// Returns a sentence for each answer, and whether it is a refusal. Voters with the same answer share a sentence.
+/// Returns a sentence for each answer, and whether it names an obstacle. Voters with the same answer share a sentence.
 pub(crate) fn describe_repairs(rehearsal: &Rehearsal) -> Vec<(String, bool)> {
     let mut sentences = Vec::new();
     for (initiator, who) in [(InitiatorKind::Operator, "by hand"), (InitiatorKind::Watcher, "by a watcher")] {
@@ -174,6 +180,11 @@ pub(crate) fn describe_repairs(rehearsal: &Rehearsal) -> Vec<(String, bool)> {
             };
             sentences.push((one_line(&text, MAX_LINE_CHARS), objection.is_some()));
         }
+    }
+    let stability = Duration::from_millis(u64::try_from(rehearsal.stability_ms).unwrap_or(u64::MAX));
+    if stability > MAX_UNNAMED_STABILITY {
+        let time = runner_core::human::duration(stability);
+        sentences.push((format!("the gate would keep a dead voter's successor from voting for {time}"), true));
     }
     sentences
 }

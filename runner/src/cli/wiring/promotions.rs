@@ -210,7 +210,8 @@ impl Promotions {
         keys: &PolicyKeys,
         program: &Distribution,
     ) -> Rehearsal {
-        self.run_config.rehearse(Stage { client, view, keys, except: &self.watch.except, is_quick: false }, program).await
+        let own = Effective { limits: self.limits, watch: self.watch.clone() };
+        self.run_config.rehearse(Stage { client, view, keys, own, is_quick: false }, program).await
     }
 
     /// Starts to load the notifiers that want to be told on this occasion.

@@ -128,6 +128,6 @@ async fn a_broken_plugin_and_a_broken_state_folder_stop_no_removal() {
     let mut command = remove(&stage.node, &stage.cluster, &id, true);
     command.arg("--plugins").arg(broken);
     let said = Spawned::start(command).finish(SOON).await.expect_code(0).stderr;
-    assert!(said.contains("no notifier is told") && said.contains("record could not be written"), "{said}");
+    assert!(said.contains("[plugins-unusable]") && said.contains("record could not be written"), "{said}");
     assert_eq!(names(&stage.cluster, 0).await, ["m1"]);
 }

@@ -53,6 +53,8 @@ pub(super) struct Run {
     pub(super) stored: StoredRules,
     /// The gate without the cluster's policies, which may be deleted while the run waits.
     pub(super) own_gate: Gate,
+    /// The same for the time for an approval.
+    pub(super) own_approval_timeout: Duration,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -97,6 +99,7 @@ impl Run {
             endpoints: plan.endpoints.clone(),
             cluster,
             own_gate: plan.gate,
+            own_approval_timeout: plan.timeouts.approval,
             plan,
             workflow,
             services,

@@ -132,6 +132,6 @@ impl PolicyKeys {
 
 fn refuse_outdated(message: String) -> Refusal {
     Refusal::new(Code::PolicyOutdated, message)
-        .hint(format!("this file is probably stale: {} shows what the cluster has now", runner!("policy get")))
-        .hint("only if the newer rules are to end for all nodes, add --go-back")
+        .hint(format!("this file may be stale: {} shows what the cluster has now", runner!("policy get")))
+        .hint("only if exactly this policy is to apply again for all nodes, add --go-back")
 }

@@ -40,8 +40,8 @@ fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
     assert!(deleted.list_stored().is_empty() && deleted.without_stored("prod").unwrap() == deleted);
     insta::assert_snapshot!(deleted.with_stored(&make("2"), false).unwrap_err(), @r"
     the cluster has had the policy prod (sha256:2), and it was replaced or deleted [policy-outdated]
-    hint: this file is probably stale: `runner policy get` shows what the cluster has now
-    hint: only if the newer rules are to end for all nodes, add --go-back
+    hint: this file may be stale: `runner policy get` shows what the cluster has now
+    hint: only if exactly this policy is to apply again for all nodes, add --go-back
     ");
     let commented = StoredPolicy { text: "# 2".to_owned(), ..make("2") };
     assert_eq!(keys.with_stored(&commented, false).unwrap().list_stored(), [Ok(commented)]);

@@ -79,13 +79,14 @@ async fn all_bad_plugins_are_named_at_once() {
 }
 
 #[tokio::test]
-async fn a_question_to_plugins_that_were_not_loaded_is_a_fault_of_each() {
+async fn a_question_to_a_plugin_that_was_not_loaded_is_a_fault_of_that_one_alone() {
     let files = Files::new();
     let configs = vec![files.component("a", "(component)"), files.component("b", &good())];
     let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
     let answers = plugins.notify(&[]).await;
-    let named: Vec<_> = answers.iter().map(|a| (a.plugin.as_str(), a.result.as_ref().unwrap_err().kind)).collect();
-    assert_eq!(named, [("a", FaultKind::Instantiate), ("b", FaultKind::Instantiate)]);
+    let named: Vec<_> =
+        answers.iter().map(|a| (a.plugin.as_str(), a.result.as_ref().err().map(|fault| fault.kind))).collect();
+    assert_eq!(named, [("b", None), ("a", Some(FaultKind::Instantiate))]);
 }
 
 #[tokio::test]
@@ -146,4 +147,15 @@ async fn inspect_describes_what_it_can_and_refuses_the_rest() {
 
     let error = inspect(files.write("core.wasm", &wat::parse_str("(module)").unwrap())).unwrap_err();
     assert_eq!(error.message, "plugin `core` is a core module, not a component");
+}
+
+#[tokio::test]
+async fn a_notifier_in_the_place_of_a_pinned_component_may_have_been_a_judge() {
+    let files = Files::new();
+    let notifier = PluginConfig { settings: serde_json::json!([1]), ..files.component("p", &good()) };
+    for (digest, has_say) in [(None, false), (Some(format!("sha256:{}", "0".repeat(64))), true)] {
+        let configs = vec![PluginConfig { digest, ..notifier.clone() }];
+        let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
+        assert_eq!(plugins.list_unusable(runner_core::change::ChangeKind::Replace).await[0].has_say, has_say);
+    }
 }

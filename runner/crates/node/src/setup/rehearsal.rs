@@ -22,6 +22,7 @@ use super::run_config::RunConfig;
 use super::run_plugins::PluginPlace;
 use crate::distribution::Distribution;
 use crate::policy::cluster_policies::ClusterPolicies;
+use crate::policy::effective::Effective;
 
 /// How long a quick rehearsal may take.
 const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -40,6 +41,8 @@ pub struct Rehearsal {
     pub left_out: Vec<Problem>,
     /// Why the requirement refuses this node.
     pub unmet: Option<String>,
+    /// For how many milliseconds the gate makes a successor wait after it has caught up.
+    pub stability_ms: u128,
     /// What could not be asked, one sentence each.
     pub skipped: Vec<String>,
 }
@@ -49,8 +52,8 @@ pub struct Stage<'a> {
     pub client: Arc<EtcdCluster>,
     pub view: &'a View,
     pub keys: &'a PolicyKeys,
-    /// The members that the node's own settings keep a watcher from.
-    pub except: &'a [Selector],
+    /// The node's own settings.
+    pub own: Effective,
     /// Whether to compile no plugin, and to give up after a few seconds.
     pub is_quick: bool,
 }
@@ -77,16 +80,16 @@ impl RunConfig {
         config.plugins.extend(cluster.list_plugins(&self.plugins));
         config.policies.extend(cluster.list_applied());
         config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
-        let except: Vec<_> =
-            stage.except.iter().chain(cluster.policies.iter().flat_map(|it| &it.spec.watch.except)).cloned().collect();
+        let effective = cluster.tighten(stage.own.clone(), None);
 
         let mut rehearsal = Rehearsal {
+            stability_ms: effective.limits.gate.stability.as_millis(),
             unusable: cluster.unusable.into_iter().map(|refusal| refusal.without_code().problem).collect(),
             unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.message.clone()),
             ..Rehearsal::default()
         };
         let limit = if stage.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
-        if timeout(limit, config.ask_plugins(&stage, &except, program, &mut rehearsal)).await.is_err() {
+        if timeout(limit, config.ask_plugins(&stage, &effective.watch.except, program, &mut rehearsal)).await.is_err() {
             rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs()));
         }
         rehearsal

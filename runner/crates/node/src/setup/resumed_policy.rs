@@ -40,6 +40,13 @@ pub fn apply(given: GivenPolicy, config: &mut RunConfig, state: &JournalState, d
     let is_overridden = given.override_reason.is_some() || config.plugin_input.override_reason.is_some();
     let is_unchanged =
         today.as_ref().is_ok_and(|today| today.applied.iter().all(|it| config.policies.iter().any(|own| own.id == it.id)));
+    // The run would otherwise be undone for that, with its member.
+    if let Some(plugin) =
+        config.plugins.iter().find(|plugin| plugin.settings.is_string()).filter(|_| !is_over && !is_overridden)
+    {
+        return Err(Failure::bad_input(format!("the run has lost the settings of {}", plugin.name))
+            .hint("put their file back, or give the reason with --override-policy; the run stays as it is"));
+    }
     match today {
         Err(failure) if !is_over && !state.replace_intended && !is_overridden => {
             return Err(failure.hint("mend the policy, or give the reason with --override-policy; the run stays as it is"));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Finding, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::summary::StoredRules;
@@ -358,4 +358,19 @@ fn a_change_restores_the_marker() {
 
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Removed);
     assert!(!world.simulation.edit_policy_keys(Clone::clone).lacks_marker());
+}
+
+#[test]
+fn a_deleted_gate_frees_a_replacement_that_has_removed_its_voter() {
+    let world = Way::ReplaceDown.set_up();
+    let gate = Some(Gate { stability: Duration::from_secs(7200), ..Gate::default() });
+    store(world.verdicts(), &world.simulation, StoredRules { gate, ..StoredRules::default() });
+    let delete = async {
+        sleep(Duration::from_secs(50)).await;
+        assert_eq!(world.simulation.members().voters().count(), 2);
+        world.simulation.edit_policy_keys(|keys| keys.without_stored("freeze").unwrap());
+    };
+    let run = async { tokio::time::timeout(Duration::from_secs(60), world.run(Operation::Join)).await };
+
+    assert_eq!(virtually(async { tokio::join!(run, delete).0 }).unwrap().outcome, Outcome::Joined);
 }

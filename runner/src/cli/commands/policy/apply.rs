@@ -75,17 +75,19 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
         printer.say(OLD_RELEASES);
     }
 
+    let lacks_marker = editor.keys.lacks_marker();
     if !args.dry_run {
         let question = format!("Store the policy {id} for all nodes of the cluster {:x}?", editor.view.cluster_id);
         confirm(&question, args.yes || !is_new)?;
         editor.apply(&stored, args.go_back).await?;
     }
     let text = match (is_new, args.dry_run) {
+        (false, false) if lacks_marker => format!("the cluster stores the policy {id} already, and has its marker again"),
         (false, _) => format!("the cluster stores the policy {id} already; nothing was changed"),
         (true, true) => format!("the cluster would store the policy {id}; nothing was changed"),
         (true, false) => format!("the cluster stores the policy {id}, which applies to every change from now on"),
     };
-    let changed = is_new && !args.dry_run;
+    let changed = (is_new || lacks_marker) && !args.dry_run;
     show(context, &text, &json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal }));
     Ok(ExitStatus::Success)
 }

@@ -208,6 +208,14 @@ impl Watched {
         Ok(())
     }
 
+    /// Closes the gap that an old node's `policy require` leaves until the next change.
+    async fn restore_marker(&self, client: &EtcdCluster, endpoint: &str) {
+        let keys = &self.policy.get_rules().0;
+        if keys.lacks_marker() && client.write_policy_keys(endpoint, keys, &keys.with_marker()).await == Ok(true) {
+            self.say("restored the marker that keeps runner 0.1.0 from getting past the cluster's policies");
+        }
+    }
+
     /// Follows the policy's files and the cluster's rules, and reports when they keep the watcher from its changes.
     async fn follow_policy(
         &self,
@@ -225,6 +233,10 @@ impl Watched {
             let endpoints = self.list_endpoints();
             let next = endpoints.get(round % endpoints.len().max(1)).cloned();
             let _ = Box::pin(self.read_keys(&client, next.as_slice())).await;
+
+            if let Some(endpoint) = &next {
+                Box::pin(self.restore_marker(&client, endpoint)).await;
+            }
 
             let is_forced = round.is_multiple_of(ROUNDS_BETWEEN_READS) && trouble.borrow().is_some();
             let refreshed = Box::pin(self.policy.refresh(is_forced, &self.context, |text| self.say(text))).await;

@@ -62,7 +62,7 @@ impl WatchedPolicy {
     /// Takes the cluster's rules, and tells `say` if its policies have changed.
     pub(super) fn set_keys(&self, keys: PolicyKeys, say: impl Fn(&str)) {
         let before = self.get_rules();
-        if keys.values == before.0.values {
+        if keys == before.0 {
             return;
         }
         let stored = ClusterPolicies::read(&keys.list_stored());

@@ -108,7 +108,7 @@ fn the_http_call_in_python_passes_its_scenarios() {
 fn no_policy_of_the_guides_gets_a_warning() {
     let mut checked = 0;
     for page in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/guides")).unwrap() {
-        let text = fs::read_to_string(page.unwrap().path()).unwrap();
+        let text = String::from_utf8_lossy(&fs::read(page.unwrap().path()).unwrap()).into_owned();
         let policies =
             text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).filter(|it| it.contains("kind: JoinPolicy"));
         // A component of the reader's own is checked where its guide builds it.

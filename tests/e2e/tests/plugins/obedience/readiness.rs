@@ -123,3 +123,30 @@ async fn a_bundle_holds_all_that_the_digest_covers() {
     run(&["plugin", "unbundle", show(&archive), "--policy", show(&target)]).await.expect_code(0);
     assert_eq!(read_digest(show(&target)).await, read_digest(show(&policy)).await);
 }
+
+#[tokio::test]
+async fn a_resumed_run_finds_its_large_settings_beside_the_journal_or_stays_as_it_is() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    scratch.write("data.json", json!({ "padding": "x".repeat(200_000) }).to_string());
+    scratch.write("hold.rego", "package etcd\n\nwait contains \"held\" if count(data.padding) > 0\n");
+    let policy = write_policy(
+        scratch,
+        "prod",
+        "\n  - {source: 'builtin:rego', settings: {files: [hold.rego], dataFiles: [data.json]}}",
+    );
+    let mut join = start(&stage, Some(&policy), &["join"]);
+    join.event_that("the wait", SOON, |event| event["verdict"] == "wait").await;
+    join.kill();
+    std::fs::remove_file(policy).unwrap();
+
+    let folder = stage.node.state_dir.join(&stage.node.name);
+    assert!(folder.join("journal").metadata().unwrap().len() < 50_000);
+    let mut files = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let kept = files.find(|path| path.to_string_lossy().contains("/settings-")).unwrap();
+    std::fs::rename(&kept, scratch.join("aside")).unwrap();
+    run(&stage, None, &["resume"]).await.expect_code(2);
+    std::fs::rename(scratch.join("aside"), &kept).unwrap();
+    let mut resumed = start(&stage, None, &["resume"]);
+    resumed.event_that("the wait", SOON, |event| event["verdict"] == "wait").await;
+}

@@ -50,6 +50,8 @@ async fn one_apply_freezes_every_change_and_one_delete_ends_that() {
     assert_eq!(stage.list().await.iter().filter(|(_, is_learner)| !is_learner).count(), 3);
 
     apply(&stage, "keep", " []\n  watch: {except: [by-hand]}", &["--yes"]).await.expect_code(0);
+    stage.cluster.client().await.delete("/runner.dev/required-policy", None).await.unwrap();
+    wait_for_words(&watcher, "restored the marker").await;
     delete(&stage, "freeze").await.expect_code(0);
     wait_for_words(&watcher, "except by-hand").await;
     assert!(stage.list().await.contains(&(learner.peer_url.clone(), true)));
@@ -149,7 +151,8 @@ async fn no_flag_loosens_the_stored_gate_but_the_override_drops_it() {
     assert_eq!((&record["gate"]["maxLag"], &record["policies"][0]["file"]), (&7.into(), &KEY.into()), "{record:#}");
     assert!(!list_codes().await.contains("policy-marker-missing"));
 
-    apply(&stage, "prod", &format!("{FREEZE}\n  gate: {{stability: 1h}}"), &["--yes"]).await.expect_code(0);
+    let applied = apply(&stage, "prod", &format!("{FREEZE}\n  gate: {{stability: 1h}}"), &["--yes"]).await.expect_code(0);
+    assert_eq!(read_json(&applied)["rehearsal"]["stabilityMs"], 3_600_000);
     let mut leave = stage.node.command("leave");
     leave.arg("--yes");
     Spawned::start(leave).finish(SOON).await.expect_code(11);

@@ -99,7 +99,7 @@ pub(super) async fn follow(run: &mut Run, view: &View) -> bool {
         warn_once(run, "policy-unusable", &text);
         false
     });
-    stored_policies::follow(run, view).await || has_new_files
+    stored_policies::follow(run).await || has_new_files
 }
 
 /// Takes on what the policy's files say now, beside what the run began with. Returns whether that is news.

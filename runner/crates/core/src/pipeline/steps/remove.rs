@@ -56,7 +56,16 @@ impl Action for CheckRemoval<'_> {
         let asked = plugin_checks::ask(run, &view);
         let answers = run.unless_interrupted(asked).await?;
         let answers = plugin_checks::require_usable(run, answers)?;
-        plugin_checks::conclude(run, &view, answers, None, &mut Counts::default()).await?;
+        let concluded = plugin_checks::conclude(run, &view, answers, None, &mut Counts::default()).await;
+        let is_lost_voter = member.voter() && run.workflow.is_leaving_as_down();
+        concluded.map_err(|failure| match failure.outcome {
+            Outcome::PluginRefused if is_lost_voter => failure.hint(format!(
+                "the policy may still allow to replace a dead voter, as {} shows: run {} on a new node",
+                runner!("status").mentioned(),
+                runner!("replace {}", member.id).elsewhere()
+            )),
+            _ => failure,
+        })?;
         notices::send(run, Notice::ChangeStarted);
         Ok(String::new())
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::policy::warn_once;
 use crate::cluster::{Reason, View};
@@ -15,8 +15,11 @@ use crate::refusal::{Code, CommandError, Refusal};
 use crate::summary::StoredRules;
 use crate::terms::Step;
 
-/// How often the keys are read during a wait for an approval.
+/// How often the keys are read while the run waits for their gate, or for an approval.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A member that hangs must not keep the run from its samples.
+const POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
 pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, CommandError> {
     let doing = "cannot read the cluster's policies";
@@ -47,7 +50,7 @@ pub(super) fn take_on(run: &mut Run, stored: Vec<StoredEntry>) -> bool {
 
     run.stored = if stored.is_empty() { StoredRules::default() } else { run.services.policy.load_stored(&stored) };
     run.plan.gate = run.stored.gate.map_or(run.own_gate, |gate| gate.tighten(run.own_gate));
-    run.plan.timeouts.approval = run.stored.approval_timeout.unwrap_or(run.plan.timeouts.approval);
+    run.plan.timeouts.approval = run.stored.approval_timeout.unwrap_or(run.own_approval_timeout);
     run.checks.answered_at = None;
     publish(run, run.view.as_deref());
     let notes = std::mem::take(&mut run.stored.notes);
@@ -56,17 +59,21 @@ pub(super) fn take_on(run: &mut Run, stored: Vec<StoredEntry>) -> bool {
 }
 
 /// Reads the keys again if that is due, and returns whether they have changed. The read before the change refuses what fails here.
-pub(super) async fn follow(run: &mut Run, view: &View) -> bool {
+pub(super) async fn follow(run: &mut Run) -> bool {
     let Some((known, read_at)) = run.checks.stored.as_mut().filter(|(_, at)| at.elapsed() >= POLL_INTERVAL) else {
         return false;
     };
     *read_at = Instant::now();
-    let (known, endpoint) = (known.clone(), view.endpoints().into_iter().next().unwrap_or_default());
-    let Ok(stored) = run.services.cluster.read_policy_keys(&endpoint).await.map(|keys| keys.list_stored()) else {
-        return false;
-    };
-    // After the first change, a new rule could leave a replacement halfway.
-    (run.is_judged(view) || stored.iter().all(|entry| known.contains(entry))) && take_on(run, stored)
+    let known = known.clone();
+    for endpoint in run.endpoints.clone() {
+        if let Ok(Ok(keys)) = timeout(POLL_TIMEOUT, run.services.cluster.read_policy_keys(&endpoint)).await {
+            let stored = keys.list_stored();
+            // After the first change, a new rule could leave a replacement halfway.
+            let is_wanted = !run.journal.state().replace_intended || stored.iter().all(|entry| known.contains(entry));
+            return is_wanted && take_on(run, stored);
+        }
+    }
+    false
 }
 
 /// Writes the marker again if runner 0.1.0 has undone it. No change depends on that.

@@ -113,6 +113,9 @@ impl Action for Sync {
                     watch.patience.leave_out(asked);
                 }
                 GateDecision::Closed { reason } => {
+                    if run.plan.gate != run.own_gate {
+                        super::stored_policies::follow(run).await;
+                    }
                     watch.check_stall(run, &seen, &reason).await?;
                     watch.write_for(run, &seen, id).await;
                     watch.wake(run, &seen, id).await?;
