@@ -186,9 +186,9 @@ impl Watched {
 
     /// Returns the endpoints that were last known, and those at which the cluster was found.
     fn list_endpoints(&self) -> Vec<String> {
-        let mut endpoints = self.voters.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let found = self.policy.current().0.endpoints.clone();
-        endpoints.retain(|url| !found.contains(url));
+        let endpoints = self.voters.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut found = self.policy.current().0.endpoints.clone();
+        found.retain(|url| !endpoints.contains(url));
         [endpoints, found].concat()
     }
 
@@ -231,10 +231,12 @@ impl Watched {
             // While nobody tells, the last answer counts. Each run asks for itself.
             let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
             let endpoints = self.list_endpoints();
-            let next = endpoints.get(round % endpoints.len().max(1)).cloned();
-            let _ = Box::pin(self.read_keys(&client, next.as_slice())).await;
+            // The voter that the loop reads comes first. One that is cut off has old rules, and each change may restart the loop.
+            let asked: Vec<_> =
+                [0, round % endpoints.len().max(1)].iter().filter_map(|at| endpoints.get(*at)).cloned().collect();
+            let _ = Box::pin(self.read_keys(&client, &asked)).await;
 
-            if let Some(endpoint) = &next {
+            if let Some(endpoint) = asked.first() {
                 Box::pin(self.restore_marker(&client, endpoint)).await;
             }
 
