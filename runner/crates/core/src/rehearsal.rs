@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Participant};
 use crate::clock;
-use crate::cluster::{Member, MemberId, MemberView, View};
+use crate::cluster::{Member, MemberId, MemberStatus, MemberView, View};
 use crate::decision::{Round, Ruling, conclude_checks, conclude_round};
 use crate::pipeline::describe::read_labels;
 use crate::pipeline::{Newcomer, PolicyEngine, Sample, Selector};
@@ -34,6 +34,7 @@ pub struct Repair {
 /// Returns the answers for each voter: by hand, and by the watcher if a learner stands by. Also returns why the plugins have not
 /// got the Nodes' labels.
 pub async fn rehearse(judges: &dyn PolicyEngine, view: &View, except: &[Selector]) -> (Vec<Repair>, Option<String>) {
+    let Some((leader, Ok(status))) = view.leader_view().map(|seen| (seen, &seen.status)) else { return (Vec::new(), None) };
     // The cluster would have no quorum, and a recovery asks no policy.
     if view.voters().count() <= view.quorum() {
         return (Vec::new(), None);
@@ -51,7 +52,7 @@ pub async fn rehearse(judges: &dyn PolicyEngine, view: &View, except: &[Selector
 
     let mut repairs = Vec::new();
     for dead in view.voters().map(|seen| &seen.member) {
-        let scene = Scene { judges, view, labels: &labels, dead };
+        let scene = Scene { judges, view, labels: &labels, dead, leader, status };
         let objection = scene.ask(None).await;
         repairs.push(Repair { voter: dead.label(), initiator: InitiatorKind::Operator, objection });
         // The watcher tries one standby after the other.
@@ -73,6 +74,9 @@ struct Scene<'a> {
     view: &'a View,
     labels: &'a BTreeMap<String, Labels>,
     dead: &'a Member,
+    /// The successor is made in the leader's image.
+    leader: &'a MemberView,
+    status: &'a MemberStatus,
 }
 
 impl Scene<'_> {
@@ -80,7 +84,6 @@ impl Scene<'_> {
     async fn ask(&self, standby: Option<&MemberView>) -> Option<String> {
         let mut view = self.view.clone();
         view.members.retain(|seen| seen.member.id != self.dead.id);
-        let model = self.view.leader_view()?;
         if view.leader == Some(self.dead.id) {
             let next = view.voters().find(|seen| seen.healthy()).map(|seen| seen.member.id);
             view.leader = next;
@@ -89,7 +92,7 @@ impl Scene<'_> {
         let successor = standby.cloned().unwrap_or_else(|| {
             // No member has this id.
             let member = Member { id: MemberId(!self.dead.id.0), learner: true, ..self.dead.clone() };
-            let mut successor = MemberView { endpoint: member.client_urls.first().cloned(), member, ..model.clone() };
+            let mut successor = MemberView { endpoint: member.client_urls.first().cloned(), member, ..self.leader.clone() };
             if let Ok(status) = &mut successor.status {
                 (status.member_id, status.learner, status.leader) = (successor.member.id, true, view.leader);
             }
@@ -108,7 +111,7 @@ impl Scene<'_> {
         view.members.retain(|seen| seen.member.id != id);
         view.members.push(successor.clone());
         self.describe(&view, &successor.member, standby.is_some());
-        let (status, now) = (model.status.as_ref().ok()?, clock::now());
+        let (status, now) = (self.status, clock::now());
         let take_sample = |age: u32| Sample {
             at: now - Duration::from_secs(age.into()),
             leader_index: status.raft_index,

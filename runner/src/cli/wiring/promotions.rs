@@ -34,7 +34,7 @@ use crate::config::policy::Watch;
 use crate::event::NullSink;
 use crate::kubernetes::KubernetesSettings;
 use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Interrupt, JoinPlan, Outcome, PolicyEngine as _, Services};
+use crate::pipeline::{Failure, Gate, Interrupt, JoinPlan, Outcome, PolicyEngine as _, Services};
 use crate::plugins::{Plugins, RunSettings};
 
 /// Arguments about promotions.
@@ -99,8 +99,11 @@ impl PromotionArgs {
         let mut effective =
             chosen.combine(&Flags { spec: self.limits.to_spec(None), watch, is_external: true }, defaults)?;
         if let Some((_, stored)) = &self.watcher {
+            let own_gate = effective.limits.gate;
             // The watcher shortens the time for each of its runs.
             effective = stored.tighten(effective, chosen.input.approval_timeout.replace(GivenTimeout::ByCommand));
+            // The loop needs only the lag. Each run follows the rest of a stored gate itself, and so notices its deletion.
+            effective.limits.gate = Gate { max_lag: effective.limits.gate.max_lag, ..own_gate };
         }
         let Effective { limits, watch } = effective;
         self.cluster.trust.check()?;

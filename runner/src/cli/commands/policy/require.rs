@@ -70,7 +70,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
         let ask = |displaced: &[PolicyId]| {
             let (old, new) = (Requirement::new(displaced.to_vec()), Requirement::new(policies.clone()));
             let hint = format!(
-                "if another node has a newer file, this one is stale; {} accepts both",
+                "this file may be stale, so compare it with the other nodes' files; only if it is the newer one, {} accepts both",
                 runner!("policy require --add FILE")
             );
             confirm(&format!("Require {new} in the place of {old}, and refuse the nodes that have that?"), args.yes)

@@ -248,7 +248,9 @@ impl Watched {
             }
             let program = &self.context.defaults.distribution;
             Box::pin(rehearsals.renew(&self.policy, client, &endpoints, program, |text| self.say(text))).await;
-            self.metrics.set_repairs(self.health.cluster, rehearsals.list_answers());
+            // While the files cannot be used, the rehearsal is about an earlier policy.
+            let answers = if refreshed.is_ok() { rehearsals.list_answers() } else { Vec::new() };
+            self.metrics.set_repairs(self.health.cluster, answers);
 
             let problem = refreshed.err().map(|failure| failure.problem).or_else(|| self.policy.find_objection());
             let problem = problem.or_else(|| rehearsals.find_unusable());

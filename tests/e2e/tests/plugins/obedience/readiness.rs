@@ -1,9 +1,11 @@
 //! A node says whether a repair would pass, and a broken plugin stops only what it has a say in.
 
-use runner_harness::{MockServer, Reply, SOON, Stage, Tls, eventually, free_port, metrics, newest, spawn_runner};
+use std::path::Path;
+
+use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, eventually, free_port, metrics, newest, spawn_runner};
 use serde_json::{Value, json};
 
-use super::{SUMMARY, run, show, start, write_policy};
+use super::{SUMMARY, make_command, run, show, start, write_policy};
 
 const WITHOUT_SECRET: &str = "grants: {http: [{hosts: [example.com], methods: [POST]}], secrets: {url: {file: missing}}}";
 const TICKET: &str = "
@@ -16,6 +18,17 @@ fn list_codes(status: &Value) -> Vec<&str> {
     warnings.map(|problem| problem["code"].as_str().unwrap()).collect()
 }
 
+/// Repeats `status --check` until its rehearsal has ended in time, which a busy machine may prevent.
+async fn read_status(stage: &Stage, policy: &Path, cache: Option<&Path>, code: i32) -> Value {
+    let finished = eventually("a whole rehearsal", SOON, async || {
+        let mut command = make_command(stage, &["status", "--output=json", "--check"]);
+        command.env("RUNNER_POLICY", policy).envs(cache.map(|cache| ("RUNNER_CACHE_DIR", cache)));
+        let finished = Spawned::start(command).finish(SOON).await;
+        if finished.stdout.contains("which take more than") { Err(finished.stdout) } else { Ok(finished) }
+    });
+    serde_json::from_str(&finished.await.expect_code(code).stdout).unwrap()
+}
+
 #[tokio::test]
 async fn a_notifier_without_its_secret_is_a_warning_and_stops_no_repair() {
     let mut stage = Stage::set(3, &newest(), Tls::Off).await;
@@ -24,8 +37,8 @@ async fn a_notifier_without_its_secret_is_a_warning_and_stops_no_repair() {
         write_policy(scratch, "notifier", &format!("\n  - {{source: 'builtin:webhook', {WITHOUT_SECRET}}}{SUMMARY}"));
     let rule = write_policy(scratch, "rule", &format!("{TICKET}\n    {WITHOUT_SECRET}{SUMMARY}"));
     for (policy, code) in [(&notifier, "plugins-unusable"), (&rule, "policy-unusable")] {
-        let status = run(&stage, Some(policy), &["status", "--check"]).await.expect_code(4);
-        assert_eq!(list_codes(&serde_json::from_str(&status.stdout).unwrap()), [code]);
+        let status = read_status(&stage, policy, None, 4).await;
+        assert_eq!(list_codes(&status), [code]);
         let refused = run(&stage, Some(policy), &["check"]).await.expect_code(2);
         assert!(refused.stdout.contains("--override-policy"), "{refused:?}");
     }
@@ -86,16 +99,12 @@ async fn status_and_the_watcher_rehearse_a_repair_without_a_request() {
     })
     .await;
 
-    let status: Value =
-        serde_json::from_str(&run(&stage, Some(&policy), &["status", "--check"]).await.expect_code(0).stdout).unwrap();
+    let status = read_status(&stage, &policy, None, 0).await;
     let Value::Array(repairs) = &status["rehearsal"]["repairs"] else { panic!("{status:#}") };
     assert!(repairs.iter().all(|repair| repair["objection"].is_null() == (repair["initiator"] == "operator")), "{status:#}");
     assert_eq!((repairs.len(), status["rehearsal"]["skipped"].as_array().unwrap().len()), (6, 1), "{status:#}");
 
-    let mut cold = super::make_command(&stage, &["status", "--output=json", "--check"]);
-    cold.env("RUNNER_POLICY", &policy).env("RUNNER_CACHE_DIR", scratch.join("cache"));
-    let status: Value =
-        serde_json::from_str(&runner_harness::Spawned::start(cold).finish(SOON).await.expect_code(0).stdout).unwrap();
+    let status = read_status(&stage, &policy, Some(&scratch.join("cache")), 0).await;
     assert_eq!(status["rehearsal"]["skipped"].as_array().unwrap().len(), 2, "{status:#}");
     assert!(!scratch.join("cache").exists() && server.requests(200).is_empty());
 }

@@ -160,3 +160,16 @@ async fn no_flag_loosens_the_stored_gate_but_the_override_drops_it() {
     join.arg("--override-policy=INC-1");
     Spawned::start(join).finish(SOON).await.expect_code(0);
 }
+
+#[tokio::test]
+async fn a_deleted_gate_frees_the_watchers_promotion() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    apply(&stage, "slow", " []\n  gate: {stability: 1h}", &["--yes"]).await.expect_code(0);
+    let mut watcher = start(&stage, None, &["watch", "--all"]);
+    let (mut learner, _) = stage.cluster.add_by_hand("by-hand").await;
+    learner.start();
+    watcher.event("step-started", "sync", SOON).await;
+
+    delete(&stage, "slow").await.expect_code(0);
+    watcher.event_that("the promotion", SOON, |event| event["outcome"] == "joined").await;
+}

@@ -82,7 +82,7 @@ async fn replace_all(tool: Tool) -> usize {
     }
     let client = Client::start(&plane.nodes[..3]).await;
     if tool == Tool::Runner {
-        plane.nodes[0].write("/root/tickets.yaml", &read_policy());
+        plane.nodes[0].write("/etc/runner/tickets.yaml", &read_policy());
         follow_section("Prepare", &plane).await;
         let without_policy = plane.nodes[0].runner(&["remove", "n3", "--yes"]).await;
         assert!(without_policy.expect_code(11).stderr.contains("no-ticket"));

@@ -60,7 +60,7 @@ impl Action for CheckRemoval<'_> {
         let is_lost_voter = member.voter() && run.workflow.is_leaving_as_down();
         concluded.map_err(|failure| match failure.outcome {
             Outcome::PluginRefused if is_lost_voter => failure.hint(format!(
-                "the policy may still allow to replace a dead voter, as {} shows: run {} on a new node",
+                "the policy may still allow the replacement of a dead voter, as {} shows: run {} on a new node",
                 runner!("status").mentioned(),
                 runner!("replace {}", member.id).elsewhere()
             )),
