@@ -49,6 +49,13 @@ async fn the_lines_of_other_tools_are_judged_by_the_nodes_policy() {
     assert!(first.kubeadm(&["token", "list"]).await.stdout.contains(token.trim()) && token.trim().len() == 23, "{token}");
 
     plane.write_join_config(1);
+    // The joining node has no policy file yet.
+    first.write("/etc/freeze.yaml", &make_policy(false));
+    first.runner(&["policy", "apply", "/etc/freeze.yaml", "--yes"]).await.expect_code(0);
+    call(node, "join --config /etc/join.yaml").await.expect_code(11);
+    plane.assert_voters(&[0]).await;
+    first.runner(&["policy", "delete", "freeze", "--yes"]).await.expect_code(0);
+
     for (file, flags) in JOIN_LINES {
         // The folders at the top are this machine's.
         let file = file.replace("/kind", "/run/kind");

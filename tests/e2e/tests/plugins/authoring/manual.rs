@@ -1,10 +1,10 @@
 //! Tests that the manual's plugins and rules work as they are printed.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner_harness::{compiled_cache, runner_bin};
+use runner_harness::{compiled_cache, repository, runner_bin};
 
 use super::{Place, done, edit, said};
 
@@ -51,6 +51,24 @@ fn the_first_rule_and_the_freeze_pass_their_scenarios() {
 }
 
 #[test]
+fn the_replacement_guide_takes_no_empty_ticket_and_lets_the_watcher_repair() {
+    const SCENARIOS: &str = "name: an empty ticket
+change: {operation: replace, leaving: cp-3, labels: {ticket: ''}}
+expect: {decision: refused, code: no-ticket}
+---
+name: the watcher's repair
+change: {operation: replace, leaving: cp-3, leavingIsLost: true, initiator: watcher}
+expect: {decision: allowed}";
+    let place = Place::new();
+    fs::write(place.path("policy.yaml"), read_blocks("guides/replace-control-plane.md", "Prepare", "yaml").remove(0))
+        .unwrap();
+    fs::write(place.path("scenarios.yaml"), SCENARIOS).unwrap();
+    let mut command = Command::new(runner_bin());
+    command.args(["policy", "test", "policy.yaml", "scenarios.yaml"]).current_dir(place.path(""));
+    assert!(done(&command.env("RUNNER_CACHE_DIR", compiled_cache()).output().unwrap()).contains("2 passed, 0 failed"));
+}
+
+#[test]
 fn the_check_in_javascript_passes_its_scenarios() {
     let read = |language| read_blocks("guides/write-plugin.md", "Add a check", language).remove(0);
     let place = Place::new();
@@ -73,7 +91,7 @@ fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
     fs::write(place.path("calendar/scenarios/health-check.yaml"), scenario).unwrap();
 
     assert!(done(&place.runner(&["test", "calendar"])).contains("1 passed, 0 failed"));
-    check_policy(&place, &policy);
+    assert!(!check_policy(&place, &policy).contains("warning"));
 }
 
 #[test]
@@ -104,21 +122,32 @@ fn the_http_call_in_python_passes_its_scenarios() {
     assert!(done(&place.runner(&["test", "calendar"])).contains("2 passed, 0 failed"));
 }
 
+/// Lists the pages below a folder.
+fn list_pages(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    paths.flat_map(|path| if path.is_dir() { list_pages(&path) } else { vec![path] }).collect()
+}
+
 #[test]
-fn no_policy_of_the_guides_gets_a_warning() {
+fn no_policy_of_the_manual_gets_a_warning() {
+    const HEAD: &str = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: example}\nspec:\n  plugins:";
+    let mut pages = list_pages(&repository().join("docs"));
+    pages.extend(["README.md", "plugins/cel-rules/README.md", "plugins/rego/README.md"].map(|page| repository().join(page)));
     let mut checked = 0;
-    for page in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/guides")).unwrap() {
-        let text = String::from_utf8_lossy(&fs::read(page.unwrap().path()).unwrap()).into_owned();
-        let policies =
-            text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).filter(|it| it.contains("kind: JoinPolicy"));
+    for page in pages {
+        let text = String::from_utf8_lossy(&fs::read(page).unwrap()).into_owned();
+        let policies = text.split("```").filter_map(|block| block.strip_prefix("yaml\n")).filter_map(|block| match block {
+            _ if block.starts_with("- source: builtin:") => Some(format!("{HEAD}\n  {}", block.replace('\n', "\n  "))),
+            _ => block.contains("kind: JoinPolicy").then(|| block.to_owned()),
+        });
         // A component of the reader's own is checked where its guide builds it.
         for policy in policies.filter(|policy| !policy.contains(".wasm")) {
             let place = Place::new();
             fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(SOME_CA), place.path("ca.crt")).unwrap();
-            let output = check_policy(&place, policy);
+            let output = check_policy(&place, &policy);
             assert!(!output.contains("warning"), "{policy}\n{output}");
             checked += 1;
         }
     }
-    assert!(checked >= 10, "{checked}");
+    assert!(checked >= 17, "{checked}");
 }

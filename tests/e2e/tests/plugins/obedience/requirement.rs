@@ -40,18 +40,38 @@ async fn only_a_node_with_an_accepted_policy_changes_the_members() {
     assert_says(&replaced, "no longer accepts the policy old (sha256:");
     run(&stage, Some(&old), &["check"]).await.expect_code(10);
 
-    // A node from an old image repeats the rollout, or requires a file that nobody else has.
+    // A node from an old image repeats the rollout.
     for flags in [&["--add"][..], &["--yes"]] {
         run(&stage, None, &[&["policy", "require", show(&old)], flags].concat()).await.expect_refusal(Code::PolicyOutdated);
     }
-    run(&stage, None, &["policy", "require", show(&freeze)]).await.expect_code(2);
-    let tried = run(&stage, Some(&freeze), &["check"]).await.expect_refusal(Code::PolicyRequired);
-    assert!(tried.events_of("finding").iter().any(|finding| finding["code"] == "frozen"), "{tried:?}");
 
     run(&stage, None, &["join", "--policy", show(&new), "--policy", show(&old)]).await.expect_code(0);
     let record = stage.node.records().into_iter().find(|record| record["outcome"] == "joined").unwrap();
     assert_eq!((&record["gate"]["maxLag"], &record["passedPlugins"][0]), (&20.into(), &"rule".into()), "{record:#}");
     assert!(record["policies"][1]["digest"].is_string() && record["author"]["host"].is_string(), "{record:#}");
+}
+
+#[tokio::test]
+async fn a_file_that_nobody_else_has_does_not_end_a_freeze_unasked() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let [freeze, stale] =
+        [("freeze", FREEZE), ("stale", SUMMARY)].map(|(name, it)| write_policy(&stage.cluster.scratch, name, it));
+    run(&stage, None, &["policy", "require", show(&freeze)]).await.expect_code(0);
+
+    run(&stage, None, &["policy", "require", show(&stale)]).await.expect_code(2);
+    run(&stage, Some(&stale), &["join"]).await.expect_refusal(Code::PolicyRequired);
+}
+
+#[tokio::test]
+async fn a_new_rule_can_be_tried_although_another_policy_is_required() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let [required, new] =
+        [("required", SUMMARY), ("new", FREEZE)].map(|(name, it)| write_policy(&stage.cluster.scratch, name, it));
+    run(&stage, None, &["policy", "require", show(&required)]).await.expect_code(0);
+
+    let tried = run(&stage, Some(&new), &["check"]).await.expect_code(10);
+    assert!(tried.events_of("finding").iter().any(|finding| finding["code"] == "frozen"), "{tried:?}");
+    tried.expect_refusal(Code::PolicyRequired);
 }
 
 #[tokio::test]
