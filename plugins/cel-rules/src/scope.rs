@@ -56,7 +56,8 @@ struct LazyMap {
 
 impl<'a> Scope<'a> {
     pub(crate) fn new(settings: &'a Cel, facts: &Facts) -> Result<Self> {
-        let mut context = language::create_context(facts)?;
+        let mut context = language::create_context(facts.now)?;
+        language::add_facts(&mut context, facts)?;
         let wanted = Wanted::default();
         let maps = Group::ALL.map(|group| {
             let entries = group.list_names(settings).into_iter().map(|name| (name.to_owned(), OnceLock::new())).collect();

@@ -5,20 +5,22 @@ use runner_plugin::change::{self, Change, Labels, Participant};
 use runner_plugin::prelude::*;
 use serde::Serialize;
 
-mod example;
+pub mod comparison;
+pub mod patterns;
+pub mod schema;
+pub mod units;
 
 /// The most samples that rules see: ten seconds at the usual interval. Rules that compare each sample with all others
 /// stay quick with that.
 const MAX_SAMPLES: u32 = 200;
 
-/// The fields that have one of a few values.
-pub const CHOICES: [(&str, &[&str]); 3] = [
-    ("operation", &["join", "replace", "promote", "remove"]),
-    ("initiator", &["operator", "watcher"]),
-    ("role", &["voter", "learner", "other"]),
-];
+/// How the message of a problem begins with which a run still loads the plugin. The host looks for it.
+pub const MISTAKE_PREFIX: &str = "a mistake: ";
 
-/// Everything that a rule can name.
+/// The most mistakes that a plugin reports. The host does not load a plugin that returns more problems than its limit.
+pub const MAX_MISTAKES: usize = 20;
+
+/// Everything that a rule can name. [`schema`] declares it.
 #[derive(Debug, Serialize)]
 pub struct Facts {
     cluster: ClusterFacts,
@@ -40,9 +42,7 @@ pub struct Facts {
 struct ClusterFacts {
     id: String,
     members: Vec<MemberFacts>,
-    /// How many voters must agree.
     quorum: i64,
-    /// How many more voters may be lost before the cluster stops.
     fault_tolerance: i64,
 }
 
@@ -52,7 +52,6 @@ struct ClusterFacts {
 struct MemberFacts {
     id: String,
     name: String,
-    /// `voter` or `learner`.
     role: String,
     started: bool,
     leader: bool,
@@ -62,7 +61,6 @@ struct MemberFacts {
     labels: Labels,
     #[serde(skip_serializing_if = "Option::is_none")]
     version: Option<String>,
-    /// In bytes, like the next one.
     #[serde(skip_serializing_if = "Option::is_none")]
     db_size: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -73,10 +71,8 @@ struct MemberFacts {
     raft_applied_index: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     raft_term: Option<i64>,
-    /// How long its status request took, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     round_trip_us: Option<i64>,
-    /// Its errors and alarms.
     #[serde(skip_serializing_if = "Option::is_none")]
     problems: Option<Vec<String>>,
 }
@@ -97,13 +93,10 @@ struct NewcomerFacts {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct SampleFacts {
-    /// When it was taken, in milliseconds since 1970 (UTC).
     at: i64,
     leader_index: i64,
     applied_index: i64,
-    /// How many entries the learner was behind.
     lag: i64,
-    /// The leader's member id.
     #[serde(skip_serializing_if = "Option::is_none")]
     leader: Option<String>,
     term: i64,
@@ -227,8 +220,15 @@ fn read_member(member: &Member) -> MemberFacts {
         raft_applied_index: member.raft_applied_index().map(to_int),
         raft_term: member.raft_term().map(to_int),
         round_trip_us: member.round_trip_us().map(i64::from),
-        problems: Some(member.problems()).filter(|problems| member.is_reachable() || !problems.is_empty()),
+        problems: Some(add_alarm_names(member.problems())).filter(|problems| member.is_reachable() || !problems.is_empty()),
     }
+}
+
+/// A member words its alarm as `memberID:… alarm:NOSPACE`, for which `"NOSPACE" in m.problems` would be false.
+fn add_alarm_names(mut problems: Vec<String>) -> Vec<String> {
+    let names = problems.iter().filter_map(|problem| Some(problem.split_once("alarm:")?.1.trim().to_owned()));
+    problems.extend(Vec::from_iter(names));
+    problems
 }
 
 /// Numbers of etcd are unsigned, and CEL does not add those to plain ones.

@@ -190,31 +190,79 @@ expect: { verdict: approve }
 name: a rule with a suffix in a library is not left out in silence
 settings:
   modules: ["package main\nwait if false", "package lib\nreject_old if true"]
-expect: { problems: [{ path: "modules[1]", message: "*nothing asks or reads the rule `reject_old`; only `main` is asked" }] }
+expect: { problems: [{ path: "modules[1]", message: "*nothing asks or reads the rule `reject_old`; only `main` is asked*" }] }
 ---
 name: the documented differences from OPA
 settings:
   modules:
   - |
     package main
-    is_prod(env) if env == "prod"
-    warn contains "a negation is true if a value in it is absent" if {
-      not input.change.labels.env in {"prod"}
-      not is_prod(input.change.labels.env)
-    }
     warn contains "fractions are binary" if 0.1 + 0.2 != 0.3
-    warn contains "patterns match beyond ASCII" if regex.match(`^\w\d$`, "ü٣")
 expect:
   findings:
-  - { severity: warning, message: a negation is true if a value in it is absent }
   - { severity: warning, message: fractions are binary }
-  - { severity: warning, message: patterns match beyond ASCII }
 ---
-name: a class of a pattern cannot begin a range
+name: a malformed pattern fails the check
 role: health-check
 settings:
-  modules: ["package main\ndeny if regex.match(`[\\w-.]`, input.cluster.id)"]
+  data: { pattern: '[a' }
+  modules: ["package main\ndeny if regex.match(data.pattern, input.cluster.id)"]
 expect: { error: "*regex*" }
+---
+name: also in a function for which the interpreter would have no result
+role: health-check
+settings:
+  data: { pattern: '[a' }
+  modules: ["package main\ndeny if regex.replace(input.cluster.id, data.pattern, \"\") == \"\""]
+expect: { error: "modules[0]: line 2, column *`regex.replace` does not take*" }
+---
+name: a negation of what is absent is undefined, as in OPA
+settings:
+  modules:
+  - |
+    package main
+    is_quiet if every m in input.cluster.members { not "NOSPACE" in m.problems }
+    deny contains "an alarm, or not known" if not is_quiet
+    deny contains "a wrong name" if not strings.any_prefix_match(input.newcomer.name, ["etcd-"])
+cluster: { healthy: 3.6.1 x 2, members: [{ name: cp-3, reachable: false }] }
+change: { operation: remove, leaving: cp-3 }
+expect: { findings: [{ severity: error, message: "an alarm, or not known" }] }
+---
+name: a line may begin with a bracket, and a rule's name may have several parts
+settings:
+  modules:
+  - |
+    package main
+    half := 0.5
+    deny.size contains m.name if {
+      some m in input.cluster.members
+      (m.dbSize - m.dbSizeInUse) / m.dbSize > half
+      half
+      (1 + 1) == 2
+    }
+    deny.zones[m.name] contains "never" if { some m in input.cluster.members; m.name == "nobody" }
+    deny_nested[name].zones contains "never" if { some name in ["a"]; name == "b" }
+    deny.off := input.cluster.quorum > 9
+    deny.by.key[name] contains "a key" if some name in ["a"]
+cluster: { members: [{ name: cp-1, dbSize: 100, dbSizeInUse: 10 }] }
+expect: { findings: [{ message: cp-1 }, { message: a key }] }
+---
+name: each of several bodies has the rule's head
+settings:
+  regoVersion: v0
+  modules:
+  - |
+    package main
+    deny[why] { why := "first" } { why := pick(2) } { why := "never"; false }
+    pick(n) = word { n == 1; word := "one" } { n == 2; word := "second" }
+expect: { findings: [{ message: first }, { message: second }] }
+---
+name: a function may have definitions in several modules
+settings:
+  modules:
+  - "package main\ndescribe(1) := \"one\"\ndeny contains describe(n) if some n in [1, 2]"
+  - "package main\nwarn if false\ndescribe(n) := word if { some word in [\"two\"]; n == 2 }"
+expect: { findings: [{ message: one }, { message: two }] }
 ---
 name: a rule with a suffix that another rule reads is not left out in silence
 settings:

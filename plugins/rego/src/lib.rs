@@ -6,12 +6,15 @@ use runner_plugin::prelude::*;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use policy::{Policy, RuleKind};
+use policy::Policy;
+use rules::RuleKind;
 
+mod check;
 mod functions;
-mod mistakes;
+mod negations;
 mod objection;
 mod policy;
+mod rules;
 mod syntax;
 
 /// The rules.
@@ -61,7 +64,7 @@ enum RegoVersion {
 
 impl Plugin for Rego {
     fn validate(&self) -> Vec<Problem> {
-        let mistakes = Policy::load(self).and_then(|mut policy| policy.check().map(|()| policy.find_mistakes(self)));
+        let mistakes = Policy::load(self).and_then(|mut policy| policy.check().map(|()| policy.find_mistakes()));
         mistakes.unwrap_or_else(|problem| vec![problem])
     }
 }
@@ -92,7 +95,7 @@ impl Promotion for Rego {
 }
 
 impl Rego {
-    fn prepare(&self, facts: &Facts) -> Result<Policy> {
+    fn prepare(&self, facts: &Facts) -> Result<Policy<'_>> {
         let mut policy =
             Policy::load(self).map_err(|problem| Error::new(format!("{}: {}", problem.path, problem.message)))?;
         policy.set_input(facts)?;

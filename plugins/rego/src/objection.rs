@@ -5,7 +5,7 @@ use runner_plugin::prelude::*;
 use serde_json::Value as Json;
 
 /// One result of a rule.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(crate) struct Objection {
     message: String,
     code: Option<String>,
@@ -23,6 +23,10 @@ impl Objection {
             // `deny[msg] if …` makes an object whose keys are the results.
             Value::Object(object) if object.iter().all(|(_, value)| *value == Value::Bool(true)) => {
                 object.iter().map(|(key, _)| key).collect()
+            }
+            // `deny[key] contains msg` makes an object of sets.
+            Value::Object(object) if object.iter().all(|(_, value)| value.as_set().is_ok_and(|set| !set.is_empty())) => {
+                object.iter().flat_map(|(_, value)| value.as_set().into_iter().flat_map(|set| set.iter())).collect()
             }
             single => vec![single],
         };

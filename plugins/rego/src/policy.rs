@@ -4,71 +4,34 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use regorus::Engine;
-use rule_facts::Facts;
+use rule_facts::{Facts, MISTAKE_PREFIX};
 use runner_plugin::prelude::*;
 use serde_json::Value;
 
 use crate::objection::Objection;
-use crate::{Rego, RegoVersion, functions, mistakes, syntax};
+use crate::rules::{RuleKind, Rules, has_promotion_prefix};
+use crate::{Rego, RegoVersion, check, functions, negations, syntax};
 
-// The interpreter loses results without `regorus.patch`, which `cargo xtask builtins` applies.
-const _: () = regorus::PATCHED_FOR_RUNNER;
+/// They exist only with `regorus.patch`, so a build without the patch fails. `cargo xtask builtins` applies it.
+const HOOKS: regorus::Hooks = regorus::Hooks {
+    count_extension_arguments: functions::count_arguments,
+    translate_pattern: rule_facts::patterns::translate,
+    is_true_without_operand: negations::is_true_without_operand,
+};
 
-/// How the message of a problem begins with which a run still loads the plugin. The host looks for it.
-const MISTAKE_PREFIX: &str = "a mistake: ";
-
-/// What a rule's name says about its results.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum RuleKind {
-    Deny,
-    Violation,
-    Warn,
-    Wait,
-    Reject,
-}
-
-pub(crate) struct Policy {
+pub(crate) struct Policy<'a> {
+    settings: &'a Rego,
     engine: Engine,
     /// Without `data.`.
     package: String,
-    /// The names of the package's rules that are of a [`RuleKind`].
-    rules: BTreeSet<String>,
+    /// The names of the rules that are asked, each with its parts: `deny.zones` has two.
+    rules: BTreeSet<Vec<String>>,
 }
 
-impl RuleKind {
-    const ALL: [Self; 5] = [Self::Deny, Self::Violation, Self::Warn, Self::Wait, Self::Reject];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Deny => "deny",
-            Self::Violation => "violation",
-            Self::Warn => "warn",
-            Self::Wait => "wait",
-            Self::Reject => "reject",
-        }
-    }
-
-    /// Whether the rule is of this kind. As in conftest, `deny_zones` is a `deny`.
-    fn includes(self, rule: &str) -> bool {
-        rule.strip_prefix(self.name()).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
-    }
-
-    pub(crate) fn of(rule: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.includes(rule))
-    }
-
-    pub(crate) fn is_for_promotion(self) -> bool {
-        matches!(self, Self::Wait | Self::Reject)
-    }
-
-    pub(crate) fn describe_all() -> String {
-        format!("{}, also with a suffix as in deny_zones", Self::ALL.map(Self::name).join(", "))
-    }
-}
-
-impl Policy {
+impl<'a> Policy<'a> {
     /// Parses the modules. Fails if the package has no rule that would ever be asked: it would allow everything.
-    pub(crate) fn load(settings: &Rego) -> Result<Self, Problem> {
+    pub(crate) fn load(settings: &'a Rego) -> Result<Self, Problem> {
+        *regorus::HOOKS.lock() = Some(HOOKS);
         let mut engine = Engine::new();
         engine.set_rego_v0(settings.rego_version == RegoVersion::V0);
         engine.set_gather_prints(true);
@@ -83,6 +46,8 @@ impl Policy {
                     problem.message.push_str("; for the syntax before OPA 1.0, set `regoVersion: v0`");
                 } else if text.contains("$\"")
                     || text.contains("$`")
+                    || text.contains("keywords.and")
+                    || text.contains("keywords.or")
                     || problem.message.contains("`or`")
                     || problem.message.contains("keyword")
                 {
@@ -97,55 +62,66 @@ impl Policy {
         if !packages.contains(&package) {
             return Err(Problem::new("package", format!("no module has this package, only {}", packages.join(", "))));
         }
-        let mut rules = BTreeSet::new();
-        for (index, (module, name)) in engine.get_modules().iter().zip(&packages).enumerate() {
+        let (modules, mut rules) = (engine.get_modules(), BTreeSet::new());
+        for (index, (module, name)) in modules.iter().zip(&packages).enumerate() {
             // The interpreter would take the data, and never ask the rule.
-            if let Some(rule) = syntax::list_rules(module).find(|rule| has_data(settings, name, rule)) {
+            if let Some(rule) = syntax::list_rules(module).map(|rule| rule[0]).find(|rule| has_data(settings, name, rule)) {
                 return Err(Problem::new(
                     format!("data.{name}.{rule}"),
                     format!("is also a rule of {}", settings.modules[index].name(index)),
                 ));
             }
-            let found: Vec<String> = syntax::list_rules(module).filter(|rule| RuleKind::of(rule).is_some()).collect();
-            let has_verdicts = found.iter().any(|rule| !has_promotion_prefix(rule));
+            let found: Vec<_> = syntax::list_rules(module).filter(|rule| RuleKind::of(rule[0]).is_some()).collect();
+            let has_verdicts = found.iter().any(|rule| !has_promotion_prefix(rule[0]));
             if *name == package {
                 rules.extend(found);
             } else if settings.package.is_none() && has_verdicts {
-                let message =
-                    format!("its package `{name}` has rules, but only `{package}` is asked; choose with `package`");
+                let message = format!(
+                    "its package `{name}` has rules, but only `{package}` is asked; move them there, \
+                     or set `package` and let a rule of that package read them"
+                );
                 return Err(Problem::new(settings.modules[index].name(index), message));
             }
         }
-        // A constant such as `wait_seconds` is a helper, and so is a rule that another rule reads.
-        let read = mistakes::list_read_rules(engine.get_modules(), false);
-        let own_modules = engine.get_modules().iter().zip(&packages).filter(|(_, name)| **name == package);
-        let computed = own_modules.flat_map(|(module, _)| &module.policy).filter(|rule| !syntax::is_constant(rule));
-        let computed: BTreeSet<&str> = computed.filter_map(|rule| syntax::read_head(rule).0.first().copied()).collect();
-        rules.retain(|rule| {
-            !has_promotion_prefix(rule) || (computed.contains(rule.as_str()) && !read.contains(&format!("{package}.{rule}")))
-        });
+        // A rule without a body, such as `wait_seconds := 30`, is a helper. So is a rule that another rule reads.
+        if rules.iter().any(|rule| has_promotion_prefix(rule[0])) {
+            let all = Rules::index(modules);
+            let read = all.list_read(false);
+            let is_asked = |name| {
+                let path = Vec::from_iter(package.split('.').chain([name]));
+                let mut definitions = all.definitions.get(&path).into_iter().flatten();
+                !read.contains(&path) && definitions.any(|it| syntax::has_conditions(it.rule))
+            };
+            rules.retain(|rule| !has_promotion_prefix(rule[0]) || is_asked(rule[0]));
+        }
         if rules.is_empty() {
             let names = RuleKind::ALL.map(RuleKind::name).join(", ");
             return Err(Problem::new("modules", format!("the package `{package}` has none of the rules {names}")));
         }
-        Ok(Self { engine, package, rules })
+        let rules = rules.iter().map(|rule| rule.iter().map(|part| (*part).to_owned()).collect()).collect();
+        Ok(Self { settings, engine, package, rules })
     }
 
     /// Finds what is wrong beyond the syntax: unknown functions and unsafe variables.
     pub(crate) fn check(&mut self) -> Result<(), Problem> {
         syntax::check_calls(self.engine.get_modules()).map_err(|error| locate("modules", &error))?;
-        for rule in &self.rules {
-            let path = format!("data.{}.{rule}", self.package);
+        // Any entry point makes the interpreter analyse all modules.
+        if let Some(rule) = self.rules.first() {
+            let path = write_path(&self.package, rule);
             self.engine.compile_with_entrypoint(&path.into()).map_err(|error| locate("modules", &error))?;
         }
         Ok(())
     }
 
     /// Finds the rules that are valid, and cannot do what their author means.
-    pub(crate) fn find_mistakes(&mut self, settings: &Rego) -> Vec<Problem> {
-        let mistakes = mistakes::find_all(self.engine.get_modules(), &self.package, settings);
+    pub(crate) fn find_mistakes(&mut self) -> Vec<Problem> {
         let mark = |Problem { path, message }| Problem::new(path, format!("{MISTAKE_PREFIX}{message}"));
-        mistakes.iter().map(|mistake| mark(locate("modules", mistake))).collect()
+        self.examine().describe().iter().map(|mistake| mark(locate("modules", mistake))).collect()
+    }
+
+    fn examine(&mut self) -> check::Findings {
+        let asked = self.rules.iter().map(|rule| rule[0].as_str()).collect();
+        check::examine(self.engine.get_modules(), &self.package, &asked, &self.settings.data)
     }
 
     pub(crate) fn set_input(&mut self, facts: &Facts) -> Result<()> {
@@ -157,9 +133,13 @@ impl Policy {
 
     /// Evaluates the rules of one kind.
     pub(crate) fn evaluate(&mut self, kind: RuleKind) -> Result<Vec<Objection>> {
+        negations::evaluate_both_ways(self, |policy| policy.ask(kind), |policy| policy.examine().list_places())
+    }
+
+    fn ask(&mut self, kind: RuleKind) -> Result<Vec<Objection>> {
         let mut objections = Vec::new();
-        for rule in self.rules.iter().filter(|rule| kind.includes(rule)) {
-            let value = self.engine.eval_rule(format!("data.{}.{rule}", self.package));
+        for parts in self.rules.iter().filter(|parts| RuleKind::of(&parts[0]) == Some(kind)) {
+            let (rule, value) = (&parts.join("."), self.engine.eval_rule(write_path(&self.package, parts)));
             self.engine.take_prints().unwrap_or_default().into_iter().for_each(log::info);
             let value = value.map_err(|error| {
                 let Problem { path, message } = locate(rule, &error);
@@ -171,8 +151,9 @@ impl Policy {
     }
 }
 
-pub(crate) fn has_promotion_prefix(rule: &str) -> bool {
-    rule.starts_with("wait_") || rule.starts_with("reject_")
+fn write_path(package: &str, rule: &[String]) -> String {
+    let keys: String = rule[1..].iter().map(|key| format!("[\"{key}\"]")).collect();
+    format!("data.{package}.{}{keys}", rule[0])
 }
 
 fn has_data(settings: &Rego, package: &str, rule: &str) -> bool {

@@ -1,15 +1,35 @@
-//! What is read from the modules' syntax trees: the names of rules, and the functions that are called.
+//! What is read from the modules' syntax trees: the names of rules, the functions that are called, and the parts of an expression.
 
 use std::collections::BTreeSet;
 
-use regorus::unstable::{Expr, Literal, Module, Query, Ref, Rule, RuleHead};
+use regorus::unstable::{ArithOp, Expr, Literal, Module, Query, Ref, Rule, RuleHead, Span};
 
 use crate::functions::count_arguments;
 
-/// Lists the names of a module's rules, without its functions.
-pub(crate) fn list_rules(module: &Module) -> impl Iterator<Item = String> {
-    let rules = module.policy.iter().map(|rule| read_head(rule)).filter(|(_, is_function)| !is_function);
-    rules.filter_map(|(path, _)| path.first().map(|name| (*name).to_owned()))
+/// Tells the places of all modules apart.
+pub(crate) type Place = (*const u8, usize);
+
+pub(crate) fn locate(span: &Span) -> Place {
+    (span.text().as_ptr(), span.text().len())
+}
+
+/// Lists the names of a module's rules, without its functions. Each has the parts before its first variable.
+pub(crate) fn list_rules(module: &Module) -> impl Iterator<Item = Vec<&str>> {
+    module.policy.iter().filter_map(|rule| match rule.as_ref() {
+        Rule::Spec { head: RuleHead::Compr { refr, .. } | RuleHead::Set { refr, .. }, .. } => Some(read_fixed_path(refr).0),
+        Rule::Default { refr, args, .. } if args.is_empty() => Some(read_fixed_path(refr).0),
+        _ => None,
+    })
+}
+
+/// Also returns whether these are all parts.
+fn read_fixed_path(expression: &Expr) -> (Vec<&str>, bool) {
+    let (Expr::RefDot { refr, .. } | Expr::RefBrack { refr, .. }) = expression else { return (read_path(expression), true) };
+    let is_computed = matches!(expression, Expr::RefBrack { index, .. } if !matches!(index.as_ref(), Expr::String { .. }));
+    match read_fixed_path(refr) {
+        (_, true) if !is_computed => (read_path(expression), true),
+        (path, _) => (path, false),
+    }
 }
 
 /// Fails at a call of a function that does not exist. The interpreter would notice it only when it comes to it.
@@ -33,12 +53,40 @@ pub(crate) fn check_calls(modules: &[Ref<Module>]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether this only gives a name to a value, as `wait_seconds := 30` does.
-pub(crate) fn is_constant(rule: &Rule) -> bool {
+/// Whether this does more than give a name to a value, as `wait_seconds := 30` does.
+pub(crate) fn has_conditions(rule: &Rule) -> bool {
     match rule {
-        Rule::Spec { head: RuleHead::Compr { assign: Some(_), .. }, bodies, .. } => bodies.is_empty(),
-        Rule::Spec { .. } => false,
-        Rule::Default { .. } => true,
+        Rule::Spec { head: RuleHead::Compr { assign: Some(_), .. }, bodies, .. } => !bodies.is_empty(),
+        Rule::Spec { .. } => true,
+        Rule::Default { .. } => false,
+    }
+}
+
+/// Returns an expression as its rule writes it.
+pub(crate) fn spell(expression: &Expr) -> String {
+    let text = expression.span().text();
+    match expression {
+        Expr::String { .. } => format!("\"{text}\""),
+        Expr::RawString { .. } => format!("{text:?}"),
+        // The text of an operation lacks the quote with which it begins or ends.
+        Expr::ArithExpr { lhs, op, rhs, .. } => {
+            let spell_operand = |operand: &Expr| match operand {
+                Expr::ArithExpr { .. } => format!("({})", spell(operand)),
+                _ => spell(operand),
+            };
+            format!("{} {} {}", spell_operand(lhs), spell_arithmetic(op), spell_operand(rhs))
+        }
+        _ => Vec::from_iter(text.split_whitespace()).join(" "),
+    }
+}
+
+pub(crate) fn spell_arithmetic(operator: &ArithOp) -> &'static str {
+    match operator {
+        ArithOp::Add => "+",
+        ArithOp::Sub => "-",
+        ArithOp::Mul => "*",
+        ArithOp::Div => "/",
+        ArithOp::Mod => "%",
     }
 }
 
@@ -48,6 +96,17 @@ pub(crate) fn read_head(rule: &Rule) -> (Vec<&str>, bool) {
         Rule::Spec { head: RuleHead::Func { refr, .. }, .. } => (read_path(refr), true),
         Rule::Spec { head: RuleHead::Compr { refr, .. } | RuleHead::Set { refr, .. }, .. } => (read_path(refr), false),
         Rule::Default { refr, args, .. } => (read_path(refr), !args.is_empty()),
+    }
+}
+
+pub(crate) fn is_reference(expression: &Expr) -> bool {
+    matches!(expression, Expr::Var { .. } | Expr::RefDot { .. } | Expr::RefBrack { .. })
+}
+
+pub(crate) fn count_parameters(rule: &Rule) -> usize {
+    match rule {
+        Rule::Spec { head: RuleHead::Func { args, .. }, .. } | Rule::Default { args, .. } => args.len(),
+        Rule::Spec { .. } => 0,
     }
 }
 
@@ -74,7 +133,7 @@ pub(crate) fn list_rule_parts(rule: &Rule) -> Vec<&Ref<Expr>> {
     parts
 }
 
-pub(crate) fn list_head_parts(head: &RuleHead) -> Vec<&Ref<Expr>> {
+fn list_head_parts(head: &RuleHead) -> Vec<&Ref<Expr>> {
     match head {
         RuleHead::Set { refr, key, .. } => key.iter().chain([refr]).collect(),
         RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {

@@ -177,7 +177,10 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
     eprintln!("bench: 1, 10 and 100 plugins, {} rounds", arguments.crowd_rounds);
     let crowds = plugin::many_plugins::measure(steady_sync, &bench.warm_cache, arguments.crowd_rounds).await?;
     let languages = plugin::languages::measure(&arguments.languages, &bench.warm_cache, arguments.decisions).await?;
-    let rules = plugin::rules::measure(&arguments.rules, &bench.warm_cache, arguments.decisions).await?;
+    let mut rules = plugin::rules::measure(&arguments.rules, &bench.warm_cache, arguments.decisions).await?;
+    if !arguments.short {
+        rules.extend(plugin::rules::measure_loading(&bench.warm_cache).await?);
+    }
     let mut joins = Vec::new();
     for binary in &binaries {
         for mebibytes in &arguments.mebibytes {

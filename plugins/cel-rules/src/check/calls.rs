@@ -1,8 +1,10 @@
 //! Checks the calls of functions and operators.
 
 use cel::common::ast::{CallExpr, IdedExpr, operators as op};
+use rule_facts::comparison::Conflict;
 
 use super::literals::read_text;
+use super::meanings;
 use super::severity::{Known, Severity};
 use super::shape::Shape;
 use super::signature::Signature;
@@ -43,9 +45,12 @@ impl Walk<'_, '_> {
         let result = signatures.iter().filter_map(|signature| signature.apply(is_method, &shapes)).reduce(Shape::join);
         let Some(shape) = result.filter(|_| !compares_with_null(&name, &shapes)) else {
             let message = describe_misfit(&name, &shapes, &signatures);
+            let message = Conflict::new(message, meanings::suggest_conversion(&name, &parts, &shapes)).to_string();
             return self.report(part.id, Severity::of_misfit(&name, &operands), message);
         };
         self.check_literals(part, &name, &parts, &shapes);
+        self.check_meanings(part, &name, &parts, &shapes);
+        let shape = meanings::refine(&name, &shapes, shape);
         // One signature takes a list, and another an optional: an unknown operand may be either.
         let shape = if name == op::INDEX && shapes[0].is_unknown() { Shape::Any } else { shape };
         Known { shape, severity: Severity::of_result(&name, is_method, &operands) }
@@ -100,7 +105,6 @@ fn describe_misfit(name: &str, shapes: &[&Shape], signatures: &[Signature]) -> S
         (op::IN, [element, collection]) => format!("{element} is never in {collection}"),
         (op::INDEX | op::OPT_INDEX, [collection, key]) => format!("{key} is no index of {collection}"),
         (op::NEGATE, [operand]) => format!("{operand} cannot be negative"),
-        ("@entries", [range]) => format!("{range} has no elements"),
         _ => {
             let given = if exactly.is_empty() { "nothing".to_owned() } else { exactly.join(" and ") };
             let forms: Vec<String> = signatures.iter().map(Signature::describe).collect();

@@ -1,4 +1,4 @@
-//! Checks the texts that an expression spells out: a date, a pattern or a role may be misspelt.
+//! Checks the texts that an expression spells out: a date or a pattern may be malformed.
 
 use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue, operators as op};
 
@@ -15,13 +15,9 @@ impl Walk<'_, '_> {
     pub(super) fn check_literals(&mut self, call: &IdedExpr, name: &str, parts: &[&IdedExpr], shapes: &[&Shape]) {
         let is_literal = |part: &&IdedExpr| matches!(part.expr, Expr::Literal(_));
         match (name, parts, shapes) {
-            (op::EQUALS | op::NOT_EQUALS | op::IN, [left, right], [left_shape, right_shape]) => {
-                self.check_choice(left, left_shape, right);
-                self.check_choice(right, right_shape, left);
-                if let (op::IN, Some(Err(message))) = (name, read_text(left).map(|field| select(right_shape, field)))
-                    && matches!(right_shape, Shape::Record(_))
-                {
-                    self.report(left.id, Severity::Warning, message);
+            (op::IN, [key, _], [_, record @ Shape::Record(..)]) => {
+                if let Some(Err(message)) = read_text(key).map(|field| select(record, field)) {
+                    self.report(key.id, Severity::Warning, message);
                 }
             }
             ("matches" | "find" | "findAll", [_, pattern, ..], _) => {
@@ -48,23 +44,6 @@ impl Walk<'_, '_> {
         functions::redirect(&mut call);
         if let Err(error) = evaluate(&call) {
             self.report(id, severity, language::describe_error(&error));
-        }
-    }
-
-    /// Reports a text, also in a list, that a field can never be. The rule would never, or always, hold.
-    fn check_choice(&mut self, field: &IdedExpr, shape: &Shape, values: &IdedExpr) {
-        match (shape, &values.expr, read_text(values)) {
-            (Shape::List(inner) | Shape::Optional(inner), ..) => self.check_choice(field, inner, values),
-            (Shape::Choice(..), Expr::List(list), _) => {
-                list.elements.iter().for_each(|it| self.check_choice(field, shape, it))
-            }
-            (Shape::Choice(name, choices), _, Some(text)) if !choices.contains(&text) => {
-                let is_of_change =
-                    matches!(&field.expr, Expr::Select(it) if it.operand.expr == Expr::Ident("change".to_owned()));
-                let severity = if is_of_change && *name != "role" { Severity::Refusal } else { Severity::Warning };
-                self.report(values.id, severity, format!("`{name}` is never {text:?}, only {}", choices.join(", ")));
-            }
-            _ => {}
         }
     }
 }

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cel::Context;
-use rule_facts::Facts;
+use rule_facts::schema::{self, Record};
+use rule_facts::{MAX_MISTAKES, MISTAKE_PREFIX};
 use runner_plugin::prelude::*;
 
 use crate::definition::{Definition, Group};
@@ -18,9 +19,11 @@ use walk::Walk;
 
 mod calls;
 mod literals;
+mod meanings;
 mod severity;
 mod shape;
 mod signature;
+mod spelling;
 mod walk;
 
 /// What a part of a URL may be made from.
@@ -44,9 +47,9 @@ pub(crate) fn find_problems(settings: &Cel) -> Result<Vec<Problem>> {
         .flat_map(|group| (0..group.list_names(settings).len()).map(move |index| Definition { group, index }))
         .collect();
     // A definition sees the facts of the rule that reads it, so it is checked with each role that does.
-    let roles: [(&str, Vec<Rule<'_>>, Facts); 2] = [
-        ("checks", settings.checks.iter().map(Check::rule).collect(), Facts::example_for_check()),
-        ("promotion", settings.promotion.iter().map(Criterion::rule).collect(), Facts::example_for_promotion()),
+    let roles: [(&str, Vec<Rule<'_>>, &Record); 2] = [
+        ("checks", settings.checks.iter().map(Check::rule).collect(), &schema::CHECK),
+        ("promotion", settings.promotion.iter().map(Criterion::rule).collect(), &schema::PROMOTION),
     ];
     for (key, rules, facts) in roles.iter().filter(|(_, rules, _)| !rules.is_empty()) {
         let mut checker = Checker::new(settings, facts, problems)?;
@@ -60,27 +63,25 @@ pub(crate) fn find_problems(settings: &Cel) -> Result<Vec<Problem>> {
         problems = checker.problems;
     }
     if !unused.is_empty() {
-        let mut checker = Checker::new(settings, &Facts::example(), problems)?;
+        let mut checker = Checker::new(settings, &schema::ALL, problems)?;
         for definition in unused {
             checker.check_definition(definition);
         }
         problems = checker.problems;
     }
     // Only one problem is kept for a path, so a refusal must come before a warning.
-    problems.sort_by_key(|problem| problem.message.starts_with(severity::MISTAKE_PREFIX));
+    problems.sort_by_key(|problem| problem.message.starts_with(MISTAKE_PREFIX));
     let mut paths = BTreeSet::new();
     problems.retain(|problem| paths.insert(problem.path.clone()));
+    let refusals = problems.partition_point(|problem| !problem.message.starts_with(MISTAKE_PREFIX));
+    problems.truncate(refusals + MAX_MISTAKES);
     Ok(problems)
 }
 
 impl<'a> Checker<'a> {
-    fn new(settings: &'a Cel, example: &Facts, problems: Vec<Problem>) -> Result<Self> {
-        let mut facts = BTreeMap::from([("time".to_owned(), Shape::Timestamp)]);
-        if let Shape::Record(fields) = Shape::of(&serde_json::to_value(example)?) {
-            facts.extend(fields);
-        }
-        let facts = facts.into_iter().map(|(name, shape)| (name, Known::strictly(shape))).collect();
-        Ok(Self { settings, context: language::create_context(example)?, facts, definitions: BTreeMap::new(), problems })
+    fn new(settings: &'a Cel, facts: &Record, problems: Vec<Problem>) -> Result<Self> {
+        let facts = facts.fields.iter().map(|fact| (fact.name.to_owned(), Known::strictly(Shape::of(&fact.kind)))).collect();
+        Ok(Self { settings, context: language::create_context(0)?, facts, definitions: BTreeMap::new(), problems })
     }
 
     /// Checks an expression that is to give one of the `wanted` shapes, and returns its shape.
@@ -102,7 +103,7 @@ impl<'a> Checker<'a> {
         if let Some(Mistake { part, message, severity }) = mistakes.into_iter().min_by_key(|mistake| mistake.severity) {
             let before = part.and_then(|part| expression.get(..parsed.places.offset_for(part)?.0 as usize));
             let place = before.map(|text| format!("at character {}: ", text.chars().count() + 1)).unwrap_or_default();
-            let prefix = if severity == Severity::Warning { severity::MISTAKE_PREFIX } else { "" };
+            let prefix = if severity == Severity::Warning { MISTAKE_PREFIX } else { "" };
             self.problems.push(Problem::new(path, format!("{prefix}{place}{message}")));
         }
         known
@@ -138,7 +139,7 @@ impl<'a> Checker<'a> {
                     self.check(&format!("{path}.body"), expression, &[Shape::Any]);
                 }
                 let fields = [("status", Shape::Int), ("json", Shape::Any), ("text", Shape::Text)];
-                Known::strictly(Shape::Record(fields.map(|(name, shape)| (name.to_owned(), shape)).into()))
+                Known::strictly(Shape::Record(fields.map(|(name, shape)| (name.to_owned(), shape)).into(), Vec::new()))
             }
         };
         self.definitions.insert(definition, Some(shape.clone()));

@@ -7,9 +7,6 @@ use cel::common::ast::operators as op;
 
 use super::shape::Shape;
 
-/// How the message of a problem begins with which a run still loads the plugin. The host looks for it.
-pub(super) const MISTAKE_PREFIX: &str = "a mistake: ";
-
 /// The operations that are refused if their operands are of different kinds.
 const STRICT_OPERATIONS: [&str; 17] = [
     op::LOGICAL_AND,

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use rule_facts::CHOICES;
-use serde_json::Value;
+use rule_facts::comparison::Value;
+use rule_facts::schema::{Form, Record, Type};
+use rule_facts::units::Unit;
+
+/// The most texts or numbers that are told apart for one value. It keeps the check quick for long lists.
+const MAX_VALUES: usize = 32;
 
 /// The type of a value, as far as it is known.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) enum Shape {
     /// Not known, such as the contents of a response. It fits everywhere.
     Any,
@@ -20,8 +24,8 @@ pub(super) enum Shape {
     /// A number whose type is not known.
     Number,
     Text,
-    /// A field, by its name, that has one of a few texts.
-    Choice(&'static str, &'static [&'static str]),
+    /// A text or an `int` of which more is known, such as its unit. It is one of these values.
+    Scalar(Vec<Value>),
     Bytes,
     Timestamp,
     Duration,
@@ -29,29 +33,65 @@ pub(super) enum Shape {
     Named(&'static str),
     Optional(Box<Shape>),
     List(Box<Shape>),
-    Map(Box<Shape>, Box<Shape>),
-    /// An object with these fields and no others.
-    Record(BTreeMap<String, Shape>),
+    /// Its keys and its values. One that is written out also has the value of each text among its keys.
+    Map(Box<Shape>, Box<Shape>, BTreeMap<String, Shape>),
+    /// An object with these fields and no others, and the objects of the facts that it may be.
+    Record(BTreeMap<String, Shape>, Vec<&'static Record>),
 }
 
 impl Shape {
-    /// Returns the shape of made-up facts.
-    pub(super) fn of(value: &Value) -> Self {
-        let of_field = |name: &str, value| match CHOICES.iter().find(|(field, _)| *field == name) {
-            Some((field, choices)) => Self::Choice(field, choices),
-            None if name == "labels" => Self::map(Self::Text, Self::Text),
-            None => Self::of(value),
-        };
-        match value {
-            Value::Null => Self::Any,
-            Value::Bool(_) => Self::Bool,
-            Value::Number(_) => Self::Int,
-            Value::String(_) => Self::Text,
-            Value::Array(elements) => Self::list(elements.first().map_or(Self::Any, Self::of)),
-            Value::Object(fields) => {
-                Self::Record(fields.iter().map(|(name, value)| (name.clone(), of_field(name, value))).collect())
+    /// Returns the shape of a fact.
+    pub(super) fn of(kind: &Type) -> Self {
+        match kind {
+            Type::Bool => Self::Bool,
+            Type::Text(form) => Self::scalar(Value::Text(*form)),
+            Type::Number(unit) => Self::scalar(Value::Number(*unit)),
+            Type::Time => Self::Timestamp,
+            Type::Labels => Self::map(Self::Text, Self::scalar(Value::Text(Form::Label))),
+            Type::List(element) => Self::list(Self::of(element)),
+            Type::Record(record) => {
+                Self::Record(record.fields.iter().map(|it| (it.name.to_owned(), Self::of(&it.kind))).collect(), vec![record])
             }
         }
+    }
+
+    pub(super) fn scalar(value: Value) -> Self {
+        Self::Scalar(vec![value])
+    }
+
+    /// Returns its type, without what else is known.
+    pub(super) fn erase(&self) -> &Self {
+        match self {
+            Self::Scalar(values) if values.iter().any(Value::is_text) => &Self::Text,
+            Self::Scalar(_) => &Self::Int,
+            other => other,
+        }
+    }
+
+    /// Returns what is known about one of the elements or values that this shape was joined from.
+    pub(super) fn pick(self) -> Self {
+        let is_fixed = |value: &Value| matches!(value, Value::FixedText(_) | Value::FixedNumber(_));
+        match &self {
+            Self::Scalar(values) if values.len() > 1 && values.iter().any(is_fixed) => self.erase().clone(),
+            _ => self,
+        }
+    }
+
+    /// Returns all that a value of this shape may be.
+    pub(super) fn list_values(&self) -> Vec<Value> {
+        vec![match self {
+            Self::Any => return Value::ANY.to_vec(),
+            Self::Scalar(values) => return values.clone(),
+            Self::Record(_, kinds) if !kinds.is_empty() => return kinds.iter().copied().map(Value::Record).collect(),
+            Self::Bool => Value::Bool,
+            Self::Text => Value::Text(Form::Plain),
+            Self::Timestamp => Value::Parsed("timestamp"),
+            Self::Duration => Value::Parsed("duration"),
+            Self::Named(name) if *name != "type" => Value::Parsed(name),
+            Self::List(_) => Value::List,
+            number if number.is_number() => Value::Number(Unit::Plain),
+            _ => Value::Other,
+        }]
     }
 
     pub(super) fn list(element: Self) -> Self {
@@ -59,7 +99,7 @@ impl Shape {
     }
 
     pub(super) fn map(key: Self, value: Self) -> Self {
-        Self::Map(Box::new(key), Box::new(value))
+        Self::Map(Box::new(key), Box::new(value), BTreeMap::new())
     }
 
     pub(super) fn optional(value: Self) -> Self {
@@ -71,7 +111,7 @@ impl Shape {
     }
 
     pub(super) fn is_number(&self) -> bool {
-        matches!(self, Self::Int | Self::Uint | Self::Double | Self::Number)
+        matches!(self.erase(), Self::Int | Self::Uint | Self::Double | Self::Number)
     }
 
     /// Whether a value of this shape may be compared with one of the other, or stand in its place.
@@ -79,7 +119,9 @@ impl Shape {
         match (self, other) {
             (Self::Any | Self::Nothing, _) | (_, Self::Any | Self::Nothing) => true,
             (Self::List(one), Self::List(other)) | (Self::Optional(one), Self::Optional(other)) => one.fits(other),
-            (Self::Map(key, value), Self::Map(other_key, other_value)) => key.fits(other_key) && value.fits(other_value),
+            (Self::Map(key, value, _), Self::Map(other_key, other_value, _)) => {
+                key.fits(other_key) && value.fits(other_value)
+            }
             _ => self.describe() == other.describe(),
         }
     }
@@ -90,23 +132,30 @@ impl Shape {
             (Self::Nothing, known) | (known, Self::Nothing) => known,
             (Self::List(one), Self::List(other)) => Self::list(one.join(*other)),
             (Self::Optional(one), Self::Optional(other)) => Self::optional(one.join(*other)),
-            (Self::Map(key, value), Self::Map(other_key, other_value)) => {
-                Self::map(key.join(*other_key), value.join(*other_value))
+            (Self::Map(key, value, fields), Self::Map(other_key, other_value, mut others)) => {
+                let shared =
+                    fields.into_iter().filter_map(|(name, field)| Some((name.clone(), field.join(others.remove(&name)?))));
+                Self::Map(key.join(*other_key).into(), value.join(*other_value).into(), shared.collect())
             }
-            (Self::Record(mut fields), Self::Record(others)) => {
+            (Self::Record(mut fields, mut kinds), Self::Record(others, other_kinds)) => {
                 for (name, other) in others {
                     let known = fields.remove(&name).unwrap_or(Self::Nothing);
                     fields.insert(name, known.join(other));
                 }
-                Self::Record(fields)
+                kinds.retain(|kind| !other_kinds.contains(kind));
+                Self::Record(fields, [kinds, other_kinds].concat())
             }
-            (Self::Map(key, _), record @ Self::Record(_)) | (record @ Self::Record(_), Self::Map(key, _))
+            (Self::Map(key, ..), record @ Self::Record(..)) | (record @ Self::Record(..), Self::Map(key, ..))
                 if *key == Self::Nothing =>
             {
                 record
             }
             (one, other) if one == other => one,
-            (Self::Text | Self::Choice(..), Self::Text | Self::Choice(..)) => Self::Text,
+            (one, other) if one.erase() == other.erase() => {
+                let mut values = one.list_values();
+                values.extend(Vec::from_iter(other.list_values().into_iter().filter(|value| !values.contains(value))));
+                if values.len() > MAX_VALUES { one.erase().clone() } else { Self::Scalar(values) }
+            }
             (one, other) if one.is_number() && other.is_number() => Self::Number,
             _ => Self::Any,
         }
@@ -118,7 +167,8 @@ impl Shape {
             Self::Null => "null",
             Self::Bool => "true or false",
             Self::Int | Self::Uint | Self::Double | Self::Number => "a number",
-            Self::Text | Self::Choice(..) => "a text",
+            Self::Text => "a text",
+            Self::Scalar(_) => self.erase().describe(),
             Self::Bytes => "bytes",
             Self::Timestamp => "a timestamp",
             Self::Duration => "a duration",
@@ -130,7 +180,7 @@ impl Shape {
             Self::Named(_) => "a type",
             Self::Optional(_) => "an optional",
             Self::List(_) => "a list",
-            Self::Record(_) | Self::Map(..) => "an object",
+            Self::Record(..) | Self::Map(..) => "an object",
         }
     }
 

@@ -77,14 +77,13 @@ impl Letters {
             (("list", inner), Shape::List(element)) | (("optional", inner), Shape::Optional(element)) => {
                 self.admit(inner, element)
             }
-            (("map", inner), Shape::Map(key, value)) => self.admit_entries(inner, key, value),
-            (("map", inner), Shape::Record(_)) => self.admit_entries(inner, &Shape::Text, &Shape::Any),
+            (("map", inner), Shape::Map(key, value, _)) => self.admit_entries(inner, key, value),
+            (("map", inner), Shape::Record(..)) => self.admit_entries(inner, &Shape::Text, &Shape::Any),
             (("list" | "optional" | "map", _), _) => false,
-            _ => match (self.read(parameter), shape) {
+            _ => match (self.read(parameter), shape.erase()) {
                 (Shape::Number, other) => other.is_number(),
                 (wanted, Shape::Number) => wanted.is_number(),
-                (wanted, Shape::Choice(..)) => wanted == Shape::Text,
-                (wanted, _) => wanted == *shape,
+                (wanted, shape) => wanted == *shape,
             },
         }
     }
@@ -94,9 +93,6 @@ impl Letters {
     }
 
     fn read(&self, name: &'static str) -> Shape {
-        let read_pair = |inner: &'static str| {
-            inner.split_once(',').map_or([Shape::Any, Shape::Any], |(a, b)| [a, b].map(|it| self.read(it)))
-        };
         match split_type(name) {
             ("A", _) => self.a.clone(),
             ("B", _) => self.b.clone(),
@@ -115,11 +111,7 @@ impl Letters {
             ("list", inner) => Shape::list(self.read(inner)),
             ("optional", inner) => Shape::optional(self.read(inner)),
             ("map", inner) => {
-                let [key, value] = read_pair(inner);
-                Shape::map(key, value)
-            }
-            ("entry", inner) => {
-                Shape::Record(["key", "value"].map(str::to_owned).into_iter().zip(read_pair(inner)).collect())
+                inner.split_once(',').map_or(Shape::Any, |(key, value)| Shape::map(self.read(key), self.read(value)))
             }
             (other, _) => Shape::Named(other),
         }

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cel::common::ast::{ComprehensionExpr, EntryExpr, Expr, IdedExpr, ListExpr, LiteralValue, MapExpr};
+use rule_facts::comparison::Value;
 
 use super::Checker;
+use super::literals::read_text;
 use super::severity::{Known, Mistake, Severity};
 use super::shape::Shape;
 use crate::definition::{Definition, Group};
@@ -32,8 +34,8 @@ impl<'a, 'b> Walk<'a, 'b> {
         match &part.expr {
             Expr::Literal(literal) => match literal {
                 LiteralValue::Boolean(_) => Known::strictly(Shape::Bool),
-                LiteralValue::String(_) => Known::strictly(Shape::Text),
-                LiteralValue::Int(_) => Known::strictly(Shape::Int),
+                LiteralValue::String(text) => Known::strictly(Shape::scalar(Value::FixedText(text.inner().into()))),
+                LiteralValue::Int(number) => Known::strictly(Shape::scalar(Value::FixedNumber(*number.inner() as f64))),
                 LiteralValue::Double(_) => Known::strictly(Shape::Double),
                 LiteralValue::UInt(_) => Known::leniently(Shape::Uint),
                 LiteralValue::Bytes(_) => Known::leniently(Shape::Bytes),
@@ -118,23 +120,33 @@ impl<'a, 'b> Walk<'a, 'b> {
     /// All macros but `has` are made from this.
     fn visit_comprehension(&mut self, all: &ComprehensionExpr) -> Known {
         let range = self.visit(&all.iter_range);
-        let element = match range.shape {
-            Shape::List(element) => Known { shape: *element, ..range },
-            Shape::Map(key, _) => Known::leniently(*key),
-            Shape::Record(_) => Known::leniently(Shape::Text),
-            Shape::Any | Shape::Nothing => Known::ANY,
-            other => self.report(all.iter_range.id, Severity::Warning, format!("{} has no elements", other.describe())),
+        let is_list = matches!(range.shape, Shape::List(_));
+        let (key, value) = match range.shape {
+            Shape::List(element) => (Shape::Int, *element),
+            Shape::Map(key, value, _) => (*key, *value),
+            Shape::Record(..) => (Shape::Text, Shape::Any),
+            Shape::Any | Shape::Nothing => (Shape::Any, Shape::Any),
+            other => {
+                self.report(all.iter_range.id, Severity::Warning, format!("{} has no elements", other.describe()));
+                (Shape::Any, Shape::Any)
+            }
         };
         let start = self.visit(&all.accu_init);
         let outside = self.names.clone();
-        self.names.insert(all.iter_var.clone(), element);
+        match &all.iter_var2 {
+            Some(second) => {
+                self.names.extend([(all.iter_var.clone(), Known::leniently(key)), (second.clone(), Known::leniently(value))])
+            }
+            None if is_list => drop(self.names.insert(all.iter_var.clone(), Known { shape: value, ..range })),
+            None => drop(self.names.insert(all.iter_var.clone(), Known::leniently(key))),
+        }
         self.names.insert(all.accu_var.clone(), start.clone());
         self.visit(&all.loop_cond);
         let next = self.visit(&all.loop_step);
         self.names.insert(all.accu_var.clone(), Known { shape: start.shape.join(next.shape), ..next });
         let result = self.visit(&all.result);
         self.names = outside;
-        result
+        if all.iter_var2.is_some() { Known::leniently(result.shape) } else { result }
     }
 
     fn visit_list(&mut self, list: &ListExpr) -> Known {
@@ -149,14 +161,16 @@ impl<'a, 'b> Walk<'a, 'b> {
     }
 
     fn visit_map(&mut self, map: &MapExpr) -> Known {
-        let (mut key, mut value) = (Shape::Nothing, Shape::Nothing);
+        let (mut key, mut value, mut fields) = (Shape::Nothing, Shape::Nothing, BTreeMap::new());
         for entry in &map.entries {
             if let EntryExpr::MapEntry(entry) = &entry.expr {
                 key = key.join(self.visit(&entry.key).shape);
-                value = value.join(self.visit_element(&entry.value, entry.optional).shape);
+                let field = self.visit_element(&entry.value, entry.optional).shape;
+                fields.extend(read_text(&entry.key).map(|name| (name.to_owned(), field.clone())));
+                value = value.join(field);
             }
         }
-        Known::leniently(Shape::map(key, value))
+        Known::leniently(Shape::Map(key.into(), value.into(), fields))
     }
 
     /// An element behind a `?` is an optional, whose value is added if it has one.
@@ -179,9 +193,11 @@ impl<'a, 'b> Walk<'a, 'b> {
 pub(super) fn select(shape: &Shape, field: &str) -> Result<Shape, String> {
     match shape {
         Shape::Any | Shape::Nothing => Ok(Shape::Any),
-        Shape::Map(key, value) if key.fits(&Shape::Text) => Ok((**value).clone()),
+        Shape::Map(key, value, fields) if key.fits(&Shape::Text) => {
+            Ok(fields.get(field).cloned().unwrap_or_else(|| (**value).clone().pick()))
+        }
         Shape::Optional(value) => select(value, field).map(Shape::optional),
-        Shape::Record(fields) => fields
+        Shape::Record(fields, _) => fields
             .get(field)
             .cloned()
             .ok_or_else(|| format!("there is no field `{field}`, only {}", join_names(fields.keys().map(String::as_str)))),

@@ -1,11 +1,11 @@
-//! Kubernetes' functions for lists, cel-go's for sets, and what the comprehensions with two variables need.
+//! Kubernetes' functions for lists, and cel-go's for lists of optionals.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use cel::Value;
-use cel::objects::{Key, OptionalValue};
+use cel::objects::OptionalValue;
 
 use super::{Arguments, Failure, Function, wrap};
 use crate::language::describe_value;
@@ -27,21 +27,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     ("last(.list<A>): optional<A>", |it| Ok(to_optional(it.list(0)?.last()))),
     ("optional.unwrap(list<optional<A>>): list<A>", unwrap_all),
     ("unwrapOpt(.list<optional<A>>): list<A>", unwrap_all),
-    ("sets.contains(list<A>, list<A>): bool", |it| Ok(contains_all(it.list(0)?, it.list(1)?).into())),
-    ("sets.equivalent(list<A>, list<A>): bool", |it| {
-        let (one, other) = (it.list(0)?, it.list(1)?);
-        Ok((contains_all(one, other) && contains_all(other, one)).into())
-    }),
-    ("sets.intersects(list<A>, list<A>): bool", |it| {
-        let other = it.list(1)?;
-        Ok(it.list(0)?.iter().any(|element| other.contains(element)).into())
-    }),
-    ("@entries(list<A>): list<entry<int,A>>", |it| Ok(to_entries((0_i64..).map(Value::Int).zip(it.list(0)?)))),
-    ("@entries(map<A,B>): list<entry<A,B>>", |it| {
+    ("@keys(list<A>): list<int>", |it| Ok(Vec::from_iter((0..).take(it.list(0)?.len()).map(Value::Int)).into())),
+    ("@keys(map<A,B>): list<A>", |it| {
         let Value::Map(map) = &it.0[0] else { return Err(Failure::OtherTypes) };
-        Ok(to_entries(BTreeMap::from_iter(map.map.iter()).into_iter().map(|(key, value)| (key.into(), value))))
+        Ok(Vec::from_iter(BTreeSet::from_iter(map.map.keys()).into_iter().map(Value::from)).into())
     }),
-    ("@merge(list<map<A,B>>): map<A,B>", |it| merge(it.list(0)?)),
 ];
 
 /// Returns the last elements of a list, or all of them if it has fewer.
@@ -77,10 +67,6 @@ fn add_up(list: &[Value]) -> Result<Value, Failure> {
     }
 }
 
-fn contains_all(list: &[Value], wanted: &[Value]) -> bool {
-    wanted.iter().all(|element| list.contains(element))
-}
-
 fn unwrap_all(arguments: &Arguments) -> Result<Value, Failure> {
     let mut present = Vec::new();
     for element in arguments.list(0)? {
@@ -89,33 +75,10 @@ fn unwrap_all(arguments: &Arguments) -> Result<Value, Failure> {
     Ok(present.into())
 }
 
-fn merge(maps: &[Value]) -> Result<Value, Failure> {
-    let mut merged = HashMap::new();
-    for map in maps {
-        let Value::Map(map) = map else { return Err("each entry must be a map".into()) };
-        for (key, value) in map.map.iter() {
-            // `1` and `1u` are the same key.
-            let twin = match key {
-                Key::Int(number) => u64::try_from(*number).ok().map(Key::Uint),
-                Key::Uint(number) => i64::try_from(*number).ok().map(Key::Int),
-                _ => None,
-            };
-            if twin.is_some_and(|twin| merged.contains_key(&twin)) || merged.insert(key.clone(), value.clone()).is_some() {
-                return Err(Failure::of_text(&key.to_string(), "a new key"));
-            }
-        }
-    }
-    Ok(merged.into())
-}
-
 fn to_index(position: Option<usize>) -> Value {
     Value::Int(position.and_then(|position| position.try_into().ok()).unwrap_or(-1))
 }
 
 fn to_optional(value: Option<&Value>) -> Value {
     wrap(value.cloned().map_or_else(OptionalValue::none, OptionalValue::of))
-}
-
-fn to_entries<'a>(pairs: impl Iterator<Item = (Value, &'a Value)>) -> Value {
-    Vec::from_iter(pairs.map(|(key, value)| HashMap::from([("key", key), ("value", value.clone())]))).into()
 }

@@ -78,7 +78,8 @@ pub(crate) fn name_for_authors(name: &str) -> &str {
         "math.@max" => "math.greatest",
         "math.@min" => "math.least",
         "@sortByAssociatedKeys" => "sortBy",
-        "@merge" => "transformMapEntry",
+        "cel.@mapInsert" => "transformMapEntry",
+        "@keys" => "transformList",
         other => other,
     }
 }

@@ -1,4 +1,4 @@
-//! Kubernetes' functions for IP addresses and networks.
+//! Kubernetes' functions for IP addresses and networks. The interpreter's own give values that `variables` cannot keep.
 
 use std::net::IpAddr;
 

@@ -110,6 +110,11 @@ flatten(.list<A>, int): list<dyn>
 distinct(.list<A>): list<A>
 sort(.list<O>): list<O>
 @sortByAssociatedKeys(.list<A>, list<O>): list<A>
+cel.@mapInsert(map<A,B>, A, B): map<A,B>
+cel.@mapInsert(map<A,B>, map<A,B>): map<A,B>
+sets.contains(list<A>, list<A>): bool
+sets.equivalent(list<A>, list<A>): bool
+sets.intersects(list<A>, list<A>): bool
 lists.range(int): list<int>
 base64.encode(bytes): string
 base64.decode(string): bytes

@@ -4,29 +4,17 @@ use std::collections::HashMap;
 use std::mem;
 
 use cel::common::ast::{CallExpr, EntryExpr, Expr, LiteralValue, operators as op};
-use cel::common::functions::Function;
-use cel::common::types::{CelBool, CelDouble, CelMap, CelOptional, DYN_TYPE, Kind};
-use cel::common::value::{CowVal, Val};
+use cel::common::types::{CelMap, CelOptional, DYN_TYPE, Kind};
+use cel::common::value::CowVal;
 use cel::{DeclarationError, Env, ExecutionError, IdedExpr};
 
-use super::macros::Builder;
+use super::builder::Builder;
 use crate::functions;
-
-/// Each operator with the function that takes its place.
-const COMPARISONS: [(&str, &str, Function); 4] = [
-    (op::LESS, "@<", |arguments| compare(&arguments, std::cmp::Ordering::is_lt)),
-    (op::LESS_EQUALS, "@<=", |arguments| compare(&arguments, std::cmp::Ordering::is_le)),
-    (op::GREATER, "@>", |arguments| compare(&arguments, std::cmp::Ordering::is_gt)),
-    (op::GREATER_EQUALS, "@>=", |arguments| compare(&arguments, std::cmp::Ordering::is_ge)),
-];
 
 /// The name of [`prepare_for_presence_test`] in expressions.
 const TESTED: &str = "@tested";
 
 pub(super) fn add_all(env: &mut Env) -> Result<(), DeclarationError> {
-    for (_, name, function) in COMPARISONS {
-        env.add_overload(name, name, vec![DYN_TYPE, DYN_TYPE], function)?;
-    }
     env.add_overload(TESTED, TESTED, vec![DYN_TYPE], prepare_for_presence_test)
 }
 
@@ -42,9 +30,7 @@ pub(super) fn apply(part: &mut IdedExpr) {
         }
         Expr::Call(call) => {
             let name = call.func_name.as_str();
-            if let Some((_, replacement, _)) = COMPARISONS.iter().find(|(operator, ..)| *operator == name) {
-                (*replacement).clone_into(&mut call.func_name);
-            } else if let (
+            if let (
                 op::OPT_SELECT | op::OPT_INDEX,
                 [operand, IdedExpr { expr: Expr::Literal(LiteralValue::String(_)), .. }],
             ) = (name, call.args.as_mut_slice())
@@ -54,11 +40,22 @@ pub(super) fn apply(part: &mut IdedExpr) {
                 // The default is computed only if it is needed.
                 let optional = || make.name("@optional");
                 let present = if name == "or" { optional() } else { make.call_method(optional(), "value") };
-                let choice = make.choose(make.call_method(optional(), "hasValue"), [present, mem::take(default)]);
+                let choice =
+                    make.call(op::CONDITIONAL, vec![make.call_method(optional(), "hasValue"), present, mem::take(default)]);
                 *part = make.bind("@optional", mem::take(target), choice);
             } else {
                 functions::redirect(call);
             }
+        }
+        // The interpreter takes the entries of a map in any order, and so `transformList` would.
+        Expr::Comprehension(all) if matches!(all.accu_init.expr, Expr::List(_)) => {
+            let Some(value) = all.iter_var2.take() else { return };
+            let mut keys = make.call("@keys", vec![make.name("@range")]);
+            apply(&mut keys);
+            let range = mem::replace(&mut all.iter_range, keys);
+            let entry = make.call(op::INDEX, vec![make.name("@range"), make.name(&all.iter_var)]);
+            all.loop_step = make.bind(&value, entry, mem::take(&mut all.loop_step));
+            *part = make.bind("@range", range, mem::take(part));
         }
         _ => {}
     }
@@ -119,20 +116,4 @@ fn prepare_for_presence_test<'b, 'v>(mut arguments: Vec<CowVal<'b, 'v>>) -> Resu
         (Kind::List, _) => Err(ExecutionError::function_error("has", "a list has no fields")),
         _ => Ok(operand),
     }
-}
-
-/// NaN is neither less nor greater than any number.
-fn compare<'b, 'v>(
-    arguments: &[CowVal<'b, 'v>],
-    holds: fn(std::cmp::Ordering) -> bool,
-) -> Result<CowVal<'b, 'v>, ExecutionError> {
-    let both = [arguments[0].as_ref(), arguments[1].as_ref()];
-    let is_number = |value: &&dyn Val| matches!(value.get_type().kind(), Kind::Int | Kind::UInt | Kind::Double);
-    let is_nan = |value: &&dyn Val| value.downcast_ref::<CelDouble>().is_some_and(|number| number.is_nan());
-    let answer = match both[0].as_comparer().and_then(|left| left.compare(both[1]).ok()) {
-        Some(order) => holds(order),
-        None if both.iter().all(is_number) && both.iter().any(is_nan) => false,
-        None => return Err(ExecutionError::ValuesNotComparable(both[0].try_into()?, both[1].try_into()?)),
-    };
-    Ok(CowVal::owned(CelBool::from(answer)))
 }

@@ -13,8 +13,8 @@ use serde_json::Value as Json;
 
 use crate::functions;
 
+mod builder;
 mod corrections;
-mod macros;
 
 /// How deep an expression may be, as in cel-go. Each operator of a chain such as `a + b + c` is one level.
 const MAX_DEPTH: u16 = 250;
@@ -28,12 +28,14 @@ thread_local! {
     /// CEL's standard library, and its extensions.
     static LANGUAGE: Arc<Env> = {
         let mut env = Env::stdlib();
-        let extensions: [Extension; 7] = [
+        let extensions: [Extension; 9] = [
             extensions::strings,
             extensions::lists,
             extensions::math,
             extensions::encoders,
-            macros::add_all,
+            extensions::bindings,
+            extensions::sets,
+            extensions::two_var_comprehensions,
             corrections::add_all,
             |env| functions::TYPE_NAMES.into_iter().try_for_each(|name| env.add_type(Type::new_opaque_type(name))),
         ];
@@ -74,6 +76,9 @@ pub(crate) fn is_type_name(name: &str) -> bool {
 /// Describes an error without the values in it, which may be a server's whole answer.
 pub(crate) fn describe_error(error: &ExecutionError) -> String {
     match error {
+        ExecutionError::NoSuchOverload(call) if call.function().starts_with("_<") || call.function().starts_with("_>") => {
+            Vec::from_iter(call.argument_types().iter().map(|name| describe_type(name))).join(" is compared with ")
+        }
         ExecutionError::ValuesNotComparable(left, right) => {
             format!("{} is compared with {}", describe_value(left), describe_value(right))
         }
@@ -105,6 +110,16 @@ pub(crate) fn describe_value(value: &Value) -> &str {
         Value::Null => "null",
         Value::Function(..) => "a function",
         Value::Opaque(value) => value.runtime_type_name(),
+    }
+}
+
+fn describe_type(name: &str) -> &str {
+    match name {
+        "string" => "a text",
+        "int" | "uint" | "double" => "a number",
+        "list" => "a list",
+        "map" => "an object",
+        other => other.trim_end_matches("_type"),
     }
 }
 
@@ -148,16 +163,20 @@ fn skip_past<'a>(text: &'a str, end: &str, is_raw: bool) -> &'a str {
     }
 }
 
-/// Creates a context with the functions and the facts. Fails only by a mistake of this plugin.
-pub(crate) fn create_context(facts: &Facts) -> Result<Context<'static, 'static>> {
+/// Creates a context with the functions, and with `time` at `now`. Fails only by a mistake of this plugin.
+pub(crate) fn create_context(now: i64) -> Result<Context<'static, 'static>> {
     let mut context = Context::with_env(LANGUAGE.with(Arc::clone));
-    if let Value::Map(fields) = cel::to_value(facts)? {
-        fields.map.iter().for_each(|(name, value)| context.add_variable_from_value(name.to_string(), value));
-    }
-    let time = DateTime::from_timestamp_millis(facts.now).ok_or_else(|| Error::new("the time is out of range"))?;
+    let time = DateTime::from_timestamp_millis(now).ok_or_else(|| Error::new("the time is out of range"))?;
     context.add_variable_from_value("time", Value::Timestamp(time.fixed_offset()));
     functions::add_all(&mut context)?;
     Ok(context)
+}
+
+pub(crate) fn add_facts(context: &mut Context<'_, '_>, facts: &Facts) -> Result<()> {
+    if let Value::Map(fields) = cel::to_value(facts)? {
+        fields.map.iter().for_each(|(name, value)| context.add_variable_from_value(name.to_string(), value));
+    }
+    Ok(())
 }
 
 /// Converts JSON. Whole numbers become `int`: through serde they would become `uint`, to which `1` cannot be added.

@@ -43,6 +43,93 @@ fn a_mistake_that_an_earlier_release_loaded_is_a_warning() {
 }
 
 #[test]
+fn a_comparison_that_cannot_work_is_a_warning_with_what_was_meant() {
+    for (expression, meant) in [
+        ("candidate.version >= '3.5.16'", r#"semver(candidate.version).compareTo(semver("3.5.16")) >= 0"#),
+        (
+            "'3.6' <= candidate.?version.orValue('0')",
+            r#"semver("3.6.0").compareTo(semver(candidate.?version.orValue("0"), true)) <= 0"#,
+        ),
+        ("candidate.labels.kubelet >= 'v1.9'", r#"semver(candidate.labels.kubelet, true).compareTo(semver("1.9.0")) >= 0"#),
+        ("candidate.version.split('.')[2] >= '16'", r#"int(candidate.version.split(".")[2]) >= 16"#),
+        ("candidate.version != 'v3.5.9'", r#"candidate.version != "3.5.9""#),
+        ("candidate.version != '3.4'", r#"!candidate.version.startsWith("3.4.")"#),
+        ("change.labels.risk < '5'", "int(change.labels.risk) < 5"),
+        (
+            "candidate.labels.disk > '100Gi'",
+            r#"quantity(candidate.labels.disk).asInteger() > quantity("100Gi").asInteger()"#,
+        ),
+        ("!(change.leaving in cluster.members)", "change.leaving.id in cluster.members.map(it, it.id)"),
+        ("candidate != change.joining", "candidate.name != change.joining.name"),
+        (
+            "!(change.leaving in cluster.members.filter(m, m.leader))",
+            "change.leaving.id in cluster.members.filter(m, m.leader).map(it, it.id)",
+        ),
+        ("!candidate.version.startsWith('v3.5.9')", r#"candidate.version.startsWith("3.5.9")"#),
+        ("!('cp-1' in change.votersAfter)", r#""cp-1" in change.votersAfter.map(it, it.name)"#),
+        ("change.leaving.id != 'cp-1'", r#"change.leaving.name != "cp-1""#),
+        ("window[0].leader != change.leaving.name", "window[0].leader != change.leaving.id"),
+        ("now < int(timestamp('2027-01-04T00:00:00Z'))", r#"now < int(timestamp("2027-01-04T00:00:00Z")) * 1000"#),
+        ("now > 1799020800", "now > 1799020800 * 1000"),
+        ("now - window[0].at > duration('5s').getSeconds()", r#"now - window[0].at > duration("5s").getSeconds() * 1000"#),
+        ("timestamp(window[0].at) < time", "timestamp(window[0].at / 1000) < time"),
+    ] {
+        let found = wrong(expression);
+        let written = found.split_once("; write `").map_or("?", |(_, rest)| rest.trim_end_matches('`'));
+        assert!(found.starts_with(WARNING) && meant.starts_with(written), "{expression}: {found}");
+        assert_eq!(wrong(meant), "nothing", "{meant}");
+    }
+}
+
+#[test]
+fn a_refusal_of_mixed_types_has_what_was_meant() {
+    for (expression, meant) in [
+        ("candidate.dbSize < '6Gi'", r#"candidate.dbSize < quantity("6Gi").asInteger()"#),
+        ("change.votersAfter >= 3", "size(change.votersAfter) >= 3"),
+        ("time > '2027-01-04'", r#"time > timestamp("2027-01-04T00:00:00Z")"#),
+        ("time > window[0].at", "time > timestamp(window[0].at / 1000)"),
+        ("candidate.roundTripUs < '5ms'", r#"duration(string(candidate.roundTripUs * 1000) + "ns") < duration("5ms")"#),
+        ("change.labels.frozen != true", r#"change.labels.frozen != "true""#),
+    ] {
+        assert!(wrong(expression).ends_with(&format!("; write `{meant}`")), "{expression}: {}", wrong(expression));
+        assert_eq!(wrong(meant), "nothing", "{meant}");
+    }
+}
+
+#[test]
+fn what_a_fact_stands_for_is_followed_one_step_and_more() {
+    for (expression, expected) in [
+        ("!(change.leaving in cluster.members.filter(m, m.leader))", "a participant never equals a member"),
+        ("sets.contains(cluster.members, change.votersAfter)", "a member never equals a participant"),
+        ("['removal'].all(o, change.operation != o)", "`operation` is never \"removal\""),
+        ("['join', 'leave'].exists(i, o, change.operation == o)", "`operation` is never \"leave\""),
+        ("change.?operation.orValue('') != 'removal'", "is never \"removal\""),
+        ("change.labels[?'only'].orValue('removal') != change.operation", "is never \"removal\""),
+        ("{'join': 5, 'removal': 3}[?change.operation].orValue(9) > 3", "is never \"removal\""),
+        ("cel.bind(least, '3.5.16', candidate.version >= least)", "versions are compared as texts"),
+        ("cluster.members.map(m, m.version).max() == candidate.version", "versions are compared as texts"),
+        ("cluster.members.sortBy(m, m.version)[0].leader", "versions are compared as texts"),
+        ("window.map(s, s.at).min() < int(time) - 5", "is in milliseconds"),
+        ("(candidate.dbSize - candidate.dbSizeInUse) / candidate.dbSize < 0.5", "drops its fraction"),
+        ("candidate.dbSizeInUse / candidate.dbSize * 100 < 50", "drops its fraction"),
+        ("time.getMonth() < 12", "is always from 0 to 11, so this is always true"),
+        ("cluster.faultTolerance >= 0", "is always at least 0, so this is always true"),
+        ("cel.bind(it, {'operation': 'removal', 'label': 'a'}, change.operation != it.operation)", "is never \"removal\""),
+        ("time.getMonth() != 12", "is always from 0 to 11"),
+        ("!(time.getDayOfWeek('Europe/Berlin') in [6, 7])", "is always from 0 to 6"),
+        ("!('10.0.0.9' in candidate.peerUrls)", "because it is a URL"),
+    ] {
+        let found = wrong(expression);
+        assert!(found.starts_with(WARNING) && found.contains(expected), "{expression}: {found}");
+    }
+    let checks = vec![serde_json::json!({ "expression": "!(change.operation in variables.frozen)" }); 300];
+    let settings =
+        serde_json::json!({ "variables": [{"name": "frozen", "expression": "['join', 'removal']"}], "checks": checks });
+    let found = problems::<Cel>(&settings.to_string());
+    assert!(found.len() == rule_facts::MAX_MISTAKES && found.iter().all(|it| it.message.starts_with(WARNING)), "{found:?}");
+}
+
+#[test]
 fn what_every_release_refuses_is_refused_also_behind_a_warning() {
     let (brackets, sum) = (format!("{}true{}", "(".repeat(100), ")".repeat(100)), ["1"; 300].join(" + ") + " > 0");
     for (expression, expected) in [
@@ -82,6 +169,18 @@ fn a_rule_is_accepted_whatever_values_it_needs() {
         "candidate.peerUrls.all(url, ip(url(url).getHostname()).family() == 4)",
         "change.?leaving.orValue(candidate).name != ''",
         "type(time) == google.protobuf.Timestamp",
+        "candidate.?version.orValue('') == '' || candidate.version == ''",
+        "cel.bind(it, {'size': 2147483648, 'start': 1798761600000}, now < it.start && time.getHours() > [22, 30][0])",
+        "[{'role': 'voter', 'zone': 'a'}].all(it, candidate.role == it.role) && change.labels.day < '20270104'",
+        "[['join', 'operator'], ['replace', 'watcher']].exists(pair, pair[0] == change.operation)",
+        "candidate.dbSize / candidate.dbSizeInUse < 2 && 100 * candidate.dbSizeInUse / candidate.dbSize > 50",
+        "time.getDayOfWeek() >= 0 && time.getDayOfWeek() <= 6 && cluster.faultTolerance >= (change.leavingIsLost ? 0 : 1)",
+        "now / 1000 > int(time) - 60 && now > 0 && now < 1799020800000 && now - window[0].at < 5 * 1000",
+        "change.labels.day >= '2027-01-04' && change.labels.hour >= '08' && candidate.name < 'cp-5'",
+        "change.leaving in change.votersAfter + cluster.members && candidate in cluster.members",
+        "['cp-1', '8e9e05c52164694d'].exists(key, key == candidate.id || key == candidate.name)",
+        "change.labels[?'only'].orValue('unset') != change.operation && (candidate.leader ? 'join' : '') != change.operation",
+        "cluster.members.map(m, m.version).sort().join(', ') != '' && time.getHours() < 24 && size(window) >= 0",
         &brackets,
     ] {
         assert_eq!(wrong(expression), "nothing", "{expression}");
@@ -101,6 +200,7 @@ fn the_documented_differences_from_cel_go_hold() {
         "timestamp('2027-01-04 00:00:00z') == timestamp('2027-01-04T00:00:00Z')",
         "duration('1h5min') == duration('65m') && duration('2hours') == duration('7200secs')",
         "quantity('-1').sign() == -1",
+        "{'c': 3, 'a': 1, 'e': 5, 'b': 2, 'd': 4}.transformList(key, value, value) == [1, 2, 3, 4, 5]",
     ] {
         assert_eq!(judge(expression), Some(true), "{expression}");
     }

@@ -23,6 +23,10 @@ wait if count(input.window) < 5
 wait if { some s in array.slice(input.window, count(input.window) - 5, count(input.window)); s.lag > 100 }
 wait if not regex.match(".*", input.candidate.name)"#;
 
+/// How many modules are loaded, each with one rule.
+const MODULE_COUNTS: [usize; 3] = [100, 400, 1600];
+const LOADING_ROUNDS: usize = 5;
+
 /// The time of a call of one component, in microseconds.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct RuleCall {
@@ -59,4 +63,25 @@ pub(crate) async fn measure(further: &[PathBuf], cache: &Path, rounds: usize) ->
     // The first round has cold caches and does not count.
     let sum_up = |(name, _, times): (_, _, Vec<f64>)| Some(RuleCall { name, time: Spread::of(times.into_iter().skip(1))? });
     all.into_iter().map(sum_up).collect::<Option<_>>().context("at least one round")
+}
+
+/// Measures how the time to load the built-in Rego plugin grows with the number of modules.
+pub(crate) async fn measure_loading(cache: &Path) -> Result<Vec<RuleCall>> {
+    let mut all = Vec::new();
+    for count in MODULE_COUNTS {
+        let write_module = |n| format!("package main\ndeny_{n} contains \"no\" if input.newcomer.name == \"cp-{n}\"");
+        let mut config = PluginConfig::new(PluginSource { path: "builtin:rego".into(), name: None });
+        config.settings = json!({ "modules": Vec::from_iter((0..count).map(write_module)) });
+        config.limits.cpu = config.limits.wall;
+        let mut times = Vec::new();
+        for _ in 0..LOADING_ROUNDS {
+            let began = Instant::now();
+            let plugins =
+                Plugins::load(vec![config.clone()], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+            plugins.ready().await?;
+            times.push(micros(began));
+        }
+        all.extend(Spread::of(times).map(|time| RuleCall { name: format!("rego, loading {count} modules"), time }));
+    }
+    Ok(all)
 }

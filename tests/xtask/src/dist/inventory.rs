@@ -3,10 +3,10 @@
 use std::{fs, path::Path};
 
 use anyhow::{Context as _, Result};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{notices, tools::Tools};
-use crate::{builtins, context::Context, process};
+use crate::{builtins, context::Context, guests::patched, process};
 
 pub(super) const SBOM_FILE: &str = "runner.cdx.json";
 pub(super) const NOTICES_FILE: &str = "NOTICES";
@@ -24,8 +24,16 @@ pub(super) fn write(context: &Context, tools: &Tools<'_>, folder: &Path) -> Resu
     for plugin in builtins::list_names(context) {
         merge(&mut sbom, &describe(plugin)?).context("cargo-sbom's output has an unknown layout")?;
     }
+    add_patch(&mut sbom, &fs::read_to_string(context.source(patched::PATCH))?)
+        .context("the SBOM lacks the patched crate")?;
     fs::write(folder.join(SBOM_FILE), format!("{sbom:#}\n"))?;
     Ok(fs::write(folder.join(NOTICES_FILE), notices::collect(context, tools, &sbom)?)?)
+}
+
+fn add_patch(sbom: &mut Value, patch: &str) -> Option<()> {
+    let component = sbom["components"].as_array_mut()?.iter_mut().find(|component| component["name"] == patched::CRATE)?;
+    component["pedigree"] = json!({ "patches": [{ "type": "unofficial", "diff": { "text": { "content": patch } } }] });
+    Some(())
 }
 
 fn merge(sbom: &mut Value, other: &Value) -> Option<()> {

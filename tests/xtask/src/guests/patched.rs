@@ -10,8 +10,8 @@ use anyhow::{Context as _, Result};
 use super::entries;
 use crate::{context::Context, process};
 
-const CRATE: &str = "regorus";
-const PATCH: &str = "plugins/rego/regorus.patch";
+pub(crate) const CRATE: &str = "regorus";
+pub(crate) const PATCH: &str = "plugins/rego/regorus.patch";
 
 /// Within the workspace, whatever the target directory is: the path goes into the names of the component's symbols.
 const COPY: &str = "target/patched/regorus";

@@ -51,6 +51,16 @@ async fn a_mistake_fails_the_check_with_its_place() {
 }
 
 #[tokio::test]
+async fn a_word_that_some_tools_read_as_true_fails_the_check() {
+    let scratch = Scratch::new();
+    let policy = write_policy(&scratch, "deny if data.frozen == true");
+    for (word, code) in [("yes", 2), ("On", 2), ("true", 0)] {
+        scratch.write("limits.yaml", format!("frozen: {word}"));
+        run(&["policy", "check"], &policy).await.expect_code(code);
+    }
+}
+
+#[tokio::test]
 async fn a_run_obeys_the_files_and_only_warns_of_a_mistake() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;
@@ -77,6 +87,18 @@ async fn a_run_obeys_the_files_and_only_warns_of_a_mistake() {
 
     fs::remove_file(scratch.join("limits.yaml")).unwrap();
     assert!(run(&["policy", "check"], &policy).await.expect_code(2).stderr.contains("limits.yaml"));
+}
+
+#[tokio::test]
+async fn a_run_refuses_where_the_check_reports_a_negation_of_an_unknown_fact() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let rule = "deny if { some key in [\"ticket\", \"owner\"]; not startswith(input.change.labels[key], \"ok\") }";
+    let policy = write_policy(&stage.cluster.scratch, rule);
+    run(&["policy", "check"], &policy).await.expect_code(2);
+
+    let flags = ["--policy", policy.to_str().unwrap(), "--label=ticket=ok"];
+    stage.joined_with(&flags).await.expect_code(11);
+    stage.joined_with(&[&flags[..], &["--label=owner=ok"]].concat()).await.expect_code(0);
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ const TEXTS: [&str; 9] = [
     r#"object.get(m.labels, "zone", "none")"#,
 ];
 
-const CONDITIONS: [&str; 14] = [
+const CONDITIONS: [&str; 30] = [
     "m.role",
     "m.reachable",
     "not m.reachable",
@@ -31,10 +31,27 @@ const CONDITIONS: [&str; 14] = [
     r#"semver.compare(m.version, "3.6.0") < 0"#,
     r#"startswith(m.problems[_], "alarm")"#,
     r#"m.labels.zone == input.newcomer.labels.zone"#,
+    // OPA evaluates most operands before their negation, which is then undefined if one is absent.
+    r#"not m.labels.zone == "a""#,
+    r#"not m.labels.zone = input.newcomer.labels.zone"#,
+    r#"not m.labels.zone != "a""#,
+    "not m.dbSize > 0",
+    r#"not m.labels.zone in {"a"}"#,
+    r#"not "alarm NOSPACE" in m.problems"#,
+    r#"not 0, "alarm NOSPACE" in m.problems"#,
+    r#"not startswith(@T, "a")"#,
+    r#"not startswith(m.problems[0], "x")"#,
+    r#"not upper(m.labels.zone) == "A""#,
+    r#"not [m.labels.zone, m.version] == ["a", "3.5.16"]"#,
+    r#"not {"a": true}[m.labels.zone]"#,
+    r#"not split(m.version, ".")[3]"#,
+    r#"not m.problems[0]"#,
+    r#"not strings.any_prefix_match(input.change.leaving.name, ["cp-"])"#,
+    r#"(m.labels.zone in {"a"}) == false"#,
 ];
 
 /// Each `@A` is a collection, `@T` a text and `@C` a condition.
-const MODULES: [&str; 26] = [
+const MODULES: [&str; 27] = [
     "deny contains @T if { some m in @A; @C }",
     "deny contains @T if { some m in @A; @C; @C }\ndeny contains @T if { some m in @A; @C }",
     "deny contains msg if { m := @A[_]; @C; msg := @T }",
@@ -43,6 +60,7 @@ const MODULES: [&str; 26] = [
     "deny contains @A[_].version",
     "sick(m) if @C\nsick(m) if @C\ndeny contains @T if { some m in @A; sick(m) }",
     "sick(m) if @C\ndeny contains @T if { some m in @A; not sick(m) }",
+    "is_short(text) if count(text) < 3\ndeny contains m.name if { some m in @A; not is_short(@T) }",
     "found contains @T if { some m in @A; @C }\ndeny contains sprintf(\"%d found\", [count(found)])",
     "groups[@T] contains @T if { some m in @A; @C }\ndeny contains sprintf(\"%v\", [groups])",
     "groups[@T] contains m.name if some m in @A\ndeny contains key if { some key, names in groups; count(names) > 1 }",

@@ -42,7 +42,7 @@ pub(crate) fn load_plugin() -> StandalonePlugin {
 
 /// A rule's mistake, such as a field that a participant lacks, would keep a scenario from asking. A real run asks all the same.
 fn hide_mistakes(rules: &str) -> String {
-    let alias = if rules.contains("input.") { "\nfacts := input" } else { "" };
+    let alias = if rules.contains("input.") { "\nfacts := json.unmarshal(json.marshal(input))" } else { "" };
     format!("package etcd\n{}{alias}", rules.replace("input.", "facts."))
 }
 
