@@ -42,6 +42,13 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
             "the restored data stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"
         ),
     }));
+    let has_rules = !restored.is_empty() || !matches!(keys.read_requirement(), Ok(None));
+    if is_restore && has_rules && before.is_none() {
+        warnings.push(format!(
+            "this node has no readable old data, so runner cannot tell whether the restore has lost a policy; \
+             if the cluster has got a further one {since}, repeat {apply}"
+        ));
+    }
     let lost = before.iter().flatten().filter(|policy| !restored.contains(policy));
     warnings
         .extend(lost.map(|policy| format!("the restore has lost the policy {policy}: repeat {apply} before a node joins")));

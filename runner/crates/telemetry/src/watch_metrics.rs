@@ -22,6 +22,9 @@ use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
 /// After how long a cluster's health is no longer shown. It is reported every few seconds while the cluster is watched.
 const MAX_HEALTH_AGE: Duration = Duration::from_secs(30);
 
+/// How long the first probes may take. Until then, a cluster that has not answered is not called unreachable.
+const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// A step can wait for an approval for hours.
 const STEP_BUCKETS: [f64; 10] = [0.01, 0.05, 0.25, 1.0, 5.0, 15.0, 60.0, 300.0, 1800.0, 14400.0];
 const PLUGIN_BUCKETS: [f64; 8] = [0.001, 0.005, 0.025, 0.1, 0.5, 2.0, 10.0, 60.0];
@@ -48,6 +51,7 @@ struct Durations {
 
 #[derive(Default)]
 struct ClusterState {
+    added_at: Option<Instant>,
     health: Option<(ClusterHealth, Instant)>,
     wanted_voters: usize,
     /// In seconds since 1970.
@@ -90,7 +94,10 @@ impl WatchMetrics {
 
     /// Adds a cluster that is to have this many voters.
     pub fn add_cluster(&self, cluster: &'static str, wanted_voters: usize) {
-        self.lock().entry(cluster).or_default().wanted_voters = wanted_voters;
+        let mut clusters = self.lock();
+        let state = clusters.entry(cluster).or_default();
+        state.added_at.get_or_insert_with(Instant::now);
+        state.wanted_voters = wanted_voters;
     }
 
     /// Takes the latest state of a cluster's members.
@@ -171,7 +178,9 @@ impl WatchMetrics {
             let labels = vec![("etcd_cluster", (*cluster).to_owned())];
             let health = state.health.as_ref().filter(|(health, at)| health.is_reachable && at.elapsed() < MAX_HEALTH_AGE);
             ready.set(&labels, is_ready(cluster));
-            reachable.set(&labels, health.is_some());
+            if state.health.is_some() || state.added_at.is_none_or(|at| at.elapsed() >= FIRST_PROBE_TIMEOUT) {
+                reachable.set(&labels, health.is_some());
+            }
             wanted.set(&labels, state.wanted_voters as f64);
             blocked.set(&labels, state.is_blocked_by_policy);
             for (initiator, is_allowed) in &state.repairs {
@@ -269,6 +278,17 @@ mod tests {
             MemberHealth { member, is_healthy: true, is_lost: false }
         });
         ClusterHealth { members: members.collect(), is_reachable: true, has_quorum: true, alarms: vec![AlarmKind::Nospace] }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_cluster_is_not_unreachable_before_it_could_answer() {
+        let metrics = WatchMetrics::new("1");
+        metrics.add_cluster("a", 3);
+        assert!(!metrics.render(|_| true).contains("runner_cluster_reachable{"));
+
+        tokio::time::sleep(FIRST_PROBE_TIMEOUT).await;
+        metrics.add_cluster("a", 5);
+        assert!(metrics.render(|_| true).contains(r#"runner_cluster_reachable{etcd_cluster="a"} 0"#));
     }
 
     #[tokio::test(start_paused = true)]

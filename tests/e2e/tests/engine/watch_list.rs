@@ -113,3 +113,17 @@ async fn a_cluster_has_its_own_rules_and_runs_no_program() {
     assert!(!scratch.join("ran").exists());
     assert_eq!(voters(&cluster).await, ["m1"]);
 }
+
+#[tokio::test]
+async fn a_required_policy_is_asked_for_in_the_list() {
+    let (scratch, cluster) = (Scratch::new(), RealCluster::start(1, &newest(), Tls::On).await);
+    policy(&scratch, "required.yaml", &json!({}));
+    let mut require = Node::plan(&scratch, "operator", &newest(), Tls::Off).stateless("policy");
+    require.arg("require").arg(scratch.join("required.yaml")).args(["--endpoints", &cluster.endpoints().join(",")]);
+    require.arg("--pki-dir").arg(cluster.scratch.join("pki"));
+    Spawned::start(require).finish(SOON).await.expect_code(0);
+
+    let watcher = Spawned::start(watch(&scratch, &[entry("own", &cluster)]));
+    says(&watcher, "this cluster's `policy`").await;
+    stop(watcher).await;
+}

@@ -293,11 +293,11 @@ fn a_mistake_in_the_source_is_told_in_the_tools_words() {
     let place = Place::new();
     place.new_project("typo", "js", &["promotion"]);
     edit(&place.path("typo/src/promotion.js"), "export function promotion", "export function promotoin");
-    let words = refused(&place.build("typo"));
-    assert!(
-        words.contains("esbuild failed") && words.contains("No matching export in \"typo/src/promotion.js\""),
-        "{words}"
-    );
+    for subcommand in ["build", "test"] {
+        let words = refused(&place.runner(&[subcommand, "typo", "--offline"]));
+        let find_line = |part| words.lines().position(|line| line.contains(part)).unwrap_or_else(|| panic!("{words}"));
+        assert!(find_line("No matching export in \"typo/src/promotion.js\"") < find_line("esbuild failed"), "{words}");
+    }
 }
 
 /// The examples are exactly what `new` writes, so that there is one text of each. `RUNNER_BLESS=1` updates them.

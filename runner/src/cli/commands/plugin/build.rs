@@ -46,7 +46,7 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
 
 /// Prints a failed tool's output line by line, and returns the rest of the problem. An error is
 /// shown as one line, which would make a compiler's messages unreadable.
-fn print_tool_output(problem: Problem, context: &Context) -> Problem {
+pub(super) fn print_tool_output(problem: Problem, context: &Context) -> Problem {
     let (Output::Text, Some((summary, output))) = (context.global.output, problem.message.split_once(":\n")) else {
         return problem;
     };

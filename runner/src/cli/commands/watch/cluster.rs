@@ -223,7 +223,8 @@ impl Watched {
         settings: &Sender<WatchSettings>,
         trouble: &Sender<Option<Problem>>,
     ) -> Infallible {
-        let mut rehearsals = Rehearsals::new(self.printer().cluster.is_some());
+        let is_in_list = self.printer().cluster.is_some();
+        let mut rehearsals = Rehearsals::new(is_in_list);
         let mut round = 0_usize;
         loop {
             round = round.wrapping_add(1);
@@ -252,7 +253,7 @@ impl Watched {
             let answers = if refreshed.is_ok() { rehearsals.list_answers() } else { Vec::new() };
             self.metrics.set_repairs(self.health.cluster, answers);
 
-            let problem = refreshed.err().map(|failure| failure.problem).or_else(|| self.policy.find_objection());
+            let problem = refreshed.err().map(|failure| failure.problem).or_else(|| self.policy.find_objection(is_in_list));
             let problem = problem.or_else(|| rehearsals.find_unusable());
             let problem =
                 problem.map(|it| Problem { message: format!("the watcher changes nothing: {}", it.message), ..it });

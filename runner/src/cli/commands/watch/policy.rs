@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use runner_core::change::Occasion;
 use runner_core::policy_keys::PolicyKeys;
+use runner_core::refusal::Code;
 use runner_core::requirement::AppliedPolicy;
 use runner_core::watch::{LoadNotifiers, WatchSettings};
 use runner_node::policy::cluster_policies::ClusterPolicies;
@@ -21,6 +22,9 @@ use crate::pipeline::Failure;
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 const CHANGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+const LIST_HINT: &str =
+    "this node's policy does not apply to a list: name the file as this cluster's `policy` there, and restart the watcher";
 
 /// Reads the arguments' files, and combines them with the cluster's policies. Sends no request.
 pub(super) type Prepare = Box<dyn Fn(ClusterPolicies) -> Result<(Promotions, WatchSettings), Failure> + Send + Sync>;
@@ -127,10 +131,13 @@ impl WatchedPolicy {
     }
 
     /// Returns why the cluster's rules refuse the watcher's changes before any plugin is asked.
-    pub(super) fn find_objection(&self) -> Option<Problem> {
+    pub(super) fn find_objection(&self, is_in_list: bool) -> Option<Problem> {
         let (keys, stored) = &*self.get_rules();
         let unmet = keys.find_objection(&[self.current().0.policies(), &stored.list_applied()].concat());
-        stored.unusable.first().cloned().or(unmet).map(|refusal| refusal.without_code().problem)
+        let refusal = stored.unusable.first().cloned().or(unmet)?;
+        let is_about_own_file = refusal.code() == Code::PolicyRequired;
+        let problem = refusal.without_code().problem;
+        Some(if is_in_list && is_about_own_file { problem.hint(LIST_HINT) } else { problem })
     }
 
     async fn read(&self, before: &Promotions, has_failed: bool, context: &Context) -> Result<(), Failure> {

@@ -57,4 +57,9 @@ async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
         restored.contains("brought back the policy earlier") && restored.contains("lost the policy later"),
         "{restored}"
     );
+
+    kill(&a).await;
+    std::fs::remove_dir_all(a.data_dir.join("member")).unwrap();
+    let restored = restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0).stderr;
+    assert!(restored.contains("cannot tell whether the restore has lost a policy"), "{restored}");
 }

@@ -138,6 +138,25 @@ async fn a_key_that_was_written_by_hand_refuses_and_locks_nobody_out() {
     assert!(removed.events_of("plugin-verdict").iter().any(|verdict| verdict["would"] == "reject"), "{removed:?}");
 }
 
+/// A later runner may store a rule that this one cannot load.
+#[tokio::test]
+async fn a_stored_rule_that_cannot_be_loaded_undoes_no_resumed_join() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    apply(&stage, "prod", " []\n  gate: {stability: 1h}", &["--yes"]).await.expect_code(0);
+    let mut join = start(&stage, None, &["join"]);
+    join.event("step-started", "sync", SOON).await;
+    join.kill();
+
+    let client = std::sync::Arc::new(runner::cluster::etcd::EtcdCluster::new(None).unwrap());
+    let (broken, _) = pack(&write_policy(&stage.cluster.scratch, "prod", &FREEZE.replace("'false'", "'later('"))).unwrap();
+    PolicyEditor::open(client, &stage.cluster.endpoints()).await.unwrap().apply(&broken, false).await.unwrap();
+    run(&stage, None, &["resume"]).await.expect_code(2);
+    assert_eq!(stage.list().await.len(), 2);
+
+    delete(&stage, "prod").await.expect_code(0);
+    run(&stage, None, &["resume"]).await.expect_code(0);
+}
+
 #[tokio::test]
 async fn no_flag_loosens_the_stored_gate_but_the_override_drops_it() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
