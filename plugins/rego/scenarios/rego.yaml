@@ -279,3 +279,21 @@ settings:
   modules: ["package main\nfixture := {\"now\": 1}\nwait if input.now == 1\ntest_wait if wait with input as fixture"]
 samples: { lag: [0] }
 expect: { verdict: approve }
+---
+name: a test for a label that does not apply leaves the negation of that label true
+settings:
+  modules:
+  - |
+    package main
+    deny contains "no ticket" if { input.change.operation == "remove"; not input.change.labels.ticket }
+    deny contains "a wrong ticket" if not startswith(input.change.labels.ticket, "CHG")
+expect: { findings: [{ message: a wrong ticket }] }
+---
+name: one that applies refuses alone, as in OPA
+settings:
+  modules:
+  - |
+    package main
+    deny contains "no ticket" if not input.change.labels.ticket
+    deny contains "a wrong ticket" if not startswith(input.change.labels.ticket, "CHG")
+expect: { findings: [{ message: no ticket }] }

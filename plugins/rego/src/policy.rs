@@ -16,7 +16,7 @@ use crate::{Rego, RegoVersion, check, functions, negations, syntax};
 const HOOKS: regorus::Hooks = regorus::Hooks {
     count_extension_arguments: functions::count_arguments,
     translate_pattern: rule_facts::patterns::translate,
-    is_true_without_operand: negations::is_true_without_operand,
+    has_result_without_operand: negations::has_result_without_operand,
 };
 
 pub(crate) struct Policy<'a> {
@@ -133,7 +133,10 @@ impl<'a> Policy<'a> {
 
     /// Evaluates the rules of one kind.
     pub(crate) fn evaluate(&mut self, kind: RuleKind) -> Result<Vec<Objection>> {
-        negations::evaluate_both_ways(self, |policy| policy.ask(kind), |policy| policy.examine().list_places())
+        if kind == RuleKind::Warn {
+            return self.ask(kind);
+        }
+        negations::evaluate_both_ways(self, |policy| policy.ask(kind), Self::examine)
     }
 
     fn ask(&mut self, kind: RuleKind) -> Result<Vec<Objection>> {

@@ -78,9 +78,7 @@ pub(super) fn refine(name: &str, operands: &[&Shape], result: Shape) -> Shape {
     let number = |unit| Shape::scalar(Value::Number(unit));
     match (name, operands) {
         (op::INDEX, [Shape::List(_), _]) => result.pick(),
-        (op::DIVIDE, [_, divisor])
-            if result == Shape::Int && !matches!(divisor.list_values()[..], [Value::FixedNumber(_)]) =>
-        {
+        (op::DIVIDE, [dividend, divisor]) if result == Shape::Int && !is_conversion(dividend, divisor) => {
             number(Unit::Quotient)
         }
         (op::ADD | op::SUBSTRACT | op::MULTIPLY | op::DIVIDE, [left, right]) if result == Shape::Int => {
@@ -134,6 +132,12 @@ fn read_comparison<'a>(name: &'a str, parts: &[&IdedExpr], shapes: &[&Shape]) ->
             (whole(left, left_shape), operator, whole(right, right_shape))
         }
     })
+}
+
+/// Whether a division is likely to give another unit. A size that is divided by more than a gibibyte gives a share of a quota.
+fn is_conversion(dividend: &Shape, divisor: &Shape) -> bool {
+    let is_size = dividend.list_values() == [Value::Number(Unit::Bytes)];
+    matches!(divisor.list_values()[..], [Value::FixedNumber(number)] if !is_size || number <= f64::from(1 << 30))
 }
 
 /// Whether a quotient of whole numbers is used as a share.

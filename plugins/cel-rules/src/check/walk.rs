@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cel::common::ast::{ComprehensionExpr, EntryExpr, Expr, IdedExpr, ListExpr, LiteralValue, MapExpr};
-use rule_facts::comparison::Value;
+use cel::common::ast::{ComprehensionExpr, EntryExpr, Expr, IdedExpr, ListExpr, LiteralValue, MapExpr, operators};
+use rule_facts::comparison::{Language, Value, keep_negation};
 
 use super::Checker;
 use super::literals::read_text;
@@ -50,6 +50,12 @@ impl<'a, 'b> Walk<'a, 'b> {
             Expr::Select(select) => {
                 let field = self.visit_field(part.id, &select.operand, &select.field);
                 if select.test { Known::strictly(Shape::Bool) } else { field }
+            }
+            Expr::Call(call) if call.func_name == operators::LOGICAL_NOT => {
+                let (first, known) = (self.mistakes.len(), self.visit_call(part, call));
+                let negated = self.mistakes[first..].iter_mut().filter(|it| it.part == call.args.first().map(|it| it.id));
+                negated.for_each(|mistake| keep_negation(&mut mistake.message, Language::Cel));
+                known
             }
             Expr::Call(call) => self.visit_call(part, call),
             Expr::Comprehension(all) => self.visit_comprehension(all),

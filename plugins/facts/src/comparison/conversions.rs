@@ -94,6 +94,9 @@ impl Comparison<'_> {
     pub(super) fn write_time(self, text: &Operand) -> Option<String> {
         let is_date = |it: &str| it.split('-').map(str::len).eq([4, 2, 2]);
         let source = match text.read_literal().filter(|it| is_date(it)) {
+            // A day is no moment: a time never equals it, and "up to" includes all of it.
+            Some(_) if self.is_equality() => return None,
+            Some(date) if self.operator == if self.is_swapped { ">=" } else { "<=" } => format!("\"{date}T23:59:59.999Z\""),
             Some(date) => format!("\"{date}T00:00:00Z\""),
             None if text.values == [Value::Text(Form::Time)] => text.source.clone(),
             None => {

@@ -13,6 +13,9 @@ mod texts;
 /// The operator of a test whether the left text begins with the right one.
 pub const STARTS_WITH: &str = "starts with";
 
+/// What comes before the expression that a message suggests.
+const SUGGESTION_START: &str = "; write `";
+
 /// The language in which a message writes an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Language {
@@ -192,8 +195,21 @@ impl Conflict {
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.reason)?;
-        self.meant.iter().try_for_each(|meant| write!(f, "; write `{meant}`"))
+        self.meant.iter().try_for_each(|meant| write!(f, "{SUGGESTION_START}{meant}`"))
     }
+}
+
+/// Negates the comparison that a message suggests for a negated one. Pasted without that, it would turn its rule around.
+pub fn keep_negation(message: &mut String, language: Language) {
+    let Some((reason, meant)) = message.strip_suffix('`').and_then(|it| it.split_once(SUGGESTION_START)) else { return };
+    let meant = match (language, meant.strip_prefix("not ")) {
+        // A single word stands for an operand, and not for the comparison.
+        _ if meant.starts_with('"') && !meant.contains(' ') => return,
+        (Language::Cel, _) => format!("!({meant})"),
+        (Language::Rego, Some(positive)) => positive.to_owned(),
+        (Language::Rego, None) => format!("not {meant}"),
+    };
+    *message = Conflict::new(reason, Some(meant)).to_string();
 }
 
 /// Returns the message for a function that sorts versions, or takes the highest or the lowest.

@@ -64,7 +64,10 @@ impl Comparison<'_> {
         let verb = if is_start { "never begins with" } else { "is never" };
         let Form::Choice(name, words) = form else {
             // A setting may name a member by id or by name, and be compared with both.
-            let text = impossible.next().filter(|_| is_hopeless && (form != Form::Id || other.is_literal()))?;
+            let is_wrong = is_hopeless && (form != Form::Id || other.is_literal());
+            // One right entry does not help the others in a list of versions.
+            let is_listed_version = |text: &str| form == Form::Version && self.operator == "in" && text.contains('.');
+            let text = impossible.find(|text| is_wrong || is_listed_version(text))?;
             let message = format!("`{}` {verb} {text:?}, because it is {}", one.source, form.describe());
             return Some(Conflict::new(message, self.suggest_for_form(form)));
         };

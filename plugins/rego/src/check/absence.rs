@@ -7,6 +7,7 @@ use regorus::unstable::Span;
 
 use super::findings::Excuse;
 use super::walk::{Effect, Walk};
+use crate::syntax::locate;
 
 /// The name of a label or of a setting whose key is computed.
 pub(super) const ANY_KEY: &str = "*";
@@ -14,8 +15,11 @@ pub(super) const ANY_KEY: &str = "*";
 /// The name of all facts that only a member which answers has.
 pub(super) const ANSWER: &str = "reachable";
 
+/// The kind of object whose facts are the elements of a list. Their name is how the rule writes that list.
+pub(super) const LIST: &str = "a list";
+
 /// The most facts that are followed for one expression.
-const MAX_FACTS: usize = 8;
+pub(super) const MAX_FACTS: usize = 8;
 
 /// A fact, whichever variable leads to it: the kind of object that has it, and its name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +54,8 @@ pub(super) struct Body {
     pub(super) absent: Vec<(Rc<str>, Rc<str>)>,
     /// Whether a statement tests for a type, so that the body may be meant for other values than it gets.
     pub(super) tests_type: bool,
+    /// The facts that it assigns to variables.
+    pub(super) assigned: Absence,
     /// The negations that are undefined without a fact. A later statement may still need that fact anyway.
     negations: Vec<(Span, Reading)>,
 }
@@ -105,7 +111,7 @@ impl Walk<'_> {
             }
             self.present.insert(id.clone());
             if self.frame.purpose.effect == Effect::Allows {
-                self.findings.tested.insert(id.clone());
+                self.note_test(id.clone());
             }
         }
     }
@@ -113,15 +119,18 @@ impl Walk<'_> {
     /// Notes that a rule has a result although this fact is absent.
     pub(super) fn note_test(&mut self, fact: FactId) {
         if self.frame.purpose.effect != Effect::None {
-            self.findings.tested.insert(fact);
+            self.findings.tested.entry(self.frame.purpose.facts.name).or_default().insert(fact);
         }
     }
 
     /// Notes the readings in a negation. `is_plain` says that it negates a reference, and no comparison.
     pub(super) fn negate(&mut self, negation: &Span, absence: Absence, is_plain: bool) {
         for reading in absence.readings {
-            if is_plain && reading.is_direct && !reading.is_operand && *reading.id.1 != *ANY_KEY {
+            if is_plain && reading.is_direct && !reading.is_operand {
                 self.frame.body.absent.push((reading.owner.clone(), reading.id.1.clone()));
+            }
+            if reading.is_operand && !self.findings.is_muted {
+                self.findings.negations_of_facts.insert(locate(negation));
             }
             match self.frame.purpose.effect {
                 Effect::Allows | Effect::None => {}
@@ -133,21 +142,29 @@ impl Walk<'_> {
 
     /// Reports a test for an empty value, which is undefined for an absent one.
     pub(super) fn check_test_for_empty(&mut self, span: &Span, absence: &Absence) {
-        if let ([Reading { id, owner, key, .. }], Effect::Refuses) = (&absence.readings[..], self.frame.purpose.effect) {
-            let message = format!("if `{owner}` has no {key}, this is undefined; add a rule with `not {owner}[{key}]`");
-            self.findings.report_unless(Excuse::Test(id.clone()), span, message);
+        if let ([reading], Effect::Refuses) = (&absence.readings[..], self.frame.purpose.effect) {
+            self.report_absence(span, reading, "this is undefined");
         }
     }
 
     pub(super) fn finish_body(&mut self) {
-        for (span, Reading { id, owner, key, .. }) in std::mem::take(&mut self.frame.body).negations {
-            if !id.is_among(&self.present) {
-                let message = format!(
-                    "if `{owner}` has no {key}, this negation is undefined in OPA, and refuses nothing; \
-                     add a rule with `not {owner}[{key}]`, or give a default with `object.get`"
-                );
-                self.findings.report_unless(Excuse::Test(id), &span, message);
+        for (span, reading) in std::mem::take(&mut self.frame.body).negations {
+            if !reading.id.is_among(&self.present) {
+                self.report_absence(&span, &reading, "this negation is undefined in OPA");
             }
         }
+    }
+
+    /// A further rule with `not` is no advice for a label: `not input.newcomer.labels.zone` also refuses every removal.
+    fn report_absence(&mut self, span: &Span, Reading { id, owner, key, .. }: &Reading, consequence: &str) {
+        let advice = match (id.0, &*id.1) {
+            (LIST, _) => format!("add a rule about `count({owner})`"),
+            (_, ANSWER) => format!("say with `{owner}.reachable` what holds for a member that does not answer"),
+            _ => format!(
+                "give it a default, as in `object.get({owner}, {key}, \"\")`, or test for it first if it is optional"
+            ),
+        };
+        let message = format!("if `{owner}` has no {key}, {consequence}; {advice}");
+        self.findings.report_unless(Excuse::Test(self.frame.purpose.facts.name, id.clone()), span, message);
     }
 }

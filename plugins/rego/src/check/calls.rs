@@ -7,7 +7,7 @@ use rule_facts::comparison::{Language, STARTS_WITH, Value, describe_sorted_versi
 use rule_facts::schema::Form;
 use rule_facts::units::{NANOSECONDS, Unit, describe_scale};
 
-use super::absence::Absence;
+use super::absence::{Absence, FactId, LIST};
 use super::shape::{Known, Shape};
 use super::walk::{Purpose, Walk};
 use crate::functions::{self, count_arguments};
@@ -97,6 +97,10 @@ impl<'a> Walk<'a> {
     fn try_literals(&mut self, span: &Span, name: &str, parts: &[Ref<Expr>]) {
         for (_, position) in PARSERS.iter().filter(|(parser, _)| *parser == name) {
             let (Expr::String { value, .. } | Expr::RawString { value, .. }) = parts[*position].as_ref() else { continue };
+            // A repeated class of Unicode takes so long to compile that a few of them would keep the plugin from loading.
+            if value.as_string().is_ok_and(|text| text.to_ascii_lowercase().contains(r"\p")) {
+                continue;
+            }
             self.spent += TRIAL_BYTES;
             let mut arguments = vec![regorus::Value::from(HARMLESS_ARGUMENT); parts.len()];
             arguments[*position] = value.clone();
@@ -137,7 +141,10 @@ impl<'a> Walk<'a> {
             ("object.keys", [owner]) => Shape::Set(self.list_entries(&parts[0], owner).0.into()),
             ("split", [text, _]) if text.has_form(Form::Version) => array(Shape::text(Form::VersionPart).into()),
             ("split" | "regex.split" | "regex.find_n", _) => array(Shape::TEXT.into()),
-            ("count", _) => Shape::number(Unit::COUNT),
+            ("count", _) => {
+                self.note_test(FactId(LIST, spell(&parts[0]).into()));
+                Shape::number(Unit::COUNT)
+            }
             ("semver.compare", _) => return between(-1, 1),
             ("units.parse" | "units.parse_bytes", _) => Shape::number(Unit::Bytes),
             ("time.now_ns" | "time.add_date" | "time.parse_ns" | "time.parse_rfc3339_ns", _) => {

@@ -64,6 +64,7 @@ impl<'a> Walk<'a> {
 
     fn assign(&mut self, pattern: &'a Expr, value: &'a Expr) -> Known<'a> {
         let known = self.visit(value);
+        self.frame.body.assigned = mem::take(&mut self.frame.body.assigned).and(known.absence.clone());
         self.bind(pattern, known);
         Shape::BOOL.into()
     }

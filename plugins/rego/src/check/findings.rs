@@ -1,9 +1,10 @@
 //! Collects the mistakes of a walk, which may come to one place several times.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use regorus::unstable::Span;
 use rule_facts::MAX_MISTAKES;
+use rule_facts::comparison::{Language, keep_negation};
 
 use super::absence::FactId;
 use crate::syntax::{Place, locate};
@@ -14,8 +15,8 @@ pub(super) enum Excuse {
     None,
     /// Another walk finds nothing wrong there.
     OtherWalk,
-    /// A rule deals with the absence of this fact.
-    Test(FactId),
+    /// A rule that sees the facts of this name deals with the absence of this fact.
+    Test(&'static str, FactId),
 }
 
 #[derive(Default)]
@@ -25,8 +26,10 @@ pub(crate) struct Findings {
     reported: BTreeSet<(Place, Excuse)>,
     /// Where some walk has found nothing wrong. A helper may serve both roles, and a function may take several types.
     cleared: BTreeSet<Place>,
-    /// The facts whose absence some rule deals with.
-    pub(super) tested: BTreeSet<FactId>,
+    /// The facts whose absence some rule deals with, by the name of the facts that this rule sees.
+    pub(super) tested: BTreeMap<&'static str, BTreeSet<FactId>>,
+    /// The negations that read a fact which may be absent, whether or not they are mistakes.
+    pub(crate) negations_of_facts: BTreeSet<Place>,
     /// Whether the walk is in rules that see other values than the real ones.
     pub(super) is_muted: bool,
 }
@@ -40,6 +43,16 @@ impl Findings {
         if !self.is_muted && self.reported.insert((locate(span), excuse.clone())) {
             self.found.push((span.clone(), message.to_string(), excuse));
         }
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.found.len()
+    }
+
+    /// Negates what the mistakes from this number on suggest for the expression at this place.
+    pub(super) fn negate_suggestions(&mut self, first: usize, negated: &Span) {
+        let at_place = self.found[first..].iter_mut().filter(|(span, ..)| locate(span) == locate(negated));
+        at_place.for_each(|(_, message, _)| keep_negation(message, Language::Rego));
     }
 
     pub(super) fn clear(&mut self, span: &Span) {
@@ -61,7 +74,7 @@ impl Findings {
         let standing = self.found.iter().filter(|(span, _, excuse)| match excuse {
             Excuse::None => true,
             Excuse::OtherWalk => !self.cleared.contains(&locate(span)),
-            Excuse::Test(fact) => !fact.is_among(&self.tested),
+            Excuse::Test(role, fact) => !self.tested.get(role).is_some_and(|tested| fact.is_among(tested)),
         });
         standing.map(|(span, message, _)| (span, message))
     }

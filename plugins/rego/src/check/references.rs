@@ -7,7 +7,7 @@ use rule_facts::comparison::{Language, Value, describe_sorted_versions};
 use rule_facts::schema::{self, Form, Presence, Type};
 use serde_json::{Map, Value as Json};
 
-use super::absence::{ANSWER, ANY_KEY, Absence, FactId, Reading};
+use super::absence::{ANSWER, ANY_KEY, Absence, FactId, LIST, MAX_FACTS, Reading};
 use super::findings::Excuse;
 use super::shape::{Known, Shape};
 use super::walk::{Purpose, Walk};
@@ -90,7 +90,16 @@ impl<'a> Walk<'a> {
                 self.select(source, owner, name, index.span(), purpose)
             }
             [Shape::Leaf(Value::FixedNumber(position))] if !is_object => {
-                owner.select_position(*position as usize).with(Absence::POSSIBLE)
+                let element = owner.select_position(*position as usize);
+                // The lists that rules index have a first element, a version has three, and a URL has its parts.
+                let is_of_url = spell(source).contains(['/', ':']);
+                let is_sure = *position < 1.0 || element.has_form(Form::VersionPart) || is_of_url;
+                element.with(match owner.shapes[..] {
+                    [Shape::Array(_)] if !is_sure => {
+                        read(FactId(LIST, spell(source).into()), source, format!("element {position}"), index.span()).into()
+                    }
+                    _ => Absence::POSSIBLE,
+                })
             }
             _ => {
                 let (keys, values) = owner.list_entries().unwrap_or_else(|| self.list_entries(source, &owner));
@@ -107,7 +116,13 @@ impl<'a> Walk<'a> {
                     [Shape::Data(Json::Object(_)) | Shape::Object(_)] if !is_complete => "a table",
                     _ => return values.with(Absence::POSSIBLE),
                 };
-                values.with(read(FactId(kind, ANY_KEY.into()), source, spell(index), index.span()).into())
+                // A test of some labels says nothing about another label.
+                let name = |shape: &Shape<'_>| match shape {
+                    Shape::Leaf(Value::FixedText(name)) if key.shapes.len() <= MAX_FACTS => name.clone(),
+                    _ => ANY_KEY.into(),
+                };
+                let readings = key.shapes.iter().map(|it| read(FactId(kind, name(it)), source, spell(index), index.span()));
+                values.with(readings.fold(Absence::POSSIBLE, |all, it| all.and(Reading { is_direct: false, ..it }.into())))
             }
         }
     }

@@ -12,7 +12,7 @@ use super::absence::{Absence, Body, FactId};
 use super::findings::Findings;
 use super::shape::{Known, Shape};
 use crate::rules::{Definition, Namespace, Path, RuleKind, Rules};
-use crate::syntax::{list_parts, read_path};
+use crate::syntax::{list_parts, read_path, spell};
 
 /// How many expressions may be open at once before the walk follows no further rule. It spares the stack.
 const MAX_DEPTH: usize = 64;
@@ -148,6 +148,7 @@ impl<'a> Walk<'a> {
             self.visited.insert(definition.rule);
             let bodies = if let Rule::Spec { bodies, .. } = definition.rule { &bodies[..] } else { &[] };
             let effect = if bodies.iter().any(|body| body.is_else) { purpose.effect.blur() } else { purpose.effect };
+            let effect = if gives_false(definition.rule) { effect.reverse() } else { effect };
             let has_alternatives = self.depth > 0 && (definitions.len() > 1 || bodies.len() > 1);
             for number in 0..bodies.len().max(1) {
                 let frame = Frame::new(Some(definition.namespace.clone()), Purpose { effect, ..purpose });
@@ -192,6 +193,9 @@ impl<'a> Walk<'a> {
         };
         let mut value = assignment.as_ref().map_or_else(|| Shape::BOOL.into(), |assignment| self.visit(&assignment.value));
         self.require(&value.absence);
+        if assignment.is_some() && body.is_some() {
+            value.absence = value.absence.and(self.frame.body.assigned.clone());
+        }
         value.absence.is_possible |= body.is_some() || arguments.is_some();
         match reference.as_ref() {
             _ if arguments.is_some() || is_name(reference) => value,
@@ -242,8 +246,9 @@ impl<'a> Walk<'a> {
                 self.check_condition(expr, &known);
             }
             Literal::NotExpr { span, expr } => {
-                let present = self.present.clone();
+                let (present, first) = (self.present.clone(), self.findings.count());
                 let known = self.visit_for(expr, effect.reverse());
+                self.findings.negate_suggestions(first, expr.span());
                 self.present = present;
                 self.check_negation(span, expr, known);
             }
@@ -266,4 +271,10 @@ impl<'a> Walk<'a> {
 
 fn is_name(expression: &Expr) -> bool {
     matches!(expression, Expr::Var { .. })
+}
+
+/// Whether this is like `ok := false if …`, whose body works against its name.
+fn gives_false(rule: &Rule) -> bool {
+    matches!(rule, Rule::Spec { head: RuleHead::Compr { assign: Some(it), .. } | RuleHead::Func { assign: Some(it), .. }, .. }
+        if spell(&it.value) == "false")
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use runner_harness::{Finished, SOON, Scratch, Stage, Tls, newest, spawn_runner};
+use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, Tls, newest, spawn_runner};
 
 const POLICY: &str = "apiVersion: runner.dev/v1alpha1
 kind: JoinPolicy
@@ -99,6 +99,20 @@ async fn a_run_refuses_where_the_check_reports_a_negation_of_an_unknown_fact() {
     let flags = ["--policy", policy.to_str().unwrap(), "--label=ticket=ok"];
     stage.joined_with(&flags).await.expect_code(11);
     stage.joined_with(&[&flags[..], &["--label=owner=ok"]].concat()).await.expect_code(0);
+}
+
+#[tokio::test]
+async fn a_run_warns_where_the_check_cannot_follow_an_absent_value() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    for rules in [
+        "names := [\"cp-1\"] if input.change.leavingIsLost\ndeny if not input.newcomer.name in names",
+        "ok := input.change.labels.team in {\"a\"}\ndeny if ok == false",
+    ] {
+        let mut check = stage.node.joining("check", &stage.cluster.endpoints());
+        check.arg("--policy").arg(write_policy(&stage.cluster.scratch, rules));
+        let checked = Spawned::start(check).finish(SOON).await.expect_code(0);
+        assert!(checked.stderr.contains("only because a value is absent"), "{checked:?}");
+    }
 }
 
 #[tokio::test]

@@ -46,7 +46,7 @@ const CONDITIONS: [&str; 30] = [
     r#"not {"a": true}[m.labels.zone]"#,
     r#"not split(m.version, ".")[3]"#,
     r#"not m.problems[0]"#,
-    r#"not strings.any_prefix_match(input.change.leaving.name, ["cp-"])"#,
+    r#"not strings.any_prefix_match(input.change.leaving.name, ["cp-", m.name])"#,
     r#"(m.labels.zone in {"a"}) == false"#,
 ];
 
