@@ -368,7 +368,10 @@ fn learners(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut
         };
         let mut found = finding(severity, "learner-present", text);
         found.member = Some(learner.id.to_string());
-        found.remedy = Some(Remedy::remove(learner.id, Only::NobodyJoins).to_string());
+        found.remedy = Some(match view.get(learner.id).is_some_and(|seen| seen.healthy()) {
+            true => format!("wait if it is joining; if it is a standby, run {} on its node", runner!("leave").elsewhere()),
+            false => Remedy::remove(learner.id, Only::NobodyJoins).to_string(),
+        });
         findings.push(found);
     }
 }

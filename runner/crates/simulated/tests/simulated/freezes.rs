@@ -361,16 +361,25 @@ fn a_change_restores_the_marker() {
 }
 
 #[test]
-fn a_deleted_gate_frees_a_replacement_that_has_removed_its_voter() {
-    let world = Way::ReplaceDown.set_up();
-    let gate = Some(Gate { stability: Duration::from_secs(7200), ..Gate::default() });
-    store(world.verdicts(), &world.simulation, StoredRules { gate, ..StoredRules::default() });
-    let delete = async {
-        sleep(Duration::from_secs(50)).await;
-        assert_eq!(world.simulation.members().voters().count(), 2);
-        world.simulation.edit_policy_keys(|keys| keys.without_stored("freeze").unwrap());
-    };
-    let run = async { tokio::time::timeout(Duration::from_secs(60), world.run(Operation::Join)).await };
+fn a_deleted_or_relaxed_gate_frees_a_replacement_that_has_removed_its_voter() {
+    for (further, is_deleted) in [(None, true), (Some("other"), true), (Some("freeze"), false)] {
+        let world = Way::ReplaceDown.set_up();
+        let gate = Some(Gate { stability: Duration::from_secs(7200), ..Gate::default() });
+        store(world.verdicts(), &world.simulation, StoredRules { gate, ..StoredRules::default() });
+        let edit = async {
+            sleep(Duration::from_secs(50)).await;
+            assert_eq!(world.simulation.members().voters().count(), 2);
+            if let Some(name) = further {
+                let policy = StoredPolicy::new(name_policy(name), "newer".to_owned(), Default::default());
+                world.simulation.edit_policy_keys(|keys| keys.with_stored(&policy, true).unwrap());
+            }
+            match is_deleted {
+                true => drop(world.simulation.edit_policy_keys(|keys| keys.without_stored("freeze").unwrap())),
+                false => world.verdicts().stored.lock().unwrap().gate = None,
+            }
+        };
+        let run = async { tokio::time::timeout(Duration::from_secs(60), world.run(Operation::Join)).await };
 
-    assert_eq!(virtually(async { tokio::join!(run, delete).0 }).unwrap().outcome, Outcome::Joined);
+        assert_eq!(virtually(async { tokio::join!(run, edit).0 }).unwrap().outcome, Outcome::Joined, "{further:?}");
+    }
 }

@@ -77,6 +77,8 @@ fn the_check_in_javascript_passes_its_scenarios() {
     fs::write(place.path("size/scenarios/health-check.yaml"), read("yaml")).unwrap();
 
     assert!(done(&place.runner(&["test", "size"])).contains("3 passed, 0 failed"));
+    fs::copy(place.path("size/build/size.wasm"), place.path("size.wasm")).unwrap();
+    assert!(!check_policy(&place, &read_blocks("guides/write-plugin.md", "Use it", "yaml")[0]).contains("warning"));
 }
 
 #[test]

@@ -67,10 +67,13 @@ pub(super) async fn follow(run: &mut Run) -> bool {
     let known = known.clone();
     for endpoint in run.endpoints.clone() {
         if let Ok(Ok(keys)) = timeout(POLL_TIMEOUT, run.services.cluster.read_policy_keys(&endpoint)).await {
-            let stored = keys.list_stored();
-            // After the first change, a new rule could leave a replacement halfway.
-            let is_wanted = !run.journal.state().replace_intended || stored.iter().all(|entry| known.contains(entry));
-            return is_wanted && take_on(run, stored);
+            let mut stored = keys.list_stored();
+            // After the first change, a further policy could leave a replacement halfway.
+            if run.journal.state().replace_intended {
+                let renew = |old: StoredEntry| Some(keys.find_stored(&old.as_ref().ok()?.id.name)?.or(old));
+                stored = known.into_iter().filter_map(renew).collect();
+            }
+            return take_on(run, stored);
         }
     }
     false
