@@ -61,6 +61,12 @@ groups:
         annotations:
           summary: "An old member of {{ $labels.etcd_cluster }} runs, and may be a second cluster"
           description: "A recovery has left that member behind. `runner status` shows how to clean its node."
+      - alert: RunnerUnrecordedChange
+        expr: max without (instance, pod) (runner_unrecorded_change) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.etcd_cluster }} have changed, and runner has not recorded that"
+          description: "Another tool may have got past the cluster's policy. `runner history` shows the change."
   - name: runner-watchers
     rules:
       - alert: RunnerWatcherDown

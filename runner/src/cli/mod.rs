@@ -13,8 +13,8 @@ use tracing_subscriber::EnvFilter;
 
 use self::args::kubeadm_line;
 use self::commands::{
-    alerts, certs, check, demo, explain, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile, promote,
-    rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
+    alerts, certs, check, demo, explain, history, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile,
+    promote, rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
 };
 use self::help::short_help;
 use self::invocation::context::{CommandResult, Context, Global};
@@ -84,6 +84,8 @@ enum Command {
     /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]
     Status(status::Args),
+    /// Show who has changed the cluster's members and policies, and when
+    History(history::Args),
     /// Say what a code or an exit status means, and what to do
     Explain(explain::Args),
     /// Start this node's member from its existing data after a reboot or a power cut; needs no quorum
@@ -255,6 +257,7 @@ impl Command {
             Self::Watch(args) => watch::run(*args, context).await?,
             Self::Snapshot(args) => snapshot::run(args, context).await?,
             Self::Status(args) => status::run(args, context).await?,
+            Self::History(args) => history::run(args, context).await?,
             Self::Explain(args) => explain::run(&args, context)?,
             Self::Start(args) => start::run(args, context).await?,
             Self::Recover(args) => recover::run(*args, context).await?,

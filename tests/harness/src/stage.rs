@@ -107,9 +107,7 @@ impl Stage {
         let mut before: Vec<_> = self.cluster.initial_cluster().into_iter().map(|(_, url)| (url, false)).collect();
         before.sort();
         assert_eq!(self.list().await, before);
-        let prefix = GetOptions::new().with_prefix();
-        let keys = self.cluster.client_of(0).await.get("/runner.dev/", Some(prefix)).await.expect("the cluster answers");
-        assert_eq!(keys.count(), 0, "a key of the queue is left");
+        assert_eq!(count_leftover_keys(self.cluster.client_of(0).await).await, 0, "a key of the queue is left");
         self.assert_no_trace();
     }
 
@@ -134,4 +132,10 @@ pub fn processes_of(data_dir: &Path) -> Vec<String> {
 fn joiner(scratch: &Scratch, name: &str, binary: &EtcdBinary, tls: Tls) -> Node {
     let node = Node::plan(scratch, name, binary, tls);
     if tls == Tls::On { node.with_ca_of(&scratch.join("pki")) } else { node }
+}
+
+/// Counts runner's keys, apart from the history, which is meant to outlive a run.
+pub async fn count_leftover_keys(mut client: etcd_client::Client) -> usize {
+    let keys = client.get("/runner.dev/", Some(GetOptions::new().with_prefix())).await.expect("the cluster answers");
+    keys.kvs().iter().filter(|pair| !pair.key().starts_with(b"/runner.dev/history/")).count()
 }

@@ -13,6 +13,7 @@ pub mod cluster;
 pub mod decision;
 pub mod diagnosis;
 pub mod event;
+pub mod history;
 pub mod human;
 pub mod invisible;
 pub mod lockable_file;

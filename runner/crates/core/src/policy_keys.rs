@@ -98,6 +98,27 @@ impl PolicyKeys {
         self.list_stored_keys().map(|(key, _)| read_name(key)).collect()
     }
 
+    /// Lists the stored policies. One that cannot be read has only its name.
+    pub fn list_stored_ids(&self) -> Vec<PolicyId> {
+        let read_id = |(key, value): (&Vec<u8>, &Vec<u8>)| {
+            decode_policy(key, value).map_or_else(|_| describe_unreadable(read_name(key)), |policy| policy.id)
+        };
+        self.list_stored_keys().map(read_id).collect()
+    }
+
+    /// Lists the policies that the requirement accepts. A damaged requirement counts as one policy.
+    pub fn list_required_ids(&self) -> Vec<PolicyId> {
+        match self.read_requirement() {
+            Ok(requirement) => requirement.map(|requirement| requirement.policies).unwrap_or_default(),
+            Err(_) => vec![describe_unreadable(Requirement::KEY.to_owned())],
+        }
+    }
+
+    /// Whether the cluster stores or requires a policy, or may do so.
+    pub fn has_policy(&self) -> bool {
+        self.list_stored_keys().next().is_some() || !matches!(self.read_requirement(), Ok(None))
+    }
+
     /// Returns which policy the nodes must have as a file, if any.
     pub fn read_requirement(&self) -> Result<Option<Requirement>, Refusal> {
         Ok(self.decode_requirement()?.and_then(marker::strip))
@@ -182,6 +203,10 @@ fn decode_policy(key: &[u8], value: &[u8]) -> StoredEntry {
         Err(KeyError::Later(key)) => Err(key.refuse()),
         Err(KeyError::Damaged) => Err(refuse_stored(&name, "its key is damaged, or another program has written it")),
     }
+}
+
+fn describe_unreadable(name: String) -> PolicyId {
+    PolicyId::new(name, "unreadable".to_owned())
 }
 
 fn find_excess(value: &[u8]) -> Option<String> {

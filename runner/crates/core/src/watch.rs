@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+pub use self::alert::deliver_alerts;
 pub use self::news::LoadNotifiers;
 pub use self::old_members::{OldMemberCount, follow_old_members};
-pub use self::policy_alert::alert_on_policy;
 pub use self::probes::{ClusterHealth, MemberHealth};
+pub use self::unrecorded::follow_history;
 use self::voters::Sighting;
 use crate::cluster::{Cluster, Member, MemberList, MemberView};
 use crate::human;
@@ -23,10 +24,11 @@ use crate::pipeline::{
 };
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
+mod alert;
 mod news;
 mod old_members;
-mod policy_alert;
 mod probes;
+mod unrecorded;
 mod voters;
 
 /// How often the host connects anew. Connections outlive their certificates, and a new learner

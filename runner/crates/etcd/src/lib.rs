@@ -18,6 +18,7 @@ use peer_port::Newcomer;
 use runner_core::cluster::{
     Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
+use runner_core::history::{ClusterHistory, HistoryWrite};
 use runner_core::policy_keys::PolicyKeys;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
@@ -34,6 +35,7 @@ mod command_line;
 mod connect;
 mod error;
 mod hash;
+mod history;
 mod links;
 mod lock;
 mod members;
@@ -324,7 +326,15 @@ impl Cluster for EtcdCluster {
     }
 
     async fn write_policy_keys(&self, endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
-        policy_keys::write(self, endpoint, before, after).await
+        self.write_policy_keys_with(endpoint, before, after, None).await
+    }
+
+    async fn read_history(&self, endpoint: &str, limit: usize) -> Result<ClusterHistory> {
+        history::read(self, endpoint, limit).await
+    }
+
+    async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>> {
+        history::write(self, endpoint, write).await
     }
 
     async fn is_forced(&self, endpoint: &str) -> Option<bool> {

@@ -2,10 +2,11 @@
 
 use etcd_client::{Compare, CompareOp, GetOptions, Txn, TxnOp};
 use runner_core::cluster::Result;
+use runner_core::history::HistoryWrite;
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::Requirement;
 
-use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
+use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT, history};
 
 /// Leaves room for keys that were written by hand with etcd's usual largest request, so that they can be named and deleted.
 const MAX_ANSWER_BYTES: usize = PolicyKeys::MAX_KEYS * (2 << 20);
@@ -26,29 +27,40 @@ pub(super) async fn read(cluster: &EtcdCluster, endpoint: &str) -> Result<Policy
     Ok(keys)
 }
 
-pub(super) async fn write(cluster: &EtcdCluster, endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
-    // A key that has come since has a higher revision than all that were read.
-    let next_revision = before.revisions.values().max().map_or(1, |revision| revision + 1);
-    let mut conditions = vec![
-        Compare::mod_revision(PolicyKeys::PREFIX, CompareOp::Less, next_revision).with_prefix(),
-        Compare::mod_revision(Requirement::KEY, CompareOp::Equal, get_revision(before, Requirement::KEY.as_bytes())),
-    ];
-    conditions
-        .extend(before.values.keys().map(|key| Compare::mod_revision(&**key, CompareOp::Equal, get_revision(before, key))));
-    let changes = before.list_changes(after).into_iter().map(|(key, value)| match value {
-        Some(value) => TxnOp::put(key, value, None),
-        None => TxnOp::delete(key, None),
-    });
-    let write = Txn::new().when(conditions).and_then(changes.collect::<Vec<_>>());
-    let answer = cluster.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await });
-    Ok(answer.await?.succeeded())
-}
-
 fn get_revision(keys: &PolicyKeys, key: &[u8]) -> i64 {
     keys.revisions.get(key).copied().unwrap_or_default()
 }
 
 impl EtcdCluster {
+    /// Writes the keys together with their entry in the history. Returns `false` if either has changed since it was read.
+    #[doc(hidden)]
+    pub async fn write_policy_keys_with(
+        &self,
+        endpoint: &str,
+        before: &PolicyKeys,
+        after: &PolicyKeys,
+        entry: Option<&HistoryWrite>,
+    ) -> Result<bool> {
+        // A key that has come since has a higher revision than all that were read.
+        let next_revision = before.revisions.values().max().map_or(1, |revision| revision + 1);
+        let mut conditions = vec![
+            Compare::mod_revision(PolicyKeys::PREFIX, CompareOp::Less, next_revision).with_prefix(),
+            Compare::mod_revision(Requirement::KEY, CompareOp::Equal, get_revision(before, Requirement::KEY.as_bytes())),
+        ];
+        conditions.extend(
+            before.values.keys().map(|key| Compare::mod_revision(&**key, CompareOp::Equal, get_revision(before, key))),
+        );
+        let changes = before.list_changes(after).into_iter().map(|(key, value)| match value {
+            Some(value) => TxnOp::put(key, value, None),
+            None => TxnOp::delete(key, None),
+        });
+        conditions.extend(entry.map(history::make_condition));
+        let changes = changes.chain(entry.into_iter().flat_map(history::list_operations));
+        let write = Txn::new().when(conditions).and_then(changes.collect::<Vec<_>>());
+        let answer = self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await });
+        Ok(answer.await?.succeeded())
+    }
+
     /// Deletes one of the keys, which etcd also allows under a NOSPACE alarm.
     #[doc(hidden)]
     pub async fn delete_policy_key(&self, endpoint: &str, key: &[u8]) -> Result<()> {

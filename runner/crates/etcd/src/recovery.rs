@@ -10,11 +10,12 @@ use etcd_client::{
 };
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
 use runner_core::diagnosis::{OldMembers, Origin, OriginsError, RecoveryClient};
+use runner_core::history::HistoryWrite;
 use runner_core::stored_key::{self, KeyError, show_key};
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
 
-use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim};
+use super::{CHANGE_TIMEOUT, EtcdCluster, READ_KEY, READ_TIMEOUT, claim, history};
 
 const MAX_ORIGINS: usize = 1000;
 const MAX_ORIGINS_MEBIBYTES: usize = 1;
@@ -42,9 +43,10 @@ impl EtcdCluster {
             .then(|| ClusterError::new(reason, status.message(), ""))
     }
 
-    async fn put_unless_present(&self, endpoint: &str, key: String, value: String) -> Result<()> {
+    async fn put_unless_present(&self, endpoint: &str, key: String, value: String, further: Option<Txn>) -> Result<()> {
         let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
-        let write = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, None)]);
+        let operations = [TxnOp::put(key, value, None)].into_iter().chain(further.map(TxnOp::txn));
+        let write = Txn::new().when([is_absent]).and_then(Vec::from_iter(operations));
         self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)
     }
 }
@@ -89,8 +91,9 @@ impl RecoveryClient for EtcdCluster {
         }
     }
 
-    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
-        self.put_unless_present(endpoint, format!("{}{}", Origin::KEY_PREFIX, origin.run), stored_key::encode(origin)).await
+    async fn write_origin(&self, endpoint: &str, origin: &Origin, entry: Option<&HistoryWrite>) -> Result<()> {
+        let key = format!("{}{}", Origin::KEY_PREFIX, origin.run);
+        self.put_unless_present(endpoint, key, stored_key::encode(origin), entry.map(history::make_transaction)).await
     }
 
     async fn list_cleaned(&self, endpoint: &str) -> Result<Vec<String>> {
@@ -100,7 +103,7 @@ impl RecoveryClient for EtcdCluster {
     }
 
     async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()> {
-        self.put_unless_present(endpoint, key.to_owned(), stored_key::encode(&BTreeMap::<(), ()>::new())).await
+        self.put_unless_present(endpoint, key.to_owned(), stored_key::encode(&BTreeMap::<(), ()>::new()), None).await
     }
 
     async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()> {

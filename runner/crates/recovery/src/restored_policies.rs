@@ -17,7 +17,7 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
     let is_restore = recovery.request.snapshot.is_some();
     let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
     let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
-    let restored = list_ids(keys);
+    let restored = keys.list_stored_ids();
     let mut warnings = vec![match keys.read_requirement() {
         Ok(Some(Requirement { later_key: Some(key), .. })) => format!("before a node joins, note that {key}"),
         Ok(Some(requirement)) => format!(
@@ -42,8 +42,7 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
             "the restored data stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"
         ),
     }));
-    let has_rules = !restored.is_empty() || !matches!(keys.read_requirement(), Ok(None));
-    if is_restore && has_rules && before.is_none() {
+    if is_restore && keys.has_policy() && before.is_none() {
         warnings.push(format!(
             "this node has no readable old data, so runner cannot tell whether the restore has lost a policy; \
              if the cluster has got a further one {since}, repeat {apply}"
@@ -58,9 +57,5 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
 fn read_old_ids(recovery: &Recovery) -> Option<Vec<PolicyId>> {
     let mut paths = recovery.old_data.iter().flat_map(|folder| DATABASE_PATHS.map(|path| folder.join(path)));
     let file = File::open(paths.find(|path| path.is_file())?).ok()?;
-    Some(list_ids(&stored::read_policy_keys(&file).ok()?))
-}
-
-fn list_ids(keys: &PolicyKeys) -> Vec<PolicyId> {
-    keys.list_stored().into_iter().flatten().map(|policy| policy.id).collect()
+    Some(stored::read_policy_keys(&file).ok()?.list_stored_ids())
 }

@@ -1,6 +1,8 @@
 //! Makes a recovered member that serves reads fit for clients: it must take writes, too.
 
-use runner_core::cluster::{Alarm, AlarmKind, Member, MemberId, Reason, advice};
+use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, Reason, advice};
+use runner_core::diagnosis::Origin;
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::{etcdctl, runner};
 
@@ -37,7 +39,7 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
 
     // This write also raises NOSPACE again if the database is still above the quota.
     let written = match &recovery.origin {
-        Some(origin) => cluster.write_origin(endpoint, origin).await,
+        Some(origin) => write_origin(local, recovery, origin, host).await,
         None => Ok(()),
     };
     let remaining = read_status().await?.alarms().first().map(|alarm| alarm.kind);
@@ -54,6 +56,40 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
         written => written.map(Ok).map_err(|error| Failure::cluster("the member takes no write", &error)),
     }
+}
+
+/// Writes the origin together with the recovery's entry in the history, or else alone.
+async fn write_origin(
+    local: &LocalMember,
+    recovery: &Recovery,
+    origin: &Origin,
+    host: &dyn Host,
+) -> Result<(), ClusterError> {
+    let (cluster, endpoint) = (&*local.cluster, local.endpoint());
+    let write_both = async {
+        let before = ClusterHistory::read_recent(cluster, endpoint).await?;
+        let outcome = if recovery.request.snapshot.is_some() { "restored" } else { "recovered" };
+        let mut list = cluster.member_list(endpoint).await?;
+        let mut entry = HistoryEntry::of_command(EntryKind::Recover, outcome, &list);
+        (entry.run, entry.member) = (Some(origin.run.clone()), Some(recovery.plan.name.clone()));
+
+        // Only the members of the recovered data compare with its history.
+        list.members = recovery.former_members.iter().chain([&recovery.member]).cloned().collect();
+        list.members.retain(|member| origin.members.contains(&member.id));
+        entry.members_before = Members::of(&list.members);
+        let mut after = before.clone();
+        // After a restore, these members may have today's roles, and not those of the snapshot.
+        if recovery.request.snapshot.is_none() && list.members.len() == origin.members.len() {
+            after.notice(&list, Scope::Members, None);
+        }
+        after.append(entry);
+        cluster.write_origin(endpoint, origin, before.plan_write(&after).as_ref()).await
+    };
+    if let Err(error) = write_both.await {
+        cluster.write_origin(endpoint, origin, None).await?;
+        host.warn(&format!("the cluster's history may lack this recovery: {error}"));
+    }
+    Ok(())
 }
 
 fn describe(recovery: &Recovery, alarm: Alarm) -> String {

@@ -2,9 +2,12 @@
 //!
 //! Source: etcd's `server/storage/schema/{bucket,alarm,auth,auth_users}.go`. The buckets are the same from 3.4 to 3.7.
 
+use std::collections::BTreeMap;
+
 use prost::Message;
 use runner_core::cluster::{Alarm, AlarmKind, MemberId};
 use runner_core::diagnosis::{Origin, Position};
+use runner_core::history::ClusterHistory;
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
@@ -51,14 +54,24 @@ pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, 
 
 /// Returns the keys in which the data keeps its rules. Reads the whole file.
 pub fn read_policy_keys<F: ReadAt + ?Sized>(file: &F) -> Result<PolicyKeys, ContentsError> {
+    Ok(PolicyKeys { values: read_prefix(file, PolicyKeys::PREFIX)?, ..PolicyKeys::default() })
+}
+
+/// Returns the cluster's history. Reads the whole file.
+pub fn read_history<F: ReadAt + ?Sized>(file: &F) -> Result<ClusterHistory, ContentsError> {
+    let values = read_prefix(file, ClusterHistory::PREFIX)?;
+    Ok(ClusterHistory::decode(values.iter().take(ClusterHistory::MAX_KEYS).map(|(key, value)| (&key[..], &value[..])), 0))
+}
+
+fn read_prefix<F: ReadAt + ?Sized>(file: &F, prefix: &str) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
-    let mut found = PolicyKeys::default();
+    let mut found = BTreeMap::new();
     database.visit(&keys, Direction::Ascending, &mut |_, value| {
         // The entry of a deletion has no value.
-        match KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(PolicyKeys::PREFIX.as_bytes())) {
-            Some(pair) if pair.value.is_empty() => found.values.remove(&pair.key),
-            Some(pair) => found.values.insert(pair.key, pair.value),
+        match KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(prefix.as_bytes())) {
+            Some(pair) if pair.value.is_empty() => found.remove(&pair.key),
+            Some(pair) => found.insert(pair.key, pair.value),
             None => None,
         };
         true

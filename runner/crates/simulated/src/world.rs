@@ -367,8 +367,9 @@ impl World {
         }
     }
 
-    /// Checks every change of the voters that the runner made, by whichever command.
+    /// Checks every change of the voters that the runner made, by whichever command, and what the cluster's history claims.
     pub fn check_changes(&self) -> Result<(), String> {
+        self.simulation.judge_history()?;
         self.simulation.harms().into_iter().next().map_or(Ok(()), Err)
     }
 

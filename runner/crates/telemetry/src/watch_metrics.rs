@@ -57,6 +57,7 @@ struct ClusterState {
     /// In seconds since 1970.
     certificate_expiry: Option<i64>,
     is_blocked_by_policy: bool,
+    has_unrecorded_change: Option<bool>,
     repairs: Vec<(InitiatorKind, bool)>,
     old_members: Option<OldMemberCount>,
     run_began: Option<Instant>,
@@ -125,6 +126,11 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().old_members = Some(count);
     }
 
+    /// Takes whether a recent change of the members may have got past the cluster's policies.
+    pub fn set_unrecorded_change(&self, cluster: &'static str, has_change: bool) {
+        self.lock().entry(cluster).or_default().has_unrecorded_change = Some(has_change);
+    }
+
     /// Notes that a run begins.
     pub fn begin_run(&self, cluster: &'static str) {
         self.lock().entry(cluster).or_default().run_began = Some(Instant::now());
@@ -163,6 +169,7 @@ impl WatchMetrics {
         let old_left =
             register("old_members", "Members that a recovery has left behind, and whose nodes nobody has cleaned");
         let old_running = register("old_members_running", "Old members at whose addresses an etcd runs");
+        let unrecorded = register("unrecorded_change", "Whether a change in the last hour may have got past the policy");
         let health_gauges = HealthGauges::register(&mut registry);
         let last_run = LastRunGauges::register(&mut registry);
         registry.register("runs", "Promotions and removals that have ended", self.runs.clone());
@@ -189,6 +196,9 @@ impl WatchMetrics {
             running.set(&labels, state.run_began.is_some());
             if let Some(seconds) = state.certificate_expiry {
                 expiry.set(&labels, seconds as f64);
+            }
+            if let Some(has_change) = state.has_unrecorded_change {
+                unrecorded.set(&labels, has_change);
             }
             if let Some(count) = state.old_members {
                 old_left.set(&labels, count.left as f64);

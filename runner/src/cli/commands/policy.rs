@@ -125,7 +125,9 @@ async fn open_cluster(
 ) -> Result<(Inquiry, PolicyEditor), Failure> {
     let inquiry = Inquiry::prepare(cluster, state, context).await?;
     inquiry.unreached.clone().map_or(Ok(()), Err)?;
-    let editor = PolicyEditor::open(Arc::clone(&inquiry.client), &inquiry.known.endpoints).await?;
+    let printer = context.printer;
+    let warn = move |text: &str| printer.print_warning(text);
+    let editor = PolicyEditor::open(Arc::clone(&inquiry.client), &inquiry.known.endpoints, warn).await?;
     Ok((inquiry, editor))
 }
 

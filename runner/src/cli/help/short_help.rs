@@ -5,7 +5,7 @@ use clap::{Arg, Command};
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Add a node", &["init", "check", "join", "kubeadm-join", "kubeadm"]),
     ("Change members", &["promote", "replace", "remove", "leave", "watch"]),
-    ("Read a cluster", &["status", "plan", "snapshot", "explain"]),
+    ("Read a cluster", &["status", "history", "plan", "snapshot", "explain"]),
     ("After an outage", &["start", "resume", "rollback", "recover"]),
     ("Look after a node", &["runs", "report", "certs"]),
     ("Plugins and policy", &["plugin", "policy", "profile"]),
@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 55] = [
+const PAGES: [(&str, &str, &str); 56] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -32,6 +32,7 @@ const PAGES: [(&str, &str, &str); 55] = [
     ("leave", "", "yes endpoints plugins"),
     ("watch", "--all --voters 3", "all voters endpoints plugins"),
     ("status", "", "check watch endpoints pki-dir kubeconfig"),
+    ("history", "", "snapshot endpoints pki-dir"),
     ("plan", "--remove cp-2 --join", "remove promote join down endpoints"),
     ("snapshot", "before-the-upgrade.db", "endpoints pki-dir"),
     ("explain", "quorum-at-risk", ""),

@@ -1,6 +1,7 @@
 //! `runner recover` after a majority of the voters is lost, with members that run as processes.
 
 mod clients;
+mod cluster_history;
 mod copies;
 mod fence;
 mod later_keys;

@@ -79,8 +79,7 @@ async fn the_leader_is_removed_through_its_own_endpoint() {
 }
 
 async fn remaining_lock(cluster: &RealCluster, asked: usize) -> bool {
-    let prefix = Some(etcd_client::GetOptions::new().with_prefix());
-    cluster.client_of(asked).await.get("/runner.dev/", prefix).await.expect("it answers").count() > 0
+    runner_harness::count_leftover_keys(cluster.client_of(asked).await).await > 0
 }
 
 /// The policy's backup comes first, and its notifiers are told. Its health checks are about joins, and are not asked.

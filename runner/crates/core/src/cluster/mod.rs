@@ -1,6 +1,7 @@
 //! The types of an etcd cluster (members, status, endpoint roles, error classes) and the calls that runner makes to
 //! one.
 
+use crate::history::{ClusterHistory, HistoryWrite};
 use crate::policy_keys::PolicyKeys;
 use crate::unchecked;
 use async_trait::async_trait;
@@ -122,6 +123,18 @@ pub trait Cluster: Send + Sync {
     #[doc(hidden)]
     async fn write_policy_keys(&self, endpoint: &str, _before: &PolicyKeys, _after: &PolicyKeys) -> Result<bool> {
         Err(ClusterError::new(Reason::Other, "this client cannot write the cluster's policies", endpoint))
+    }
+
+    /// Returns at most this many of the history's newest keys, as the voter at this endpoint has them. Needs no quorum.
+    #[doc(hidden)]
+    async fn read_history(&self, endpoint: &str, _limit: usize) -> Result<ClusterHistory> {
+        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::read_history", endpoint))
+    }
+
+    /// Returns the revision of the write, or `None` if somebody else has written to the history first.
+    #[doc(hidden)]
+    async fn write_history(&self, endpoint: &str, _write: &HistoryWrite) -> Result<Option<i64>> {
+        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::write_history", endpoint))
     }
 
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer

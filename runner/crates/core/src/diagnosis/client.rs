@@ -4,6 +4,7 @@ use async_trait::async_trait;
 
 use super::Origin;
 use crate::cluster::{Alarm, Cluster, ClusterError, Result};
+use crate::history::HistoryWrite;
 use crate::stored_key::LaterKey;
 
 /// Why a cluster's records of recoveries cannot be used.
@@ -32,8 +33,8 @@ pub trait RecoveryClient: Cluster {
     /// Returns the recoveries that the cluster's data has gone through, the oldest first.
     async fn read_origins(&self, endpoint: &str) -> Result<Vec<Origin>, OriginsError>;
 
-    /// Stores a recovery's origin in the cluster, unless it is there already.
-    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()>;
+    /// Stores a recovery's origin in the cluster, unless it is there already. Its entry in the history shares that revision.
+    async fn write_origin(&self, endpoint: &str, origin: &Origin, entry: Option<&HistoryWrite>) -> Result<()>;
 
     /// Returns the names of the keys that take [old members](super::OldMembers) off the list.
     async fn list_cleaned(&self, endpoint: &str) -> Result<Vec<String>>;

@@ -7,7 +7,7 @@ use super::plan::workflow::Workflow;
 use super::run::{Interrupt, Run, journal_failure};
 use super::step::{begin, finish};
 use super::workflows::{Ending, describe_end, join, promote, remove};
-use super::{JoinPlan, Services, steps, summary};
+use super::{JoinPlan, Services, history, steps, summary};
 use crate::event::{Event, EventKind};
 use crate::printed_command::render_plainly;
 use crate::terms::{RunKind, Step};
@@ -84,6 +84,16 @@ async fn execute_workflow(
 
 /// Writes the end to the journal, and tells everybody.
 async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusion {
+    let (has_entry, keeps_summary) = (history::is_due(&run), run.services.sink.keeps_summary());
+    let mut members = None;
+    if has_entry || keeps_summary {
+        members = interrupt.leave.run_until_cancelled(summary::read_members(&run)).await.flatten();
+    }
+    // Before the journal ends, so that a resumed run completes the entry of one that is killed here.
+    if has_entry {
+        Box::pin(history::complete(&mut run, &ending, members.clone(), interrupt)).await;
+    }
+
     let Ending { conclusion, is_changed, stays_open } = ending;
     if !stays_open && let Err(failure) = run.record(Record::Finished { outcome: conclusion.outcome }) {
         tracing::warn!("{}", render_plainly(&failure.message));
@@ -95,7 +105,9 @@ async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusio
         steps::announce(&mut run, &finished).await;
     }
     finish(&mut run, Step::Announce, began, String::new());
-    summary::report(&mut run, interrupt).await;
+    if keeps_summary {
+        run.services.sink.summarize(&summary::build(&run, members.map(|(_, list)| list)));
+    }
 
     if is_changed && !run.checks.is_redundant {
         run.services.sink.mark_changed();

@@ -54,6 +54,7 @@ mod findings;
 pub(crate) mod forced;
 mod forecast;
 mod gate;
+mod history;
 mod journal;
 mod liveness;
 mod monitor;

@@ -66,6 +66,9 @@ pub(super) struct Removal<'a> {
 pub(super) trait Decision: Send {
     /// Fails if the removal is no longer allowed in this cluster.
     async fn renew(&mut self, view: &View) -> Result<(), Failure>;
+
+    /// Writes to the cluster's history that the member is about to be removed. A second call does nothing.
+    async fn record_removal(&mut self, view: &View, id: MemberId);
 }
 
 /// A decision that the caller has made without a policy.
@@ -76,6 +79,9 @@ impl Decision for Unconditional {
     async fn renew(&mut self, _view: &View) -> Result<(), Failure> {
         Ok(())
     }
+
+    /// Without a run there is no entry, and the next writer notices the removal.
+    async fn record_removal(&mut self, _view: &View, _id: MemberId) {}
 }
 
 /// Observes the cluster, and waits for a new leader if the last one was lost a moment ago: until then the others still name
@@ -314,6 +320,13 @@ pub(super) async fn under_lock(
             None => Ok(true),
         };
         let is_interrupted = || cancel.is_cancelled() && !*requested;
+        if held == Ok(true) && !is_interrupted() {
+            let held_at = Instant::now();
+            decision.record_removal(&view, chosen.id).await;
+            if held_at.elapsed() > MAX_RENEWAL_TIME {
+                continue;
+            }
+        }
         let proof = match held {
             _ if is_interrupted() => return Err(Failure::interrupted().into()),
             Ok(false) => return Err(refusals::refuse_lost_lock().into()),

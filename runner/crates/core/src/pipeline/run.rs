@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use self::state::{AddState, CheckState, MemberState, Reports, SeedState};
+use self::state::{AddState, CheckState, HistoryState, MemberState, Reports, SeedState};
 use super::adoption::{self, Adoption};
 use super::findings;
 use super::journal::{Journal, JournalError, Record};
@@ -75,6 +75,7 @@ pub(super) struct Run {
     pub(super) seed: SeedState,
     pub(super) add: AddState,
     pub(super) member: MemberState,
+    pub(super) history: HistoryState,
     pub(super) reports: Reports,
     pub(super) started: Instant,
 }
@@ -92,6 +93,7 @@ impl Run {
         let unanswered = state.add_intents > usize::from(state.member().is_some());
         let settles_at = unanswered.then(|| Instant::now() + settle(&*services.launcher));
         let promotion_sent = state.promote_intended;
+        let may_have_removed = state.replace_intended || state.promoted;
         let cluster = state.before.as_ref().map(|(before, _)| before.cluster_id);
         let members_before = state.members_at_start();
 
@@ -115,6 +117,7 @@ impl Run {
             seed: SeedState::default(),
             add: AddState { settles_at, ..AddState::default() },
             member: MemberState { promotion_sent, ..MemberState::default() },
+            history: HistoryState { may_have_removed, ..HistoryState::default() },
             reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
         }

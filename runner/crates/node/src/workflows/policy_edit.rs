@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use runner_core::cluster::{Cluster as _, Reason, View};
+use runner_core::cluster::{Cluster as _, ClusterError, Reason, View};
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
 use runner_core::pipeline::{Failure, Outcome, observe_led};
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::refusal::{CommandError, Refusal};
@@ -20,14 +21,19 @@ pub struct PolicyEditor {
     pub keys: PolicyKeys,
     client: Arc<EtcdCluster>,
     endpoint: String,
+    warn: Box<dyn Fn(&str) + Send + Sync>,
 }
 
 impl PolicyEditor {
-    pub async fn open(client: Arc<EtcdCluster>, endpoints: &[String]) -> Result<Self, Failure> {
+    pub async fn open(
+        client: Arc<EtcdCluster>,
+        endpoints: &[String],
+        warn: impl Fn(&str) + Send + Sync + 'static,
+    ) -> Result<Self, Failure> {
         let view = observe_led(&*client, endpoints).await?;
         let endpoint =
             view.membership_endpoint().map_err(|error| Failure::cluster("cannot read the cluster", &error))?.to_owned();
-        let mut editor = Self { view, keys: PolicyKeys::default(), client, endpoint };
+        let mut editor = Self { view, keys: PolicyKeys::default(), client, endpoint, warn: Box::new(warn) };
         editor.read().await?;
         Ok(editor)
     }
@@ -45,13 +51,13 @@ impl PolicyEditor {
     }
 
     /// Deletes the policy that [`Self::keys`] has under this name.
-    pub async fn delete(&mut self, name: &str, warn: impl Fn(&str)) -> Result<(), CommandError> {
+    pub async fn delete(&mut self, name: &str) -> Result<(), CommandError> {
         let (shown, key) = (self.keys.find_stored(name), self.keys.find_key(name).cloned().unwrap_or_default());
         let edit = |keys: &PolicyKeys| match keys.find_stored(name) {
             now if now == shown || now.is_none() => Ok(keys.without_stored(name)?),
             _ => Err(describe_race(name).into()),
         };
-        self.commit_or_delete(edit, &key, warn).await
+        self.commit_or_delete(edit, &key).await
     }
 
     /// Requires one of these policies. `confirm` gets the accepted ones that would go for one that no node may have yet.
@@ -73,8 +79,8 @@ impl PolicyEditor {
         .await
     }
 
-    pub async fn lift(&mut self, warn: impl Fn(&str)) -> Result<(), CommandError> {
-        self.commit_or_delete(|keys| Ok(keys.without_required()?), Requirement::KEY.as_bytes(), warn).await
+    pub async fn lift(&mut self) -> Result<(), CommandError> {
+        self.commit_or_delete(|keys| Ok(keys.without_required()?), Requirement::KEY.as_bytes()).await
     }
 
     async fn read(&mut self) -> Result<(), Failure> {
@@ -95,17 +101,52 @@ impl PolicyEditor {
         &mut self,
         edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
         key: &[u8],
-        warn: impl Fn(&str),
     ) -> Result<(), CommandError> {
         let written = match self.try_commit(edit).await? {
             Err(error) if error.reason == Reason::NoSpace => {
-                warn("the database is full, so the cluster does not remember this change, and cannot refuse the old file");
+                (self.warn)(
+                    "the database is full, so the cluster does not remember this change, and cannot refuse the old file",
+                );
                 self.keys.values.remove(key);
                 self.client.delete_policy_key(&self.endpoint, key).await
             }
             written => written,
         };
         Ok(written.map_err(|error| Failure::cluster("cannot change the cluster's policies", &error))?)
+    }
+
+    /// Writes the keys together with their entry in the history, or else alone. Returns `false` if somebody else was faster.
+    async fn write(&self, after: &PolicyKeys) -> Result<bool, ClusterError> {
+        let error = match self.plan_entry(after).await {
+            Ok(entry) => match self.client.write_policy_keys_with(&self.endpoint, &self.keys, after, entry.as_ref()).await {
+                Err(error) if error.reason == Reason::PermissionDenied => error,
+                written => return written,
+            },
+            Err(error) => error,
+        };
+        let is_written = self.client.write_policy_keys(&self.endpoint, &self.keys, after).await?;
+        if is_written {
+            (self.warn)(&format!("the cluster's history lacks this change: {error}"));
+        }
+        Ok(is_written)
+    }
+
+    async fn plan_entry(&self, after: &PolicyKeys) -> Result<Option<HistoryWrite>, ClusterError> {
+        let [stored, required] =
+            [PolicyKeys::list_stored_ids, PolicyKeys::list_required_ids].map(|list| (list(&self.keys), list(after)));
+        let (outcome, (old, new)) = match stored.0 != stored.1 {
+            true => (if stored.1.len() < stored.0.len() { "deleted" } else { "stored" }, stored),
+            false if required.0 == required.1 => return Ok(None),
+            false => (if required.1.is_empty() { "lifted" } else { "required" }, required),
+        };
+        let before = ClusterHistory::read_recent(&*self.client, &self.endpoint).await?;
+        let mut entry =
+            HistoryEntry::of_command(EntryKind::Policy, outcome, &self.client.member_list(&self.endpoint).await?);
+        entry.policies = new.iter().filter(|policy| !old.contains(policy)).cloned().collect();
+        entry.ended_policies = old.into_iter().filter(|policy| !new.contains(policy)).collect();
+        let mut history = before.clone();
+        history.append(entry);
+        Ok(before.plan_write(&history))
     }
 
     /// The inner error is that of the write.
@@ -118,7 +159,7 @@ impl PolicyEditor {
             if after == self.keys {
                 return Ok(Ok(()));
             }
-            match self.client.write_policy_keys(&self.endpoint, &self.keys, &after).await {
+            match self.write(&after).await {
                 Ok(true) => {
                     self.keys = after;
                     return Ok(Ok(()));

@@ -7,6 +7,7 @@ use runner_core::cluster::{
     Alarm, Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
+use runner_core::history::{ClusterHistory, HistoryWrite};
 use tokio::time::sleep;
 
 use super::world::{Data, Process, State, World, find_host};
@@ -74,6 +75,10 @@ impl Client {
 
 #[async_trait]
 impl Cluster for Client {
+    async fn read_history(&self, _endpoint: &str, _limit: usize) -> Result<ClusterHistory> {
+        Ok(ClusterHistory::default())
+    }
+
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
         self.read(endpoint, true, list).await
     }
@@ -176,7 +181,7 @@ impl RecoveryClient for Client {
         Ok(self.read(endpoint, true, |data| data.origins.clone()).await?)
     }
 
-    async fn write_origin(&self, endpoint: &str, origin: &Origin) -> Result<()> {
+    async fn write_origin(&self, endpoint: &str, origin: &Origin, _entry: Option<&HistoryWrite>) -> Result<()> {
         let write = |state: &mut State, host: usize| {
             if let Some(data) = state.hosts[host].data.as_mut().filter(|data| !data.origins.contains(origin)) {
                 data.origins.push(origin.clone());

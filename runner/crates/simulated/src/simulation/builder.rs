@@ -271,6 +271,7 @@ impl Builder {
                 state: Mutex::new(State::new(self.0)),
                 crashes: Mutex::new(Vec::new()),
                 policy_keys: Mutex::default(),
+                history_keys: Mutex::default(),
             }),
         }
     }

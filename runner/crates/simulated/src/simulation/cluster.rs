@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::history::{ClusterHistory, HistoryWrite};
 use runner_core::policy_keys::PolicyKeys;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -93,6 +94,19 @@ impl Cluster for SimulatedCluster {
     async fn write_policy_keys(&self, _endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
         let mut keys = self.caller.shared.policy_keys.lock().unwrap();
         Ok((*keys == *before).then(|| keys.clone_from(after)).is_some())
+    }
+
+    async fn read_history(&self, endpoint: &str, limit: usize) -> Result<ClusterHistory> {
+        let keys = &self.caller.shared.history_keys;
+        self.caller.call(Op::ReadHistory, endpoint, None, |_, _| Attempt::Done(Ok(keys.lock().unwrap().read(limit)))).await
+    }
+
+    async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>> {
+        let serve = |s: &mut State, node| match s.alarm() {
+            Some(text) => Attempt::Done(Err(text)),
+            None => s.through(node, |_| self.caller.shared.history_keys.lock().unwrap().write(write)),
+        };
+        self.caller.call(Op::WriteHistory, endpoint, None, serve).await
     }
 
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {

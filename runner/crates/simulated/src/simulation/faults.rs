@@ -32,6 +32,10 @@ pub enum Op {
     PeerMembers,
     /// `Cluster::metrics`.
     Metrics,
+    /// `Cluster::read_history`.
+    ReadHistory,
+    /// `Cluster::write_history`.
+    WriteHistory,
     /// `Launcher::preflight`.
     Preflight,
     /// `Launcher::data_dir`.

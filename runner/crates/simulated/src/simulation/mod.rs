@@ -52,6 +52,7 @@ mod builder;
 mod calls;
 mod cluster;
 mod faults;
+mod history;
 mod incidents;
 mod launcher;
 mod lock;
@@ -76,6 +77,7 @@ struct Shared {
     state: Mutex<State>,
     crashes: Mutex<Vec<Point>>,
     policy_keys: Mutex<PolicyKeys>,
+    history_keys: Mutex<history::HistoryKeys>,
 }
 
 /// A call in which the runner dies or is suspended.

@@ -4,6 +4,7 @@ mod backups;
 mod changes;
 mod exhaustive;
 mod freezes;
+mod history;
 mod joins;
 mod judge;
 mod late_adds;

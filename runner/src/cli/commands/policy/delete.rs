@@ -33,7 +33,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
     }
     if is_stored {
         confirm(&format!("End the policy {name} for all nodes of the cluster {:x}?", editor.view.cluster_id), args.yes)?;
-        editor.delete(name, |text| context.printer.print_warning(text)).await?;
+        editor.delete(name).await?;
     }
     let text =
         format!("the cluster no longer stores the policy {name}{}", if is_stored { "" } else { "; nothing was changed" });

@@ -65,7 +65,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
     let list_accepted = |keys: &PolicyKeys| keys.read_requirement().map(|it| it.map(|requirement| requirement.policies));
     let before = list_accepted(&editor.keys);
     if args.lift {
-        editor.lift(|text| context.printer.print_warning(text)).await?;
+        editor.lift().await?;
     } else if !policies.is_empty() {
         let ask = |displaced: &[PolicyId]| {
             let (old, new) = (Requirement::new(displaced.to_vec()), Requirement::new(policies.clone()));

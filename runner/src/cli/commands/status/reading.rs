@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
+use runner_core::history::HistoryReport;
 use runner_node::setup::rehearsal::Rehearsal;
 use runner_node::state::unfinished::Run;
 use runner_report::{Stream, status};
@@ -14,7 +15,7 @@ use crate::cli::print::joins;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus, list_warnings, render_rehearsal};
 use crate::clock;
-use crate::cluster::Cluster as _;
+use crate::cluster::{Cluster as _, ClusterError};
 use crate::kubernetes::{self, Api, Joins};
 use crate::pipeline::{Failure, Outcome};
 
@@ -29,6 +30,8 @@ pub(super) struct Reading {
     requirement: Option<Result<RequirementStatus, String>>,
     stored: Vec<StoredStatus>,
     rehearsal: Option<Rehearsal>,
+    /// The end of the history, if a voter answers.
+    history: Option<Result<HistoryReport, ClusterError>>,
 }
 
 impl Reading {
@@ -54,6 +57,10 @@ impl Reading {
                 Err(error) => requirement = Some(Err(error.to_string())),
             }
         }
+        let history = match &diagnosis.view {
+            Some(view) => HistoryReport::read(&*inquiry.client, view, diagnosis.has_quorum == Some(true), false).await,
+            None => None,
+        };
         if let Some(supervisor) = context.commands.supervisor() {
             diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
         }
@@ -71,7 +78,7 @@ impl Reading {
             }
             None => None,
         };
-        Self { diagnosis, failure, runs, joins, requirement, stored, rehearsal }
+        Self { diagnosis, failure, runs, joins, requirement, stored, rehearsal, history }
     }
 
     pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
@@ -86,7 +93,22 @@ impl Reading {
         }));
         lines.extend(self.stored.iter().map(|policy| stream.style.clean(&policy.render_text())));
         lines.extend(self.rehearsal.iter().flat_map(render_rehearsal).map(|line| stream.style.clean(&line)));
+        lines.extend(self.describe_history().iter().map(|line| stream.style.clean(line)));
         lines.join("\n")
+    }
+
+    fn describe_history(&self) -> Vec<String> {
+        match &self.history {
+            Some(Ok(report)) => {
+                let last = report.find_last_change().map(|entry| format!("last change: {}", entry.describe()));
+                let difference =
+                    report.difference.iter().map(|it| format!("not in the history yet: {}", it.describe_change()));
+                let warnings = report.warnings.first().filter(|_| self.failure.is_none()).cloned();
+                last.into_iter().chain(difference).chain(warnings).collect()
+            }
+            Some(Err(error)) => vec![format!("cannot read the cluster's history: {error}")],
+            None => Vec::new(),
+        }
     }
 
     pub(super) fn render_json(&self) -> Value {
@@ -102,6 +124,15 @@ impl Reading {
         }
         if let Some(rehearsal) = &self.rehearsal {
             value["rehearsal"] = json!(rehearsal);
+        }
+        match &self.history {
+            Some(Ok(report)) => {
+                let HistoryReport { difference, warnings, .. } = report;
+                value["history"] =
+                    json!({ "lastChange": report.find_last_change(), "difference": difference, "warnings": warnings });
+            }
+            Some(Err(error)) => value["history"] = json!({ "error": error.to_string() }),
+            None => {}
         }
         match &self.failure {
             Some(failure) => value["error"] = json!(failure.message),

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use runner_core::change::Occasion;
 use runner_core::diagnosis::RecoveryClient;
+use runner_core::history::HistoryEntry;
 use runner_core::watch::{
-    LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, alert_on_policy, follow_old_members, watch,
+    LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_history,
+    follow_old_members, watch,
 };
 use runner_node::policy::cluster_policies::ClusterPolicies;
 use runner_telemetry::WatchMetrics;
@@ -139,9 +141,7 @@ impl Watched {
         let client = Mutex::new(client);
 
         let (trouble, troubles) = tokio::sync::watch::channel(None);
-        let subject = self.printer().cluster.map_or_else(|| "policy".to_owned(), |name| format!("policy of {name}"));
-        let say = |text: String| self.say(&text);
-        let alerts = alert_on_policy(troubles, &subject, self.policy.notifiers(Occasion::End, &self.context), &say);
+        let alerts = self.alert(troubles, "policy", "the watcher can use its policy again");
         let (settings, changed_settings) = tokio::sync::watch::channel(self.policy.current().1.clone());
         let connect = || {
             let client: Arc<dyn RecoveryClient> = client.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -153,7 +153,40 @@ impl Watched {
             ended = self.repeat_loop(&client, changed_settings, &stop) => ended,
             never = self.follow_policy(&client, &settings, &trouble) => match never {},
             () = Box::pin(alerts) => Ok(()),
+            () = Box::pin(self.report_unrecorded(&client)) => Ok(()),
         }
+    }
+
+    async fn alert(&self, troubles: Receiver<Option<Problem>>, subject: &str, relief: &str) {
+        let subject = self.printer().cluster.map_or_else(|| subject.to_owned(), |name| format!("{subject} of {name}"));
+        let notifiers = self.policy.notifiers(Occasion::End, &self.context);
+        deliver_alerts(troubles, &subject, relief, notifiers, &|text| self.say(&text)).await;
+    }
+
+    /// Keeps the history, and alerts on a change that may have got past the cluster's policies.
+    async fn report_unrecorded(&self, client: &Mutex<Arc<EtcdCluster>>) {
+        let (trouble, troubles) = tokio::sync::watch::channel(None);
+        let connect = || {
+            let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
+            (Arc::clone(&client) as Arc<dyn Cluster>, self.open_lock(client), self.list_endpoints())
+        };
+        let report = |entry: Option<&HistoryEntry>| {
+            let entry = entry.filter(|_| self.policy.get_rules().0.has_policy());
+            let problem = entry.map(|it| Problem::new(format!("a change may have got past the policy: {}", it.describe())));
+            self.metrics.set_unrecorded_change(self.health.cluster, problem.is_some());
+            if *trouble.borrow() != problem {
+                trouble.send_replace(problem);
+            }
+        };
+        tokio::select! {
+            never = follow_history(connect, report, |text| self.say(text)) => match never {},
+            () = self.alert(troubles, "history", "the alert about an unrecorded change has ended") => {}
+        }
+    }
+
+    /// Returns the join lock, which the watcher only reads.
+    fn open_lock(&self, client: Arc<EtcdCluster>) -> Arc<dyn JoinLock> {
+        Arc::new(EtcdLock::new(client, String::new(), String::new()).with_prefix(self.context.defaults.lock_prefix.clone()))
     }
 
     /// Runs the loop, and starts it anew when the policy names other members or numbers.
@@ -364,8 +397,7 @@ impl WatchHost for Host<'_> {
     }
 
     fn lock(&self) -> Arc<dyn JoinLock> {
-        let lock = EtcdLock::new(self.client(), String::new(), String::new());
-        Arc::new(lock.with_prefix(self.watched.context.defaults.lock_prefix.clone()))
+        self.watched.open_lock(self.client())
     }
 
     fn nodes(&self) -> Option<Arc<dyn NodeSource>> {

@@ -108,7 +108,9 @@ async fn the_keys_of_a_release_are_read() {
 async fn todays_keys_have_a_version_and_every_field_that_a_release_reads() {
     for release in list_releases_with("keys.json") {
         let released: Keys = serde_json::from_value(read_json(&release.join("keys.json"))).unwrap();
-        let today = write_keys(&release).await;
+        let (history, today): (Keys, Keys) =
+            write_keys(&release).await.into_iter().partition(|(key, _)| key.starts_with("/runner.dev/history/"));
+        assert_eq!(find_value(&history, "/runner.dev/history/")["version"], 1);
         assert_eq!(today.len(), PREFIXES.len(), "{today:#?}");
         for prefix in PREFIXES {
             let value = find_value(&today, prefix);

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use etcd_client::{Client, GetOptions};
+use etcd_client::Client;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, KubeApi, Kubelet, KubeletOptions, Network, Node, SOON, Scratch, Spawned, Tls,
     assert_serves, eventually, processes_of, runner_bin,
@@ -255,9 +255,7 @@ impl Site {
         assert!(!machine.node.data_dir.exists(), "the data directory is left");
         assert_eq!(processes_of(&machine.node.data_dir), Vec::<String>::new(), "etcd still runs");
         assert_eq!(self.list().await, before);
-        let prefix = GetOptions::new().with_prefix();
-        let keys = self.client().await.get("/runner.dev/", Some(prefix)).await.expect("the cluster answers");
-        assert_eq!(keys.count(), 0, "a key of the queue is left");
+        assert_eq!(runner_harness::count_leftover_keys(self.client().await).await, 0, "a key of the queue is left");
     }
 }
 

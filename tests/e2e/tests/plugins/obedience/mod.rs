@@ -7,6 +7,7 @@ use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, eventually};
 
 mod facts;
 mod freshness;
+mod history;
 mod readiness;
 mod requirement;
 mod skipping;

@@ -91,7 +91,8 @@ async fn no_stale_file_replaces_a_newer_one() {
 async fn of_two_edits_that_began_together_one_fails() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let client = std::sync::Arc::new(runner::cluster::etcd::EtcdCluster::new(None).unwrap());
-    let open = async || PolicyEditor::open(client.clone(), &stage.cluster.endpoints()).await.unwrap();
+    let open =
+        async || PolicyEditor::open(client.clone(), &stage.cluster.endpoints(), |text| panic!("{text}")).await.unwrap();
     let read = |name, plugins| pack(&write_policy(&stage.cluster.scratch, name, plugins)).unwrap().0;
     let [mut first, mut same, mut rival, mut other] = [open().await, open().await, open().await, open().await];
 
@@ -100,7 +101,7 @@ async fn of_two_edits_that_began_together_one_fails() {
     assert_eq!(rival.apply(&read("prod", SUMMARY), false).await.unwrap_err().code(), "overtaken");
     let mut deleting = open().await;
     other.apply(&read("other", SUMMARY), false).await.unwrap();
-    deleting.delete("prod", |text| panic!("{text}")).await.unwrap();
+    deleting.delete("prod").await.unwrap();
     let keys = open().await.keys;
     assert!(keys.list_names() == ["other"] && !keys.lacks_marker(), "{keys:?}");
 }
@@ -149,7 +150,12 @@ async fn a_stored_rule_that_cannot_be_loaded_undoes_no_resumed_join() {
 
     let client = std::sync::Arc::new(runner::cluster::etcd::EtcdCluster::new(None).unwrap());
     let (broken, _) = pack(&write_policy(&stage.cluster.scratch, "prod", &FREEZE.replace("'false'", "'later('"))).unwrap();
-    PolicyEditor::open(client, &stage.cluster.endpoints()).await.unwrap().apply(&broken, false).await.unwrap();
+    PolicyEditor::open(client, &stage.cluster.endpoints(), |text| panic!("{text}"))
+        .await
+        .unwrap()
+        .apply(&broken, false)
+        .await
+        .unwrap();
     run(&stage, None, &["resume"]).await.expect_code(2);
     assert_eq!(stage.list().await.len(), 2);
 

@@ -10,6 +10,7 @@ use crate::clock::Moment;
 use crate::cluster::MemberList;
 use crate::cluster::oracle::Forecast;
 use crate::event::Event;
+use crate::history::{ClusterHistory, MemberRequest};
 use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
@@ -94,6 +95,21 @@ pub(in crate::pipeline) struct MemberState {
     pub window: Window,
     /// Whether its promotion may have been requested, also by an earlier process of this run.
     pub promotion_sent: bool,
+}
+
+/// The run's entry in the cluster's history.
+#[derive(Default)]
+pub(in crate::pipeline) struct HistoryState {
+    /// The history as the run has last read or written it.
+    pub read: Option<ClusterHistory>,
+    /// The request for which the entry was last written while the run has held the lock.
+    pub opened_for: Option<MemberRequest>,
+    /// Whether this process has tried to write the entry.
+    pub has_entry: bool,
+    /// Whether that has failed, so that it must not delay the change again.
+    pub has_failed: bool,
+    /// Whether the removal of the member that leaves may have been requested, also by an earlier process of this run.
+    pub may_have_removed: bool,
 }
 
 /// What was reported, or is still to be.

@@ -52,6 +52,8 @@ pub(super) async fn acquire(run: &mut Run, step: Step) -> Result<bool, Failure> 
     let mut troubled = Backoff::new(step, run.plan.timeouts.add);
     let mut waited = false;
     run.queued = true;
+    // Whoever has held the lock meanwhile has closed this run's entry.
+    run.history.opened_for = None;
     loop {
         run.check_interrupt()?;
         let tried = match run.leader().await {

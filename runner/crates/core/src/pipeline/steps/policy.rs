@@ -10,18 +10,19 @@ use async_trait::async_trait;
 use super::{check, plugin_checks, stored_policies};
 use crate::Problem;
 use crate::change::InitiatorKind;
-use crate::cluster::View;
+use crate::cluster::{MemberId, View};
+use crate::history::MemberRole;
 use crate::pipeline::describe::{describe_change, publish};
 use crate::pipeline::findings;
 use crate::pipeline::ports::backups::chain_backups;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Failure, backup};
+use crate::pipeline::{Failure, backup, history};
 use crate::refusal::{Code, CommandError, Refusal};
 use crate::summary::PolicySummary;
 
 /// How long the health checks' answers count as fresh.
-const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
+pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
 
 /// Repeats what a wait may have outdated, apart from the policy's checks. A second call does nothing unless the run has waited
 /// for an approval again, so that a long backup cannot keep a run from its change.
@@ -178,5 +179,10 @@ impl Decision for Run {
             catch_up(self).await?;
         }
         Ok(())
+    }
+
+    async fn record_removal(&mut self, view: &View, id: MemberId) {
+        self.endpoints = view.endpoints();
+        history::open(self, view.list(), id, MemberRole::Absent).await;
     }
 }

@@ -9,8 +9,8 @@ use tokio::time::Instant;
 use super::add_learner::removed_by_other;
 use super::look::look_again;
 use super::{Sync, check, lock, policy};
-use crate::cluster::{Member, MemberId, Reason};
-use crate::pipeline::Failure;
+use crate::cluster::{Member, MemberId, MemberList, Reason};
+use crate::history::MemberRole;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings;
 use crate::pipeline::forecast;
@@ -20,6 +20,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
+use crate::pipeline::{Failure, history};
 use crate::terms::{Outcome, Step};
 
 /// How long a link may work only one way. A longer wait would not help: after about a minute, the
@@ -47,10 +48,11 @@ impl Action for Promote {
 ///
 /// etcd also promotes a learner that has caught up but died since, or cannot be reached any more: its rule checks
 /// neither. In a cluster with a single voter, that is an outage. So the last thing before every try is a proof: an
-/// entry is written, and the learner must be seen to apply it. The lock and the journal come before the proof, and
+/// entry is written, and the learner must be seen to apply it. The lock, the journal and the history come before the proof, and
 /// nothing that can wait comes after it.
 async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Failure> {
     policy::catch_up(run).await?;
+    history::prefetch(run).await;
     let mut backoff = begin_backoff(run);
     let Some(id) = run.journal.state().member() else {
         return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
@@ -60,9 +62,9 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
     let mut last_missing: Option<String> = None;
     loop {
         run.check_interrupt()?;
-        match is_voter(run, id, max_voters).await {
-            Ok(true) => return done(run, id),
-            Ok(false) => {}
+        let list = match read_vote(run, id, max_voters).await {
+            Ok((true, _)) => return done(run, id),
+            Ok((false, list)) => list,
             Err(Refused::Gone) => return Err(removed_by_other(id)),
             Err(Refused::Enough(voters)) => {
                 let text = format!("the cluster has {voters} voters already, and no more are wanted");
@@ -72,7 +74,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
                 backoff.wait_out(run, "cannot read the member list", &error).await?;
                 continue;
             }
-        }
+        };
         // Once a voter has left for it, the cluster needs its vote.
         if !run.journal.state().replace_intended {
             check::no_objection(run).await?;
@@ -117,6 +119,11 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
         }
         if !run.journal.state().promote_intended {
             run.record(Record::PromoteIntended)?;
+        }
+        let confirmed_at = Instant::now();
+        history::open(run, list, id, MemberRole::Voter).await;
+        if confirmed_at.elapsed() > policy::MAX_ANSWER_AGE {
+            continue;
         }
         let proven = prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(&candidate) }).await;
         let endpoint = match run.noted(proven) {
@@ -185,12 +192,13 @@ enum Refused {
     Unknown(crate::cluster::ClusterError),
 }
 
-async fn is_voter(run: &mut Run, id: MemberId, max_voters: Option<usize>) -> Result<bool, Refused> {
+/// Returns whether the member is a voter, and the list that says so.
+async fn read_vote(run: &mut Run, id: MemberId, max_voters: Option<usize>) -> Result<(bool, MemberList), Refused> {
     match run.member_list().await {
         Ok(list) => {
             let (votes, voters) = (list.get(id).map(Member::voter).ok_or(Refused::Gone)?, list.voters().count());
             let enough = !votes && max_voters.is_some_and(|most| voters >= most);
-            if enough { Err(Refused::Enough(voters)) } else { Ok(votes) }
+            if enough { Err(Refused::Enough(voters)) } else { Ok((votes, list)) }
         }
         Err(error) => Err(Refused::Unknown(error)),
     }

@@ -6,12 +6,13 @@
 use self::message::JoinEnd;
 use super::ending::Ending;
 use super::voter;
+use crate::history::MemberRole;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::removal::tidy;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor};
-use crate::pipeline::{Failure, Interrupt};
+use crate::pipeline::{Failure, Interrupt, history};
 use crate::terms::Outcome;
 
 mod message;
@@ -75,7 +76,7 @@ impl Unpromoted<'_> {
             }
         }
 
-        if self.role == Role::Standby && !self.has_a_vote().await {
+        if self.role == Role::Standby && self.stand_by().await {
             tidy(self.run).await;
             let _ = undo_step(self.run, &steps::Lock).await;
             return JoinEnd::Done;
@@ -97,10 +98,16 @@ impl Unpromoted<'_> {
         voter::settle(self.run).await.map_or_else(JoinEnd::Left, |()| JoinEnd::Done)
     }
 
-    /// Whether somebody else has promoted the member. If that cannot be read, it has no vote as far as is known.
-    async fn has_a_vote(&mut self) -> bool {
-        let member = self.run.journal.state().member();
-        let list = self.run.member_list().await;
-        list.is_ok_and(|list| member.and_then(|id| list.get(id)).is_some_and(|member| member.voter()))
+    /// Records the learner while the run still holds the lock. Returns `false` if somebody else has promoted the member. If that
+    /// cannot be read, the member has no vote as far as is known.
+    async fn stand_by(&mut self) -> bool {
+        history::prefetch(self.run).await;
+        let Ok(list) = self.run.member_list().await else { return true };
+        let state = self.run.journal.state();
+        let has_vote = state.member().and_then(|id| list.get(id)).is_some_and(|member| member.voter());
+        if let Some(id) = state.added.filter(|_| !has_vote) {
+            history::open(self.run, list, id, MemberRole::Learner).await;
+        }
+        !has_vote
     }
 }

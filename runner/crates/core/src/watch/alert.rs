@@ -1,4 +1,4 @@
-//! Tells the notifiers that a watcher changes nothing because of its policy, and when that is over.
+//! Tells the notifiers of a trouble that belongs to no run, such as a policy that blocks the watcher, and when it is over.
 //!
 //! The news has the form of a check that was refused or has passed, so that every released notifier understands it.
 
@@ -12,10 +12,12 @@ use crate::Problem;
 use crate::event::{Event, EventKind};
 use crate::terms::{Outcome, RunKind};
 
-/// Delivers each new value of `trouble`, until its sender is dropped. `subject` stands in the place of a member's name.
-pub async fn alert_on_policy(
+/// Delivers each new value of `trouble`, until its sender is dropped. `subject` stands in the place of a member's name, and
+/// `relief` is the message for the trouble's end.
+pub async fn deliver_alerts(
     mut trouble: Receiver<Option<Problem>>,
     subject: &str,
+    relief: &str,
     load: LoadNotifiers,
     say: &(dyn Fn(String) + Sync),
 ) {
@@ -27,7 +29,7 @@ pub async fn alert_on_policy(
             _ => {}
         }
         let problem = trouble.borrow_and_update().clone();
-        is_due = match deliver(problem, subject, &load).await {
+        is_due = match deliver(problem, subject, relief, &load).await {
             Ok(repeats) => repeats,
             Err(problem) => {
                 say(format!("{}; trying again", problem.message));
@@ -38,13 +40,13 @@ pub async fn alert_on_policy(
 }
 
 /// Returns whether the news has to be repeated for some notifier.
-async fn deliver(trouble: Option<Problem>, subject: &str, load: &LoadNotifiers) -> Result<bool, Problem> {
+async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, load: &LoadNotifiers) -> Result<bool, Problem> {
     let notifiers = load()?;
     let repeats = trouble.is_some() && notifiers.summarize().repeats_alerts;
 
     let (outcome, Problem { message, hints }) = match trouble {
         Some(problem) => (Outcome::CheckRefused, problem),
-        None => (Outcome::Accepted, Problem::new("the watcher can use its policy again")),
+        None => (Outcome::Accepted, Problem::new(relief)),
     };
     let events = [
         EventKind::RunStarted { run: "watch".to_owned(), operation: RunKind::Check, member: subject.to_owned() },

@@ -1,0 +1,47 @@
+//! Reads the history of a cluster, or of a snapshot.
+
+use std::fs::File;
+use std::path::Path;
+
+use runner_core::diagnosis::{Known, RecoveryClient, diagnose};
+use runner_core::history::HistoryReport;
+use runner_core::pipeline::{Failure, Outcome};
+use runner_core::runner;
+use runner_recovery::Snapshot;
+use runner_seed::stored;
+
+/// Needs no quorum.
+pub async fn read_cluster(client: &dyn RecoveryClient, known: &Known) -> Result<HistoryReport, Failure> {
+    let doing = "cannot read the cluster's history";
+    let diagnosis = diagnose(client, known).await;
+    if let Some(view) = &diagnosis.view
+        && let Some(read) = HistoryReport::read(client, view, diagnosis.has_quorum == Some(true), true).await
+    {
+        let mut report =
+            read.map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster(doing, &error) })?;
+        // The endpoints may lead to two clusters.
+        report
+            .warnings
+            .extend(diagnosis.error.filter(|_| diagnosis.has_quorum == Some(true)).map(|error| error.to_string()));
+        return Ok(report);
+    }
+    let why = diagnosis
+        .error
+        .filter(|_| !known.endpoints.is_empty())
+        .map_or_else(|| "no voter answers".to_owned(), |error| error.to_string());
+    Err(Failure::new(Outcome::Unreachable, format!("{doing}: {why}"))
+        .hint(format!("{} says what is wrong", runner!("status")))
+        .hint("--snapshot reads the history from a snapshot, or from member/snap/db in a stopped member's data directory"))
+}
+
+/// Also reads a stopped member's own database.
+pub fn read_snapshot(path: &Path) -> Result<HistoryReport, Failure> {
+    let refuse = |why: &dyn std::fmt::Display| Failure::bad_input(format!("cannot use {}: {why}", path.display()));
+    // Opening a pipe would wait for a writer.
+    if !path.metadata().map_err(|error| refuse(&error))?.is_file() {
+        return Err(refuse(&"it is not a file").hint("in a data directory, the database is member/snap/db"));
+    }
+    Snapshot::describe(path.to_owned(), 0).verify().map_err(Failure::bad_input)?;
+    let file = File::open(path).map_err(|error| refuse(&error))?;
+    Ok(HistoryReport::new(stored::read_history(&file).map_err(|error| refuse(&error))?, None))
+}

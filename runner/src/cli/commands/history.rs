@@ -1,0 +1,63 @@
+//! `runner history`
+
+use std::path::PathBuf;
+
+use runner_core::history::{EntryKind, HistoryEntry};
+use runner_node::workflows::history::{read_cluster, read_snapshot};
+
+use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::state::StateArgs;
+use crate::cli::invocation::context::{CommandResult, Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::table::print_table;
+use crate::cli::wiring::inquiry::Inquiry;
+
+/// Arguments of `runner history`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Read this snapshot, or a stopped member's member/snap/db, and ask no cluster
+    #[arg(long, value_name = "FILE")]
+    snapshot: Option<PathBuf>,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    state: StateArgs,
+}
+
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let report = match &args.snapshot {
+        Some(path) => read_snapshot(path)?,
+        None => {
+            let inquiry = Inquiry::prepare(args.cluster, &args.state, context).await?;
+            read_cluster(&*inquiry.client, &inquiry.known).await?
+        }
+    };
+    report.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
+    if context.global.output == Output::Json {
+        let _ = context.printer.data(&format!("{:#}", serde_json::json!(report)));
+    } else if report.entries.is_empty() {
+        context.printer.say("the history has no entry; it begins when runner next changes the members or the policies");
+    } else {
+        let rows = report.entries.iter().map(|entry| format_row(entry, format!("{:.0}", entry.time)));
+        let rows = rows.chain(report.difference.iter().map(|entry| format_row(entry, "no entry yet".to_owned())));
+        print_table(["TIME", "OPERATION", "CHANGE", "BY", "OUTCOME", "NOTES"], rows, context);
+    }
+    Ok(ExitStatus::Success)
+}
+
+fn format_row(entry: &HistoryEntry, time: String) -> [String; 6] {
+    let mut notes: Vec<_> = entry.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    notes.extend(entry.override_reason.iter().map(|reason| format!("policy overridden: {reason}")));
+    notes.extend(entry.since.map(|since| format!("after {since:.0}")));
+    notes.extend(entry.is_cut.then(|| "long texts were cut".to_owned()));
+    let outcome =
+        entry.outcome.as_deref().unwrap_or(if entry.operation == EntryKind::Unrecorded { "-" } else { "unfinished" });
+    [
+        time,
+        entry.operation.to_string(),
+        entry.describe_change(),
+        entry.describe_author(),
+        outcome.to_owned(),
+        notes.join(", "),
+    ]
+}
