@@ -98,7 +98,7 @@ pub(crate) fn describe_separation(survey: &Survey, separation: &Separation, gap:
         None => {
             lines.push(format!(
                 "The fence: etcd stops each of {names} that reaches this node. That also holds if they are only cut off, and have \
-                 newer writes. Their data stays."
+                 newer writes. Their data stays. The fence does not work if the cluster has already removed this member."
             ));
             return lines;
         }

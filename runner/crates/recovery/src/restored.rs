@@ -15,7 +15,10 @@ use runner_launch::recovery::{Staging, assign_identity};
 use crate::installed::{identify, read_database};
 use crate::members::describe_own_cluster;
 
+mod by_hand;
 mod refusals;
+
+pub use by_hand::EarlierCluster;
 
 /// This node's member, in a cluster that may have been recovered without it.
 pub struct FormerMember<'a> {
@@ -34,8 +37,13 @@ pub struct FormerMember<'a> {
 ///
 /// # Errors
 ///
-/// Fails if the data is not that of a voter with this node's peer URLs.
-pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(Identity, MemberList), CommandError> {
+/// Fails if the data is not that of a voter with this node's peer URLs, or if the earlier cluster still works.
+pub async fn adopt_restored(
+    installation: &Installation,
+    plan: &JoinPlan,
+    earlier: &EarlierCluster<'_>,
+    warn: impl Fn(&str),
+) -> Result<(Identity, MemberList), CommandError> {
     let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
@@ -43,10 +51,13 @@ pub fn adopt_restored(installation: &Installation, plan: &JoinPlan) -> Result<(I
     })?;
     let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
+    // This comes first, because the hint of the next refusal leads to a further restore.
+    let warning = earlier.check(plan, &list, &staging.live_database()).await?;
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
         return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")).into());
     }
     assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
+    warning.as_deref().into_iter().for_each(warn);
     Ok((identity, list))
 }
 

@@ -6,11 +6,11 @@ use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::Installation;
-use runner_recovery::LocalMember;
+use runner_recovery::{EarlierCluster, LocalMember};
 use runner_tls::pki;
 
 use super::NodeMember;
-use crate::defaults::Defaults;
+use crate::host::Host;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::MemberState;
@@ -53,7 +53,7 @@ pub(crate) fn record_member(
 }
 
 /// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
-pub(crate) fn adopt_restored(member: &NodeMember, defaults: &Defaults) -> Result<(), CommandError> {
+pub(crate) async fn adopt_restored(member: &NodeMember, ignored: &[String], host: &dyn Host) -> Result<(), CommandError> {
     let held = member.state.member_journal()?;
     if held.journal.state().unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
@@ -63,8 +63,11 @@ pub(crate) fn adopt_restored(member: &NodeMember, defaults: &Defaults) -> Result
     let installation = member.installation();
     let installation = installation
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
-    let mut plan = member.plan_run(defaults);
-    let (identity, members) = runner_recovery::adopt_restored(&installation, &plan)?;
+    let mut plan = member.plan_run(host.defaults());
+    let (client, members) = (member.config.cluster_without_quorum()?, held.journal.state().members.clone());
+    let earlier = EarlierCluster { client: &*client, members: members.unwrap_or_default().members, ignored };
+    let (identity, members) =
+        runner_recovery::adopt_restored(&installation, &plan, &earlier, |text| host.warn(text)).await?;
     if held.journal.state().identity() == Some(identity) {
         return Ok(());
     }

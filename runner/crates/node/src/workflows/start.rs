@@ -58,7 +58,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
             return Ok((name, start_adopted(member, folder, &order, host).await?));
         }
         if order.is_restored {
-            adopt_restored(member, host.defaults())?;
+            adopt_restored(member, &order.ignored_members, host).await?;
         }
     }
     let held = state.member_journal()?;
@@ -144,6 +144,9 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
             failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
             host.warn(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
         }
+        Err(failure) if failure.outcome == Outcome::TimedOut && cluster.status(&client).await.is_ok_and(|it| it.learner) => {
+            host.say(&format!("{name} is running as a learner, which serves no clients"));
+        }
         Err(failure) if failure.outcome == Outcome::TimedOut => {
             host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
@@ -215,7 +218,10 @@ fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: boo
 
 fn refuse_other_data(path: &str, name: &str, owner: MemberId) -> Refusal {
     Refusal::new(Code::DataOfAnotherMember, format!("{path} holds the data of member {owner}, not of {name}: not started"))
-        .hint(format!("if you have restored a snapshot there, run {}", runner!("start --restored")))
+        .hint(format!(
+            "if the cluster has lost its quorum for good, and you have restored a snapshot there, run {}",
+            runner!("start --restored")
+        ))
         .hint(format!(
             "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
             runner!("rollback")
@@ -239,7 +245,7 @@ mod tests {
         let refusals = [refuse_other_data("/data", "m0", id), refuse_replaced("m0", &successor)];
         insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
         /data holds the data of member a1, not of m0: not started [data-of-another-member]
-        hint: if you have restored a snapshot there, run `runner start --restored`
+        hint: if the cluster has lost its quorum for good, and you have restored a snapshot there, run `runner start --restored`
         hint: otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run
 
         member m1 (a1) now has m0's peer URL: not started [member-replaced]

@@ -23,6 +23,27 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
 }
 
 #[tokio::test]
+async fn a_member_that_was_restored_by_hand_does_not_start_beside_its_cluster() {
+    let scratch = Scratch::new();
+    let [a, b, _c] = found(&scratch, ["a", "b", "c"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    // The founder's journal names no other member.
+    for node in [&b, &a] {
+        let kept = node.data_dir.with_file_name("kept");
+        end(&node.data_dir, Signal::TERM).await.unwrap();
+        fs::rename(&node.data_dir, &kept).unwrap();
+        let mut by_hand = Command::new(find_etcdutl());
+        by_hand.args(["snapshot", "restore", &snapshot, "--name", &node.name, "--data-dir"]).arg(&node.data_dir);
+        let cluster = format!("--initial-cluster={}={}", node.name, node.peer_url());
+        run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
+        run(node.command("start"), &["--restored"]).await.expect_refusal(Code::ClusterHasQuorum);
+
+        fs::remove_dir_all(&node.data_dir).and_then(|()| fs::rename(&kept, &node.data_dir)).unwrap();
+        run(node.command("start"), &[]).await.expect_code(0);
+    }
+}
+
+#[tokio::test]
 #[ignore = "cargo xtask test --full"]
 async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     let scratch = Scratch::new();

@@ -1,0 +1,106 @@
+//! Keeps data that was restored by hand from starting beside the cluster that it came from.
+//!
+//! etcdutl replaces the members in the database, so the usual check before a start has nobody to ask.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::Path;
+
+use runner_core::cluster::{Cluster, Member, MemberList, quorum};
+use runner_core::diagnosis::{Survey, Witness};
+use runner_core::pipeline::JoinPlan;
+use runner_core::refusal::{Code, Refusal};
+use runner_core::runner;
+use runner_seed::stored;
+
+/// What this node knows of its cluster before the restore.
+pub struct EarlierCluster<'a> {
+    /// A client of that cluster.
+    pub client: &'a dyn Cluster,
+    /// The members in this node's journal.
+    pub members: Vec<Member>,
+    /// The names or ids of members whose addresses belong to an unrelated cluster now.
+    pub ignored: &'a [String],
+}
+
+impl EarlierCluster<'_> {
+    /// Refuses if a majority of another cluster runs at the earlier members' addresses. Returns what was not checked.
+    pub(super) async fn check(
+        &self,
+        plan: &JoinPlan,
+        restored: &MemberList,
+        database: &Path,
+    ) -> Result<Option<String>, Refusal> {
+        let is_ignored =
+            |member: &Member| [member.label(), member.id.to_string()].iter().any(|it| self.ignored.contains(it));
+        let remembered = read_last_members(database, plan);
+        let others = self.members.iter().chain(&remembered).chain(&restored.members);
+        let others = Vec::from_iter(others.filter(|other| !other.has_peer_urls(&plan.peer_urls) && !is_ignored(other)));
+
+        let mut survey = Survey::default();
+        let client_urls = others.iter().flat_map(|other| &other.client_urls).collect();
+        survey.ask(self.client, client_urls, others.iter().flat_map(|other| &other.peer_urls).collect()).await;
+        // The answers may name voters that have joined since.
+        let named = survey.witnesses.iter().flat_map(|witness| witness.list.voters()).filter(|voter| !is_ignored(voter));
+        let named = Vec::from_iter(named.flat_map(|voter| voter.peer_urls.clone()));
+        survey.ask(self.client, Vec::new(), named.iter().collect()).await;
+
+        // A restored founder can have its old ids again, so the cluster's id alone does not tell.
+        let is_restored = |witness: &Witness| {
+            let is_other_restored = |it: &Member| !it.has_peer_urls(&plan.peer_urls) && restored.get(it.id).is_some();
+            witness.list.cluster_id == restored.cluster_id && witness.list.members.iter().any(is_other_restored)
+        };
+        let answering: BTreeSet<_> = survey.witnesses.iter().filter_map(|it| Some((it.list.cluster_id, it.id?))).collect();
+        let has_majority = |Witness { list, has_quorum, .. }: &Witness| {
+            let running = list.voters().filter(|voter| answering.contains(&(list.cluster_id, voter.id))).count();
+            *has_quorum || running >= quorum(list.voters().count())
+        };
+        if let Some(rival) = survey.witnesses.iter().find(|witness| !is_restored(witness) && has_majority(witness)) {
+            return Err(refuse_beside_quorum(&plan.name, &rival.url));
+        }
+
+        let left = others.iter().filter(|other| restored.using_peer_url(&other.peer_urls).is_none());
+        let left = Vec::from_iter(BTreeSet::from_iter(left.map(|other| other.label()))).join(", ");
+        Ok(match (others.is_empty(), left.is_empty()) {
+            (true, _) => {
+                Some("not checked whether the snapshot's cluster still works: this node knows no other member".to_owned())
+            }
+            (false, false) => Some(format!(
+                "a restore by hand stops no old member: keep {left} from running, or there may be two clusters"
+            )),
+            (false, true) => None,
+        })
+    }
+}
+
+/// Returns the last members in the data's history, if this node is among them. The journal of a founder names nobody else.
+fn read_last_members(database: &Path, plan: &JoinPlan) -> Vec<Member> {
+    let history = File::open(database).ok().and_then(|file| stored::read_history(&file).ok()).unwrap_or_default();
+    let last = history.entries.into_values().next_back().map(|entry| entry.members_after.unwrap_or(entry.members_before));
+    let members = Vec::from_iter(last.unwrap_or_default().0.into_iter().map(Member::from));
+    if members.iter().any(|member| member.has_peer_urls(&plan.peer_urls)) { members } else { Vec::new() }
+}
+
+fn refuse_beside_quorum(name: &str, url: &str) -> Refusal {
+    let text = format!("{name} was not started: a cluster still works at {url}, so the restored data would be a second one");
+    Refusal::new(Code::ClusterHasQuorum, text)
+        .hint(format!(
+            "a single member needs no snapshot: move the restored data aside, and follow {} on a node of that cluster",
+            runner!("status").elsewhere()
+        ))
+        .hint("to take the whole cluster back to the snapshot, first stop etcd on all of its nodes")
+        .hint("only if that address now belongs to an unrelated cluster, name its former member with --ignore-member")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_words_are_pinned() {
+        insta::assert_snapshot!(super::refuse_beside_quorum("m0", "https://m1:2380"), @r"
+        m0 was not started: a cluster still works at https://m1:2380, so the restored data would be a second one [cluster-has-quorum]
+        hint: a single member needs no snapshot: move the restored data aside, and follow `runner status` on a node of that cluster
+        hint: to take the whole cluster back to the snapshot, first stop etcd on all of its nodes
+        hint: only if that address now belongs to an unrelated cluster, name its former member with --ignore-member
+        ");
+    }
+}
