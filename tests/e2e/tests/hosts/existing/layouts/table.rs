@@ -43,11 +43,7 @@ impl Server {
     /// Runs one cell. Returns whether it works. A refusal must name its cause, and leave the data where it is.
     async fn try_cell(&self, line: &str, is_running: bool, refusals: Refusals) -> bool {
         let before = self.read_data_inode();
-        let mut ended: Finished = self.run(line).await;
-        // A member that has left is started again and again, and a recovery refuses while that etcd has its peer port.
-        if ended.stderr.contains(runner_core::refusal::Code::MemberUnaskable.name()) {
-            ended = self.run(line).await;
-        }
+        let ended: Finished = self.run(line).await;
         let refusal = refusals.iter().find(|(command, runs, _)| line.starts_with(command) && *runs == is_running);
         match refusal {
             None => assert_eq!(ended.code(), Some(0), "{line}, running: {is_running}: {ended:?}"),
