@@ -45,6 +45,8 @@ async fn one_apply_freezes_every_change_and_one_delete_ends_that() {
     }
     let (mut learner, id) = stage.cluster.add_by_hand("by-hand").await;
     learner.start();
+    // The watcher may have refused the killed join's learner before, which does not show that this one has started.
+    watcher.event_that("the run", SOON, |event| event["kind"] == "run-started" && event["member"] == "by-hand").await;
     watcher.event_that("the refusal", SOON, |event| event["outcome"] == "plugin-refused").await;
     run(&stage, None, &["promote", &id]).await.expect_code(11);
     assert_eq!(stage.list().await.iter().filter(|(_, is_learner)| !is_learner).count(), 3);
