@@ -13,6 +13,10 @@ static const char *convert_text(const plugin_string_t *text) {
   return memcpy(allocate(text->len + 1, 1), text->ptr, text->len);
 }
 
+static const char *convert_optional_text(const plugin_option_string_t *text) {
+  return text->is_some ? convert_text(&text->val) : NULL;
+}
+
 static const char *read_text(void (*read)(plugin_string_t *)) {
   plugin_string_t text;
   read(&text);
@@ -29,7 +33,7 @@ static runner_labels_t convert_labels(const runner_plugin_change_list_label_t *l
 static const runner_participant_t *convert_participants(const runner_plugin_change_participant_t *from, size_t len) {
   runner_participant_t *participants = allocate(len, sizeof *participants);
   for (size_t i = 0; i < len; i++) {
-    participants[i].id = from[i].id.is_some ? convert_text(&from[i].id.val) : NULL;
+    participants[i].id = convert_optional_text(&from[i].id);
     participants[i].name = convert_text(&from[i].name);
     participants[i].labels = convert_labels(&from[i].labels);
   }
@@ -79,5 +83,58 @@ runner_labels_t runner_member_labels(runner_member_t member) {
 const char *runner_find_label(runner_labels_t labels, const char *key) {
   for (size_t i = 0; i < labels.len; i++)
     if (strcmp(labels.items[i].key, key) == 0) return labels.items[i].value;
+  return NULL;
+}
+
+static const runner_identity_t *convert_identity(const runner_plugin_change_identity_t *from) {
+  runner_identity_t *identity = allocate(1, sizeof *identity);
+  identity->user = convert_text(&from->user);
+  identity->sudo_user = convert_optional_text(&from->sudo_user);
+  identity->host = convert_text(&from->host);
+  return identity;
+}
+
+static runner_policies_t convert_policies(const runner_plugin_change_list_policy_t *policies) {
+  runner_policy_t *items = allocate(policies->len, sizeof *items);
+  for (size_t i = 0; i < policies->len; i++)
+    items[i] = (runner_policy_t){convert_text(&policies->ptr[i].name), convert_text(&policies->ptr[i].digest)};
+  return (runner_policies_t){items, policies->len};
+}
+
+static runner_history_entry_t convert_history_entry(const runner_plugin_change_history_entry_t *from) {
+  return (runner_history_entry_t){
+      .operation = convert_text(&from->operation),
+      .at_ms = from->at_ms,
+      .run = convert_optional_text(&from->run),
+      .member = convert_optional_text(&from->member),
+      .author = from->author.is_some ? convert_identity(&from->author.val) : NULL,
+      .initiator = convert_optional_text(&from->initiator),
+      .labels = convert_labels(&from->labels),
+      .policies = convert_policies(&from->policies),
+      .override_reason = convert_optional_text(&from->override_reason),
+      .outcome = convert_optional_text(&from->outcome),
+      .has_changed_voters = from->has_changed_voters,
+  };
+}
+
+const runner_identity_t *runner_author(void) {
+  runner_plugin_change_identity_t author;
+  return runner_plugin_change_author(&author) ? convert_identity(&author) : NULL;
+}
+
+runner_policies_t runner_policies(void) {
+  runner_plugin_change_list_policy_t policies;
+  runner_plugin_change_policies(&policies);
+  return convert_policies(&policies);
+}
+
+const char *runner_history(runner_history_t *history) {
+  runner_plugin_change_list_history_entry_t entries;
+  plugin_string_t error;
+  if (!runner_plugin_change_history(&entries, &error)) return convert_text(&error);
+
+  runner_history_entry_t *items = allocate(entries.len, sizeof *items);
+  for (size_t i = 0; i < entries.len; i++) items[i] = convert_history_entry(&entries.ptr[i]);
+  *history = (runner_history_t){items, entries.len};
   return NULL;
 }

@@ -75,7 +75,42 @@ typedef struct {
   const char *override_reason; /* NULL if the policy is obeyed */
 } runner_change_t;
 
-/* What these three return lasts until the call ends, and is not freed. */
+/* A user on a machine, as that machine has said. It proves nothing. */
+typedef struct {
+  const char *user;
+  const char *sudo_user; /* who has called sudo; NULL without sudo */
+  const char *host;
+} runner_identity_t;
+
+typedef struct {
+  const char *name;
+  const char *digest; /* sha256: and 64 hexadecimal digits */
+} runner_policy_t;
+typedef struct {
+  const runner_policy_t *items;
+  size_t len;
+} runner_policies_t;
+
+/* An entry of the cluster's history. */
+typedef struct {
+  const char *operation;           /* that of a change, recover, policy, or unrecorded for another tool's change */
+  uint64_t at_ms;                  /* when it was made or noticed, in milliseconds since 1970 (UTC) */
+  const char *run;                 /* the run's id, or NULL */
+  const char *member;              /* the name of the member that the run was about, or NULL */
+  const runner_identity_t *author; /* NULL for an unrecorded change */
+  const char *initiator;           /* operator or watcher; NULL for an unrecorded change */
+  runner_labels_t labels;          /* the run's */
+  runner_policies_t policies;      /* the run's; for a change of policies, the new ones */
+  const char *override_reason;     /* NULL if the policy was obeyed */
+  const char *outcome;             /* how the run ended; NULL if it is unfinished or unrecorded */
+  bool has_changed_voters;         /* false for a standby, an undone join and a change of policies */
+} runner_history_entry_t;
+typedef struct {
+  const runner_history_entry_t *items;
+  size_t len;
+} runner_history_t;
+
+/* What the next six functions return lasts until the call ends, and is not freed. */
 
 /* The change that the call is about; NULL if it is about none, like the news of a lost voter. */
 const runner_change_t *runner_change(void);
@@ -83,6 +118,14 @@ const runner_change_t *runner_change(void);
 runner_labels_t runner_member_labels(runner_member_t member);
 /* The value of a label; NULL if there is none. */
 const char *runner_find_label(runner_labels_t labels, const char *key);
+
+/* Who runs the command; NULL if that is not known. Needs contract 0.1.3. */
+const runner_identity_t *runner_author(void);
+/* The policies of the run. For a change of policies: those that have come, or else those that have gone. Needs contract 0.1.3. */
+runner_policies_t runner_policies(void);
+/* Reads the newest 20 entries that have changed the voters and the newest 20 others, oldest first, without this run's own.
+ * Returns NULL, or else why the history is not known: never treat that as an empty history. Needs contract 0.1.3. */
+const char *runner_history(runner_history_t *history) __attribute__((warn_unused_result));
 
 #ifdef RUNNER_PROMOTION
 typedef struct {

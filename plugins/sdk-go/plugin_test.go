@@ -3,6 +3,7 @@
 package plugin_test
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
 	"testing"
@@ -139,5 +140,38 @@ func TestTheChangeAndLabelsAreMadeUp(t *testing.T) {
 	member := plugintest.Member{Labels: map[string]string{"zone": "a"}}.Build()
 	if labels := member.Labels(); labels["zone"] != "a" {
 		t.Fatal(labels)
+	}
+}
+
+func TestTheAuthorAndPoliciesAreMadeUp(t *testing.T) {
+	t.Run("without a change", func(t *testing.T) {
+		plugintest.SetAuthor(t, plugin.Identity{User: "root", SudoUser: "ada"})
+		plugintest.SetPolicies(t, plugin.Policy{Name: "prod"})
+		if author, ok := plugin.Author(); !ok || author.SudoUser != "ada" {
+			t.Fatal(author, ok)
+		}
+		if policies := plugin.Policies(); !slices.Equal(policies, []plugin.Policy{{Name: "prod"}}) {
+			t.Fatal(policies)
+		}
+	})
+	if author, ok := plugin.Author(); ok || len(plugin.Policies()) != 0 {
+		t.Fatal("the facts outlast their test:", author, plugin.Policies())
+	}
+}
+
+func TestTheHistoryIsMadeUp(t *testing.T) {
+	t.Run("readable, then unreadable", func(t *testing.T) {
+		plugintest.SetHistory(t, plugin.HistoryEntry{Operation: plugin.OperationJoin, Member: "cp-3"})
+		if entries, err := plugin.History(); err != nil || len(entries) != 1 || entries[0].Member != "cp-3" {
+			t.Fatal(entries, err)
+		}
+		noLeader := errors.New("no leader")
+		plugintest.SetHistoryError(t, noLeader)
+		if entries, err := plugin.History(); !errors.Is(err, noLeader) {
+			t.Fatal(entries, err)
+		}
+	})
+	if entries, err := plugin.History(); err != nil || len(entries) != 0 {
+		t.Fatal("the history outlasts its test:", entries, err)
 	}
 }

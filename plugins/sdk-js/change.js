@@ -1,35 +1,34 @@
-// The change of the members that a call is about, as plain objects.
-import * as host from 'runner:plugin/change@0.1.2';
+// The module `runner-plugin/change`: the author, the policies and the history. contract.d.ts describes it.
+import * as host from 'runner:plugin/change@0.1.3';
+import { convertLabels } from './labels.js';
+
+/** @param {host.Identity | null} identity */
+const convertIdentity = (identity) => (identity ? { ...identity, sudoUser: identity.sudoUser ?? null } : null);
 
 /**
- * The object has no prototype, so that a key such as `constructor` is found only if it is a label.
- * @param {host.Label[]} labels
- * @returns {import('runner-plugin').Labels}
+ * @param {host.HistoryEntry} entry
+ * @returns {import('runner-plugin/change').HistoryEntry}
  */
-const convertLabels = (labels) =>
-  Object.setPrototypeOf(Object.fromEntries(labels.map(({ key, value }) => [key, value])), null);
+const convertHistoryEntry = (entry) => ({
+  operation: entry.operation,
+  // A 64-bit number arrives as a bigint with newer runtimes.
+  atMs: Number(entry.atMs),
+  run: entry.run ?? null,
+  member: entry.member ?? null,
+  author: convertIdentity(entry.author),
+  initiator: entry.initiator ?? null,
+  labels: convertLabels(entry.labels),
+  policies: entry.policies,
+  overrideReason: entry.overrideReason ?? null,
+  outcome: entry.outcome ?? null,
+  hasChangedVoters: entry.hasChangedVoters,
+});
 
-/** @param {host.Participant} participant */
-const convertParticipant = ({ id, name, labels }) => ({ id: id ?? null, name, labels: convertLabels(labels) });
+/** @returns {import('runner-plugin/change').Identity | null} */
+export const author = () => convertIdentity(host.author());
 
-/** @param {string} id */
-export const readMemberLabels = (id) => convertLabels(host.memberLabels(id));
+/** @returns {import('runner-plugin/change').Policy[]} */
+export const policies = () => host.policies();
 
-/** @returns {import('runner-plugin').Change | null} */
-export function readChange() {
-  const operation = host.operation();
-  if (operation === '') return null;
-  const joining = host.joining();
-  const leaving = host.leaving();
-  return {
-    operation,
-    run: host.run(),
-    initiator: host.initiator(),
-    labels: convertLabels(host.labels()),
-    joining: joining ? convertParticipant(joining) : null,
-    leaving: leaving ? convertParticipant(leaving) : null,
-    leavingIsLost: host.leavingIsLost(),
-    votersAfter: host.votersAfter().map(convertParticipant),
-    overrideReason: host.overrideReason() ?? null,
-  };
-}
+/** @returns {import('runner-plugin/change').HistoryEntry[]} */
+export const history = () => host.history().map(convertHistoryEntry);

@@ -1,10 +1,10 @@
 // What runs around an author's functions: settings are read, whatever is thrown becomes the contract's text (a trap would lose
 // it), and the window of samples becomes something that one can loop over.
-import { Member } from 'runner:plugin/facts@0.1.2';
-import { get } from 'runner:plugin/settings@0.1.2';
+import { Member } from 'runner:plugin/facts@0.1.3';
+import { get } from 'runner:plugin/settings@0.1.3';
 import { convert, repairText } from './arguments.js';
-import { readChange, readMemberLabels } from './change.js';
 import { beginCall } from './globals/index.js';
+import { readChange, readMemberLabels } from './guest-change.js';
 import { log, text } from './index.js';
 import { read } from './settings.js';
 

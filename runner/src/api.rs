@@ -11,8 +11,8 @@ pub mod authoring {
     /// and imports.
     pub mod contract {
         pub use runner_devkit::authoring::contract::{
-            DEFAULT_EXPORT_VERSION, PACKAGE, VERSION, VERSIONS, WORLD, encode_package, files, package, print_text, resolve,
-            text, world, write,
+            DEFAULT_EXPORT_VERSION, PACKAGE, SUPPORTED_VERSIONS, VERSION, VERSIONS, WORLD, encode_package, files, package,
+            print_text, resolve, text, world, write,
         };
     }
 

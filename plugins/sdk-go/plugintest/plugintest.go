@@ -87,10 +87,24 @@ func SetNow(t testing.TB, now time.Time) {
 }
 
 // SetChange sets what plugin.CurrentChange returns until the test ends. Without it there is no change.
-func SetChange(t testing.TB, change plugin.Change) {
-	before := hook.Change
-	hook.Change = change
-	t.Cleanup(func() { hook.Change = before })
+func SetChange(t testing.TB, change plugin.Change) { setHook(t, &hook.Change, change) }
+
+// SetAuthor sets what plugin.Author returns until the test ends. Without it there is no author.
+func SetAuthor(t testing.TB, author plugin.Identity) { setHook(t, &hook.Author, author) }
+
+// SetPolicies sets what plugin.Policies returns until the test ends. Without it there are no policies.
+func SetPolicies(t testing.TB, policies ...plugin.Policy) { setHook(t, &hook.Policies, policies) }
+
+// SetHistory sets what plugin.History returns until the test ends, oldest first. Without it the history is empty.
+func SetHistory(t testing.TB, entries ...plugin.HistoryEntry) { setHook(t, &hook.History, entries) }
+
+// SetHistoryError makes plugin.History fail until the test ends.
+func SetHistoryError(t testing.TB, err error) { setHook(t, &hook.History, err) }
+
+func setHook(t testing.TB, place *any, value any) {
+	before := *place
+	*place = value
+	t.Cleanup(func() { *place = before })
 }
 
 // Log hands over what the plugin logs until the test ends.

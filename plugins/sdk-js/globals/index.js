@@ -1,7 +1,7 @@
 // Installs the globals that QuickJS lacks, and a clock. globals.d.ts has their types.
 //
 // The top level of a plugin's modules runs while it is built, when runner cannot be called. `beginCall` ends that phase.
-import { nowMs } from 'runner:plugin/clock@0.1.2';
+import { nowMs } from 'runner:plugin/clock@0.1.3';
 import { log } from 'runner-plugin';
 import { TextDecoder, TextEncoder } from './encoding.js';
 import { URLSearchParams } from './search-params.js';

@@ -10,15 +10,25 @@ const VERSION = '3.5.16';
 const FIRST_ID = 0x8e9e05c52164694dn;
 
 /**
- * Returns an object with a method for each value. A misspelt fact is an error, because the test would pass without it.
+ * Returns the usual values with the given ones in their place. A misspelt fact is an error, because the test would pass without it.
+ * @param {Values} usual
+ * @param {Values} given
+ * @returns {Values}
+ */
+export function fillIn(usual, given) {
+  const unknown = Object.keys(given).find((key) => !(key in usual));
+  if (unknown) throw new TypeError(`unknown fact \`${unknown}\`, expected one of ${Object.keys(usual).join(', ')}`);
+  return { ...usual, ...given };
+}
+
+/**
+ * Returns an object with a method for each value.
  * @param {Values} usual
  * @param {Values} given
  * @returns {Values}
  */
 function createFacts(usual, given) {
-  const unknown = Object.keys(given).find((key) => !(key in usual));
-  if (unknown) throw new TypeError(`unknown fact \`${unknown}\`, expected one of ${Object.keys(usual).join(', ')}`);
-  return Object.fromEntries(Object.entries({ ...usual, ...given }).map(([key, value]) => [key, () => value]));
+  return Object.fromEntries(Object.entries(fillIn(usual, given)).map(([key, value]) => [key, () => value]));
 }
 
 /** @param {Values} labels */

@@ -18,8 +18,8 @@ export function fakeHttp(answer) {
 }
 
 /**
- * @param {import('runner:plugin/http@0.1.2').Request} request
- * @returns {import('runner:plugin/http@0.1.2').Response}
+ * @param {import('runner:plugin/http@0.1.3').Request} request
+ * @returns {import('runner:plugin/http@0.1.3').Response}
  */
 export function send(request) {
   const sent = {

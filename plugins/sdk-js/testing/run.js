@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const FAKED = ['clock', 'http', 'logging', 'secrets'];
-const VERSIONS = ['0.1.1', '0.1.2'];
+const FAKED = ['change', 'clock', 'http', 'logging', 'secrets'];
+const VERSIONS = ['0.1.1', '0.1.2', '0.1.3'];
 const SDK = fileURLToPath(new URL('..', import.meta.url));
 const OUTPUT = join(SDK, '../test');
 

@@ -3,7 +3,9 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-__all__ = ["Change", "Participant", "current"]
+from .failure import Failure
+
+__all__ = ["Change", "HistoryEntry", "Identity", "Participant", "Policy", "author", "current", "history", "policies"]
 
 
 @dataclass(frozen=True)
@@ -41,9 +43,83 @@ class Change:
     """Why the operator overrides the policy; None if it is obeyed."""
 
 
+@dataclass(frozen=True)
+class Identity:
+    """A user on a machine, as that machine has said. It proves nothing."""
+
+    user: str
+    host: str
+    sudo_user: str | None = None
+    """Who has called `sudo`."""
+
+
+@dataclass(frozen=True)
+class Policy:
+    """The name of a policy and the digest of its content."""
+
+    name: str
+    digest: str
+    """`sha256:` and 64 hexadecimal digits."""
+
+
+@dataclass(frozen=True)
+class HistoryEntry:
+    """An entry of the cluster's history."""
+
+    operation: str
+    """That of a `Change`, `recover`, `policy`, or `unrecorded` for another tool's change. New ones may appear."""
+    at_ms: int
+    """When the change was made, or an unrecorded one was noticed, in milliseconds since 1970 (UTC)."""
+    run: str | None = None
+    """The run's id."""
+    member: str | None = None
+    """The name of the member that the run was about."""
+    author: Identity | None = None
+    """None for an unrecorded change."""
+    initiator: str | None = None
+    """`operator` or `watcher`; None for an unrecorded change."""
+    labels: dict[str, str] = field(default_factory=dict)
+    """The run's labels."""
+    policies: list[Policy] = field(default_factory=list)
+    """The policies of the run. For a change of policies: the new ones."""
+    override_reason: str | None = None
+    """Why the operator overrode the policy; None if it was obeyed."""
+    outcome: str | None = None
+    """How the run ended; None if it is unfinished or unrecorded."""
+    has_changed_voters: bool = False
+    """Whether a member has got or lost a vote. False for a standby, an undone join and a change of policies."""
+
+
 _read: Callable[[], Change | None] | None = None
+_read_author: Callable[[], Identity | None] | None = None
+_read_policies: Callable[[], list[Policy]] | None = None
+_read_history: Callable[[], list[HistoryEntry]] | None = None
 
 
 def current() -> Change | None:
     """Returns the change. None if the call is about none, like the news of a lost voter, and outside a component."""
     return _read() if _read else None
+
+
+def author() -> Identity | None:
+    """Returns who runs the command. None if that is not known, and outside a component. Needs contract 0.1.3."""
+    return _read_author() if _read_author else None
+
+
+def policies() -> list[Policy]:
+    """Returns the policies of the run; none outside a component. Needs contract 0.1.3.
+
+    For a change of policies, returns those that have come, or else those that have gone.
+    """
+    return _read_policies() if _read_policies else []
+
+
+def history() -> list[HistoryEntry]:
+    """Returns the newest 20 entries that have changed the voters and the newest 20 others. Needs contract 0.1.3.
+
+    The oldest is first, and this run's own is left out. Raises a `Failure` of the kind `unavailable` if the history is
+    not known. Never treat that as an empty history.
+    """
+    if _read_history is None:
+        raise Failure("unavailable", "there is no history outside a component")
+    return _read_history()

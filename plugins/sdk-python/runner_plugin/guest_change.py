@@ -1,14 +1,19 @@
 """Converts the contract's `change` into the SDK's types."""
 
+from componentize_py_types import Err
 from wit_world.imports import change as host
 from wit_world.imports import facts
 
 from . import change
+from .failure import Failure
 
 
 def install() -> None:
-    """Connects `change.current()` and `member.labels()` to runner."""
+    """Connects the functions of `change` and `member.labels()` to runner."""
     change._read = _read_change
+    change._read_author = lambda: _convert_identity(host.author())
+    change._read_policies = lambda: _convert_policies(host.policies())
+    change._read_history = _read_history
     facts.Member.labels = _read_member_labels
 
 
@@ -33,6 +38,38 @@ def _read_change() -> change.Change | None:
 
 def _read_member_labels(member: facts.Member) -> dict[str, str]:
     return _convert_labels(host.member_labels(member.id()))
+
+
+def _read_history() -> list[change.HistoryEntry]:
+    try:
+        entries = host.history()
+    except Err as error:
+        raise Failure("unavailable", error.value) from None
+    return [_convert_history_entry(entry) for entry in entries]
+
+
+def _convert_history_entry(entry: host.HistoryEntry) -> change.HistoryEntry:
+    return change.HistoryEntry(
+        operation=entry.operation,
+        at_ms=entry.at_ms,
+        run=entry.run,
+        member=entry.member,
+        author=_convert_identity(entry.author),
+        initiator=entry.initiator,
+        labels=_convert_labels(entry.labels),
+        policies=_convert_policies(entry.policies),
+        override_reason=entry.override_reason,
+        outcome=entry.outcome,
+        has_changed_voters=entry.has_changed_voters,
+    )
+
+
+def _convert_identity(identity: host.Identity | None) -> change.Identity | None:
+    return change.Identity(identity.user, identity.host, identity.sudo_user) if identity else None
+
+
+def _convert_policies(policies: list[host.Policy]) -> list[change.Policy]:
+    return [change.Policy(policy.name, policy.digest) for policy in policies]
 
 
 def _convert_participant(participant: host.Participant) -> change.Participant:

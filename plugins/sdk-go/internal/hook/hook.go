@@ -19,6 +19,13 @@ var (
 // Change is the plugin.Change that a test has set, or nil.
 var Change any
 
+// What a test has set, or nil.
+var (
+	Author   any // plugin.Identity
+	Policies any // []plugin.Policy
+	History  any // []plugin.HistoryEntry, or an error
+)
+
 // MemberLabels returns the labels of a member that plugintest has made.
 var MemberLabels func(source.Member) map[string]string
 

@@ -121,7 +121,7 @@ fn new_and_build(language: &str, has_probe: bool) -> Place {
     assert!(!words.contains("runner:plugin/http") && !words.contains("wasi:"), "{words}");
     assert!(place.path("many/build/many.wasm").is_file());
     if has_probe {
-        assert!(done(&test_call_facts(&place)).contains("1 passed"));
+        assert!(done(&test_call_facts(&place)).contains("2 passed"));
     }
     place
 }
@@ -182,14 +182,14 @@ fn a_rust_project_builds_at_once() {
     edit(&config, "[target.wasm32-wasip2]", "# no WASI");
     assert!(done(&place.build("many")).contains("warning: many reads the clock of std::time"));
     let words = said(&test_call_facts(&place));
-    assert!(words.contains("1 failed") && words.contains("clock::now_ms"), "{words}");
+    assert!(words.contains("2 failed") && words.contains("clock::now_ms"), "{words}");
 
     edit(&config, "# no WASI", "[target.wasm32-wasip2]");
     let built = place.build("many");
     // The set-up builds this guest only if it has the target, which is optional.
     if runner_harness::find_guest("rust-wasip2-health-check-plugin").is_some() {
         done(&built);
-        assert!(done(&test_call_facts(&place)).contains("1 passed"));
+        assert!(done(&test_call_facts(&place)).contains("2 passed"));
     } else {
         assert!(refused(&built).contains("rustup target add wasm32-wasip2"));
     }

@@ -4,8 +4,11 @@ import { test } from 'node:test';
 import { nowMs } from 'runner:plugin/clock@0.1.2';
 import * as secrets from 'runner:plugin/secrets@0.1.1';
 import { text } from 'runner-plugin';
+import { author, history, policies } from 'runner-plugin/change';
 import * as http from 'runner-plugin/http';
-import { fakeCluster, fakeHttp, fakeLog, fakeMember, fakeSamples, fakeSecrets } from 'runner-plugin/testing';
+import {
+  fakeAuthor, fakeCluster, fakeHistory, fakeHttp, fakeLog, fakeMember, fakePolicies, fakeSamples, fakeSecrets,
+} from 'runner-plugin/testing';
 import { healthCheck } from '../src/health-check.js';
 import { notifier } from '../src/notifier.js';
 import { promotion } from '../src/promotion.js';
@@ -41,4 +44,22 @@ test('requests and secrets are answered only by the test', () => {
   assert.deepEqual([answer.ok, answer.headers['retry-after'], answer.text()], [false, '2', 'busy']);
   const headers = { authorization: 'T0k3n', 'content-type': 'application/json' };
   assert.deepEqual(requests, [{ method: 'POST', url: 'https://a.example', headers, body: '[1]', timeoutMs: null }]);
+});
+
+test('the author, the policies and the history are those of the test', () => {
+  assert.deepEqual([author(), policies(), history()], [null, [], []]);
+
+  const prod = { name: 'prod', digest: `sha256:${'0'.repeat(64)}` };
+  fakeAuthor({ sudoUser: 'ada' });
+  fakePolicies([prod]);
+  assert.deepEqual([author(), policies()], [{ user: 'root', sudoUser: 'ada', host: 'scenario' }, [prod]]);
+
+  fakeHistory([{ operation: 'remove', atMs: 7, author: { user: 'bob' }, labels: { ticket: 'CHG-6' } }, { operation: 'policy' }]);
+  const [removal, policy] = history();
+  assert.deepEqual([removal.atMs, removal.author.user, removal.labels.ticket, removal.hasChangedVoters], [7, 'bob', 'CHG-6', true]);
+  assert.deepEqual([policy.author.user, policy.hasChangedVoters], ['root', false]);
+  assert.throws(() => fakeHistory([{ membr: 'cp-1' }]), /unknown fact `membr`/);
+
+  fakeHistory(new Error('no leader'));
+  assert.throws(history, /no leader/);
 });

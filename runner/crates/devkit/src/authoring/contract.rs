@@ -10,10 +10,13 @@ use super::files::{self, Carried};
 use runner_core::Problem;
 
 /// The contract's version.
-pub const VERSION: &str = "0.1.2";
+pub const VERSION: &str = "0.1.3";
 
 /// The versions that a plugin's sources may name, oldest first.
-pub const VERSIONS: [&str; 2] = [DEFAULT_EXPORT_VERSION, VERSION];
+pub const SUPPORTED_VERSIONS: &[&str] = &[DEFAULT_EXPORT_VERSION, "0.1.2", VERSION];
+
+/// The first two of [`SUPPORTED_VERSIONS`]. It cannot grow, because its length is part of its released type.
+pub const VERSIONS: [&str; 2] = [DEFAULT_EXPORT_VERSION, "0.1.2"];
 
 /// The version that is handed to other tools unless they ask for another. It never changes: their worlds name a version,
 /// and two versions side by side would change the names in their generated bindings.
@@ -27,6 +30,17 @@ const FILES_0_1_1: &[Carried] = &[
     ("probes.wit", include_str!("../../../../../wit/released/0.1.1/probes.wit")),
     ("random.wit", include_str!("../../../../../wit/released/0.1.1/random.wit")),
     ("secrets.wit", include_str!("../../../../../wit/released/0.1.1/secrets.wit")),
+];
+
+const FILES_0_1_2: &[Carried] = &[
+    ("change.wit", include_str!("../../../../../wit/released/0.1.2/change.wit")),
+    ("etcd.wit", include_str!("../../../../../wit/released/0.1.2/etcd.wit")),
+    ("http.wit", include_str!("../../../../../wit/released/0.1.2/http.wit")),
+    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.2/kubernetes.wit")),
+    ("plugin.wit", include_str!("../../../../../wit/released/0.1.2/plugin.wit")),
+    ("probes.wit", include_str!("../../../../../wit/released/0.1.2/probes.wit")),
+    ("random.wit", include_str!("../../../../../wit/released/0.1.2/random.wit")),
+    ("secrets.wit", include_str!("../../../../../wit/released/0.1.2/secrets.wit")),
 ];
 
 /// The name of every project's world, in the package [`PACKAGE`].
@@ -58,7 +72,7 @@ pub fn package() -> Result<Vec<u8>, Problem> {
 ///
 /// # Errors
 ///
-/// Fails if the version is not one of [`VERSIONS`].
+/// Fails if the version is not one of [`SUPPORTED_VERSIONS`].
 pub fn print_text(version: &str) -> Result<String, Problem> {
     find_files(version).map(join_files)
 }
@@ -68,7 +82,7 @@ pub fn print_text(version: &str) -> Result<String, Problem> {
 ///
 /// # Errors
 ///
-/// Fails if the version is not one of [`VERSIONS`].
+/// Fails if the version is not one of [`SUPPORTED_VERSIONS`].
 pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
     let mut resolve = Resolve::default();
     let package = resolve.push_group(parse(find_files(version)?.iter().copied())?).map_err(|e| bug(&e))?;
@@ -78,11 +92,10 @@ pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
 fn find_files(version: &str) -> Result<&'static [Carried], Problem> {
     match version {
         VERSION => Ok(files::CONTRACT),
+        "0.1.2" => Ok(FILES_0_1_2),
         DEFAULT_EXPORT_VERSION => Ok(FILES_0_1_1),
-        _ => {
-            Err(Problem::new(format!("this runner has no contract {version}"))
-                .hint(format!("use {}", VERSIONS.join(" or "))))
-        }
+        _ => Err(Problem::new(format!("this runner has no contract {version}"))
+            .hint(format!("use one of {}", SUPPORTED_VERSIONS.join(", ")))),
     }
 }
 
@@ -166,8 +179,8 @@ mod tests {
     #[test]
     fn a_world_has_the_roles_and_capabilities_that_are_declared() {
         let text = world(&project(&[Role::Promotion], &[Capability::Http]));
-        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.2;\n  import \
-                        runner:plugin/http@0.1.2;\n}\n";
+        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.3;\n  import \
+                        runner:plugin/http@0.1.3;\n}\n";
         assert_eq!(text, expected);
     }
 
@@ -184,7 +197,8 @@ mod tests {
     #[test]
     fn the_text_and_the_package_are_the_whole_contract() {
         let wit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit");
-        for (version, folder) in [("0.1.1", wit.join("released/0.1.1")), (VERSION, wit)] {
+        for &version in SUPPORTED_VERSIONS {
+            let folder = if version == VERSION { wit.clone() } else { wit.join("released").join(version) };
             let mut of_files = Resolve::default();
             of_files.push_path(folder).unwrap();
             let mut of_text = Resolve::default();
@@ -193,7 +207,7 @@ mod tests {
             let of_package = wit_component::decode(&encode_package(version).unwrap()).unwrap();
             assert_eq!(printed(of_package.resolve()), printed(&of_files));
         }
-        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use 0.1.1 or 0.1.2"]);
+        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use one of 0.1.1, 0.1.2, 0.1.3"]);
     }
 
     #[test]
@@ -207,10 +221,10 @@ mod tests {
         assert_eq!(exports.len(), Role::ALL.len() + 1, "{exports:?}");
         let imports = names(&mut world.imports.keys());
         for capability in Capability::ALL {
-            assert!(imports.contains(&format!("runner:plugin/{}@0.1.2", capability.name())), "{imports:?}");
+            assert!(imports.contains(&format!("runner:plugin/{}@0.1.3", capability.name())), "{imports:?}");
         }
         let released =
             include_str!("../../../../../wit/plugin.wit").lines().find_map(|l| l.strip_prefix("package runner:plugin@"));
-        assert_eq!(released, Some("0.1.2;"), "contract::VERSION is the contract's");
+        assert_eq!(released, Some("0.1.3;"), "contract::VERSION is the contract's");
     }
 }

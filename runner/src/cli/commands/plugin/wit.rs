@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use clap::builder::PossibleValuesParser;
+
 use crate::authoring::contract;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -15,7 +17,8 @@ pub(in crate::cli) struct Args {
     #[arg(long, value_name = "FILE")]
     package: Option<PathBuf>,
     /// The version of the contract, as your world names it
-    #[arg(long, value_name = "VERSION", default_value = contract::DEFAULT_EXPORT_VERSION, value_parser = contract::VERSIONS)]
+    #[arg(long, value_name = "VERSION", default_value = contract::DEFAULT_EXPORT_VERSION)]
+    #[arg(value_parser = PossibleValuesParser::new(contract::SUPPORTED_VERSIONS))]
     contract: String,
 }
 

@@ -26,8 +26,9 @@ pub(super) fn write(project: &Project, work: &Path) -> Result<Vec<String>, Probl
         let Some(name) = &interface.name else { continue };
         let file = work.join(format!("imports/{name}.js"));
         files::write(&file, &print_module(&resolve, name, interface))?;
-        aliases
-            .extend(contract::VERSIONS.map(|version| format!("--alias:runner:plugin/{name}@{version}={}", file.display())));
+        for version in contract::SUPPORTED_VERSIONS {
+            aliases.push(format!("--alias:runner:plugin/{name}@{version}={}", file.display()));
+        }
     }
     Ok(aliases)
 }

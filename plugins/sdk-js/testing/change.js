@@ -1,0 +1,60 @@
+// Takes the place of the interface `change` in unit tests, as far as `runner-plugin/change` offers it. A test passes the
+// change itself to the role's function.
+import { fillIn } from './facts.js';
+
+/** @typedef {import('./facts.js').Values} Values */
+
+/** @type {{ author: Values | null, policies: Values[], history: Values[] | Error }} */
+const faked = { author: null, policies: [], history: [] };
+
+/** @param {Values | null} given */
+const createIdentity = (given) => given && fillIn({ user: 'root', sudoUser: null, host: 'scenario' }, given);
+
+/**
+ * @param {Values} given
+ * @returns {Values}
+ */
+function createEntry(given) {
+  const isRecorded = given.operation !== 'unrecorded';
+  const usual = {
+    operation: 'join',
+    atMs: Date.now(),
+    run: null,
+    member: null,
+    author: isRecorded ? {} : null,
+    initiator: isRecorded ? 'operator' : null,
+    labels: {},
+    policies: [],
+    overrideReason: null,
+    outcome: null,
+    hasChangedVoters: given.operation !== 'policy',
+  };
+  const entry = fillIn(usual, given);
+  const labels = Object.entries(entry.labels).map(([key, value]) => ({ key, value }));
+  return { ...entry, author: createIdentity(entry.author), labels };
+}
+
+/** @param {Values | null} given */
+export function fakeAuthor(given) {
+  faked.author = createIdentity(given);
+}
+
+/** @param {Values[]} given */
+export function fakePolicies(given) {
+  faked.policies = given;
+}
+
+/** @param {Values[] | Error} given */
+export function fakeHistory(given) {
+  faked.history = given instanceof Error ? given : given.map(createEntry);
+}
+
+export const author = () => faked.author;
+
+export const policies = () => [...faked.policies];
+
+/** @returns {Values[]} */
+export function history() {
+  if (faked.history instanceof Error) throw faked.history;
+  return faked.history;
+}
