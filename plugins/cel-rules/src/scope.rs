@@ -1,7 +1,7 @@
 //! Evaluates the expressions of one call. A variable, an object or a response is computed when an expression first comes
 //! to it, and kept for the rest of the call.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -9,7 +9,7 @@ use cel::common::traits::Indexer;
 use cel::common::types::{CelString, MAP_TYPE, Type};
 use cel::common::value::{CowVal, Val};
 use cel::{Context, ExecutionError, Value};
-use rule_facts::Facts;
+use rule_facts::{Facts, history};
 use runner_plugin::prelude::*;
 
 use crate::Cel;
@@ -24,6 +24,7 @@ pub(crate) struct Scope<'a> {
     maps: [LazyMap; 3],
     wanted: Wanted,
     has_fetched: Cell<bool>,
+    history: OnceCell<Result<Value, String>>,
     /// The name of each request that got an error status, and what the server said.
     refusals: RefCell<Vec<(String, String)>>,
 }
@@ -64,7 +65,15 @@ impl<'a> Scope<'a> {
             LazyMap { group, entries, wanted: wanted.clone() }
         });
         maps.iter().for_each(|map| context.add_variable_as_val(map.group.identifier(), Box::new(map.clone())));
-        Ok(Self { settings, context, maps, wanted, has_fetched: Cell::new(false), refusals: RefCell::default() })
+        Ok(Self {
+            settings,
+            context,
+            maps,
+            wanted,
+            has_fetched: Cell::new(false),
+            history: OnceCell::new(),
+            refusals: RefCell::default(),
+        })
     }
 
     /// Whether an expression has come to a response or a Kubernetes object.
@@ -88,11 +97,22 @@ impl<'a> Scope<'a> {
     pub(crate) fn evaluate(&self, expression: &str) -> Result<Value, Unjudged> {
         let parsed = language::parse(expression).map_err(|error| Unjudged::Failed(format!("{expression}: {error}")))?;
         let tree = language::prepare(parsed.tree);
+        // A history that cannot be read stays undeclared. That is an error only if the expression's value depends on it.
+        let history = expression.contains(history::NAME).then(|| self.history.get_or_init(read_history));
+        let mut context = self.context.new_inner_scope();
+        if let Some(Ok(entries)) = history {
+            context.add_variable_from_value(history::NAME, entries);
+        }
         loop {
-            let result = self.context.resolve(&tree);
+            let result = context.resolve(&tree);
             let wanted = self.wanted.lock().unwrap_or_else(PoisonError::into_inner).take();
             let Some(definition) = wanted else {
-                return result.map_err(|error| explain(expression, &error, self.find_refusal(expression)));
+                return result.map_err(|error| match (&error, history) {
+                    (ExecutionError::UndeclaredReference(name), Some(Err(why))) if name.as_str() == history::NAME => {
+                        Unjudged::Unanswered(why.clone())
+                    }
+                    _ => explain(expression, &error, self.find_refusal(expression)),
+                });
             };
             let (name, outcome) = &self.maps[definition.group as usize].entries[definition.index];
             if let Err(error) = outcome.get_or_init(|| self.compute(definition, name)) {
@@ -184,6 +204,10 @@ impl From<Unjudged> for Error {
     fn from(unjudged: Unjudged) -> Self {
         Self::new(unjudged.to_string())
     }
+}
+
+fn read_history() -> Result<Value, String> {
+    cel::to_value(history::read()?).map_err(|error| error.to_string())
 }
 
 fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) -> Unjudged {

@@ -6,6 +6,7 @@ use runner_plugin::prelude::*;
 use serde::Serialize;
 
 pub mod comparison;
+pub mod history;
 pub mod patterns;
 pub mod schema;
 pub mod units;
@@ -20,7 +21,7 @@ pub const MISTAKE_PREFIX: &str = "a mistake: ";
 /// The most mistakes that a plugin reports. The host does not load a plugin that returns more problems than its limit.
 pub const MAX_MISTAKES: usize = 20;
 
-/// Everything that a rule can name. [`schema`] declares it.
+/// Everything that a rule can name, apart from the [`history`]. [`schema`] declares it.
 #[derive(Debug, Serialize)]
 pub struct Facts {
     cluster: ClusterFacts,
@@ -110,6 +111,8 @@ struct ChangeFacts {
     operation: String,
     run: String,
     initiator: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    author: Option<history::AuthorFacts>,
     labels: Labels,
     #[serde(skip_serializing_if = "Option::is_none")]
     joining: Option<ParticipantFacts>,
@@ -181,6 +184,7 @@ impl From<Change> for ChangeFacts {
             operation: change.operation,
             run: change.run,
             initiator: change.initiator,
+            author: change::author().map(Into::into),
             labels: change.labels,
             joining: change.joining.map(Into::into),
             leaving: change.leaving.map(Into::into),

@@ -80,27 +80,36 @@ pub enum Presence {
 }
 
 /// What a check sees.
-pub const CHECK: Record = Record { name: "the facts of a check", fields: &[CLUSTER, CHANGE, NOW, TIME, NEWCOMER] };
+pub const CHECK: Record = Record { name: "the facts of a check", fields: &[CLUSTER, CHANGE, HISTORY, NOW, TIME, NEWCOMER] };
 
 /// What a promotion rule sees.
 pub const PROMOTION: Record =
-    Record { name: "the facts of a promotion", fields: &[CLUSTER, CHANGE, NOW, TIME, CANDIDATE, WINDOW] };
+    Record { name: "the facts of a promotion", fields: &[CLUSTER, CHANGE, HISTORY, NOW, TIME, CANDIDATE, WINDOW] };
 
 /// What a helper sees for which no role is known.
-pub const ALL: Record = Record { name: "the facts", fields: &[CLUSTER, CHANGE, NOW, TIME, NEWCOMER, CANDIDATE, WINDOW] };
+pub const ALL: Record =
+    Record { name: "the facts", fields: &[CLUSTER, CHANGE, HISTORY, NOW, TIME, NEWCOMER, CANDIDATE, WINDOW] };
 
 const COUNT: Type = Type::Number(Unit::COUNT);
 const ID: Type = Type::Text(Form::Id);
+const INITIATOR: Type = Type::Text(Form::Choice("initiator", &["operator", "watcher"]));
 const INSTANT: Type = Type::Number(Unit::Instant(MILLISECONDS));
 const NAME: Type = Type::Text(Form::Name);
 const TEXT: Type = Type::Text(Form::Plain);
 const URLS: Type = Type::List(&Type::Text(Form::Url));
 const VERSION: Type = Type::Text(Form::Version);
 
+const IF_UNRECORDED: Presence = Absent("for another tool's change");
 const IN_REMOVAL: Presence = Absent("in a removal");
 
 const CLUSTER: Field = declare("cluster", Type::Record(&CLUSTER_RECORD), Always, "");
 const CHANGE: Field = declare("change", Type::Record(&CHANGE_RECORD), Always, "");
+const HISTORY: Field = declare(
+    "history",
+    Type::List(&Type::Record(&ENTRY)),
+    Always,
+    "the last 20 changes of the voters and the last 20 other entries, with the newest last; an error if it cannot be read",
+);
 const NOW: Field = declare("now", INSTANT, Always, "the time of the call");
 const TIME: Field = declare("time", Type::Time, Always, "the same; in Rego, a text in RFC 3339");
 const NEWCOMER: Field =
@@ -167,7 +176,8 @@ const CHANGE_RECORD: Record = Record {
     fields: &[
         declare("operation", Type::Text(Form::Choice("operation", &["join", "replace", "promote", "remove"])), Always, ""),
         declare("run", TEXT, Always, "the run's id"),
-        declare("initiator", Type::Text(Form::Choice("initiator", &["operator", "watcher"])), Always, ""),
+        declare("initiator", INITIATOR, Always, ""),
+        declare("author", Type::Record(&AUTHOR), Always, "who runs the command"),
         declare("labels", Type::Labels, Always, "from `--label`"),
         declare("joining", Type::Record(&PARTICIPANT), IN_REMOVAL, "who joins or is promoted"),
         declare("leaving", Type::Record(&PARTICIPANT), Absent("if nobody leaves"), "who is removed or replaced"),
@@ -183,6 +193,38 @@ const PARTICIPANT: Record = Record {
         declare("id", ID, Absent("before it is added"), ""),
         declare("name", NAME, Always, ""),
         declare("labels", Type::Labels, Always, "of its Node; for the one that joins, also of the run"),
+    ],
+};
+
+const AUTHOR: Record = Record {
+    name: "an author",
+    fields: &[
+        declare("user", TEXT, Always, "usually `root`"),
+        declare("sudoUser", TEXT, Absent("without `sudo`"), "as its variable says, which proves nothing"),
+        declare("host", TEXT, Always, ""),
+    ],
+};
+
+const ENTRY: Record = Record {
+    name: "an entry",
+    fields: &[
+        declare(
+            "operation",
+            Type::Text(Form::Choice(
+                "operation",
+                &["join", "replace", "promote", "remove", "recover", "policy", "unrecorded"],
+            )),
+            Always,
+            "",
+        ),
+        declare("at", INSTANT, Always, "when the change ended, or was noticed"),
+        declare("member", NAME, Absent("for another tool's change, and for a change of policies"), ""),
+        declare("author", Type::Record(&AUTHOR), IF_UNRECORDED, ""),
+        declare("initiator", INITIATOR, IF_UNRECORDED, ""),
+        declare("labels", Type::Labels, Always, "of its run"),
+        declare("overrideReason", TEXT, Absent("without `--override-policy`"), ""),
+        declare("outcome", TEXT, Absent("for another tool's change, and for an unfinished run"), ""),
+        declare("hasChangedVoters", Type::Bool, Always, "whether a member has got or lost a vote"),
     ],
 };
 

@@ -297,3 +297,83 @@ settings:
     deny contains "no ticket" if not input.change.labels.ticket
     deny contains "a wrong ticket" if not startswith(input.change.labels.ticket, "CHG")
 expect: { findings: [{ message: no ticket }] }
+---
+name: an entry refuses, with some
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; some entry in input.history; entry.hasChangedVoters }
+change: { history: [{ ago: 10m }] }
+expect: { findings: [{ severity: error }] }
+---
+name: a history that cannot be read is an error, with some
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; some entry in input.history; entry.hasChangedVoters }
+change: { historyError: permission denied }
+expect: { error: "*permission denied" }
+---
+name: a repair does not come to the history, with some
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; some entry in input.history; entry.hasChangedVoters }
+change: { historyError: permission denied, operation: replace, leaving: cp-1, leavingIsLost: true }
+expect: { findings: [] }
+---
+name: an entry refuses, with an index
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; input.history[_].at > input.now - 3600000 }
+change: { history: [{ ago: 10m }] }
+expect: { findings: [{ severity: error }] }
+---
+name: a history that cannot be read is an error, with an index
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; input.history[_].at > input.now - 3600000 }
+change: { historyError: permission denied }
+expect: { error: "*permission denied" }
+---
+name: a repair does not come to the history, with an index
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; input.history[_].at > input.now - 3600000 }
+change: { historyError: permission denied, operation: replace, leaving: cp-1, leavingIsLost: true }
+expect: { findings: [] }
+---
+name: a history that cannot be read is an error, with a default
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; count(object.get(input, "history", [])) > 0 }
+change: { historyError: permission denied }
+expect: { error: "*permission denied" }
+---
+name: a history that cannot be read is an error, under another name
+role: health-check
+settings:
+  modules:
+  - |
+    package etcd
+    deny contains "too soon" if { not input.change.leavingIsLost; facts := input; facts.history[0].operation == "join" }
+change: { historyError: permission denied }
+expect: { error: "*permission denied" }

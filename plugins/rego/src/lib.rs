@@ -11,6 +11,7 @@ use rules::RuleKind;
 
 mod check;
 mod functions;
+mod history;
 mod negations;
 mod objection;
 mod policy;

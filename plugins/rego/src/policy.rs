@@ -10,13 +10,14 @@ use serde_json::Value;
 
 use crate::objection::Objection;
 use crate::rules::{RuleKind, Rules, has_promotion_prefix};
-use crate::{Rego, RegoVersion, check, functions, negations, syntax};
+use crate::{Rego, RegoVersion, check, functions, history, negations, syntax};
 
 /// They exist only with `regorus.patch`, so a build without the patch fails. `cargo xtask builtins` applies it.
 const HOOKS: regorus::Hooks = regorus::Hooks {
     count_extension_arguments: functions::count_arguments,
     translate_pattern: rule_facts::patterns::translate,
     has_result_without_operand: negations::has_result_without_operand,
+    note_absent_key: history::note_absent_key,
 };
 
 pub(crate) struct Policy<'a> {
@@ -26,6 +27,8 @@ pub(crate) struct Policy<'a> {
     package: String,
     /// The names of the rules that are asked, each with its parts: `deny.zones` has two.
     rules: BTreeSet<Vec<String>>,
+    /// Why `input` has no history.
+    history_error: Option<String>,
 }
 
 impl<'a> Policy<'a> {
@@ -99,7 +102,7 @@ impl<'a> Policy<'a> {
             return Err(Problem::new("modules", format!("the package `{package}` has none of the rules {names}")));
         }
         let rules = rules.iter().map(|rule| rule.iter().map(|part| (*part).to_owned()).collect()).collect();
-        Ok(Self { settings, engine, package, rules })
+        Ok(Self { settings, engine, package, rules, history_error: None })
     }
 
     /// Finds what is wrong beyond the syntax: unknown functions and unsafe variables.
@@ -127,6 +130,12 @@ impl<'a> Policy<'a> {
     pub(crate) fn set_input(&mut self, facts: &Facts) -> Result<()> {
         let mut input = serde_json::to_value(facts)?;
         input["time"] = Timestamp::from_millisecond(facts.now).map_err(Error::new)?.to_string().into();
+        if self.settings.modules.iter().any(|module| module.text().contains(rule_facts::history::NAME)) {
+            match rule_facts::history::read() {
+                Ok(entries) => input[rule_facts::history::NAME] = serde_json::to_value(entries)?,
+                Err(why) => self.history_error = Some(why),
+            }
+        }
         self.engine.set_input(input.into());
         Ok(())
     }
@@ -148,6 +157,11 @@ impl<'a> Policy<'a> {
                 let Problem { path, message } = locate(rule, &error);
                 Error::new(format!("{path}: {message}"))
             })?;
+            match self.history_error.as_ref().filter(|_| history::take_miss()) {
+                Some(why) if kind == RuleKind::Warn => log::warn(format!("{rule}: {why}")),
+                Some(why) => return Err(Error::new(format!("{rule}: {why}"))),
+                None => {}
+            }
             objections.extend(Objection::read_all(rule, &value)?);
         }
         Ok(objections)

@@ -2,6 +2,12 @@
 
 use std::collections::BTreeMap;
 
+#[cfg(not(target_family = "wasm"))]
+use crate::fake::history as source;
+#[cfg(target_family = "wasm")]
+use crate::guest::change as source;
+use crate::{Error, Result};
+
 /// The labels of a Node or of a run.
 pub type Labels = BTreeMap<String, String>;
 
@@ -40,6 +46,56 @@ pub struct Participant {
     pub labels: Labels,
 }
 
+/// A user on a machine, as that machine has said. It proves nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Author {
+    /// The user's name.
+    pub user: String,
+    /// Who has called `sudo`.
+    pub sudo_user: Option<String>,
+    /// The host name.
+    pub host: String,
+}
+
+/// A policy, by its name and its digest.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Policy {
+    /// The name in its metadata.
+    pub name: String,
+    /// `sha256:…`.
+    pub digest: String,
+}
+
+/// An entry of the cluster's history.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HistoryEntry {
+    /// As in [`Change`], or `recover`, `policy` or `unrecorded`.
+    pub operation: String,
+    /// When the change was made or noticed, in milliseconds since 1970 (UTC).
+    pub at_ms: u64,
+    /// The run's id.
+    pub run: Option<String>,
+    /// The name of the member that the run was about.
+    pub member: Option<String>,
+    /// Who ran the command, or `None` for an unrecorded change.
+    pub author: Option<Author>,
+    /// `operator` or `watcher`, or `None` for an unrecorded change.
+    pub initiator: Option<String>,
+    /// The run's labels.
+    pub labels: Labels,
+    /// The policies of the run. For a change of policies: the new ones.
+    pub policies: Vec<Policy>,
+    /// Why the operator has overridden the policy.
+    pub override_reason: Option<String>,
+    /// How the run ended, or `None` if it is unfinished or unrecorded.
+    pub outcome: Option<String>,
+    /// Whether a member has got or lost a vote.
+    pub has_changed_voters: bool,
+}
+
 /// Returns the change, or `None` if the call is about none, like the news of a lost voter. On targets other than
 /// WebAssembly it is what [`fake::set_change`](crate::fake::set_change) has set.
 pub fn current() -> Option<Change> {
@@ -47,4 +103,23 @@ pub fn current() -> Option<Change> {
     return crate::guest::change::read();
     #[cfg(not(target_family = "wasm"))]
     return crate::fake::read_change();
+}
+
+/// Returns who runs the command, or `None` for a watcher's news outside of a run.
+pub fn author() -> Option<Author> {
+    source::read_author()
+}
+
+/// Returns the policies of the run. For a change of policies: those that have come, or else those that have gone.
+pub fn policies() -> Vec<Policy> {
+    source::read_policies()
+}
+
+/// Returns the newest 20 entries that have changed the voters and the newest 20 others, with the oldest first.
+///
+/// # Errors
+///
+/// Fails if the history could not be read. Decide about a repair before you call this.
+pub fn history() -> Result<Vec<HistoryEntry>> {
+    source::read_history().map_err(Error::new)
 }

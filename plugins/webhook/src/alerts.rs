@@ -58,10 +58,11 @@ impl Alert {
         let is_continued = matches!(operation, "resume" | "rollback");
         match self {
             // A node cannot begin another join while its earlier one is stuck.
-            Self::Stuck => !matches!(operation, "join" | "check"),
+            Self::Stuck => !matches!(operation, "join" | "check" | "policy"),
             Self::Started => is_continued || has_event("change-started"),
             Self::Waiting => is_continued || has_event("approval-awaited"),
-            Self::VoterLost | Self::Failed | Self::Overridden => true,
+            Self::Failed => operation != "policy",
+            Self::VoterLost | Self::Overridden => true,
         }
     }
 

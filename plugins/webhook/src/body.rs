@@ -28,6 +28,8 @@ pub(crate) fn json(settings: &Webhook, story: &Story) -> Option<Value> {
         "outcome": end.map(|end| &end.outcome),
         "exitStatus": end.map(|end| end.exit_status),
         "message": end.map(|end| &end.message),
+        "author": story.find_at_start("author"),
+        "policies": story.find_at_start("policies"),
         "change": story.change.as_ref().map(describe_change),
         "events": events,
     }))

@@ -58,7 +58,21 @@ impl Story {
             }
             story.events.push((event.kind.clone(), event.parse()?));
         }
+        story.lines.extend(story.describe_author().map(|line| (Rank::Essential, cut(&line))));
         Ok(story)
+    }
+
+    /// Returns a field of the event with which the run has started.
+    pub(crate) fn find_at_start(&self, field: &str) -> Option<&Value> {
+        self.events.iter().find(|(kind, _)| kind == "run-started")?.1.get(field)
+    }
+
+    fn describe_author(&self) -> Option<String> {
+        let author = self.find_at_start("author")?;
+        let caller = author["sudoUser"].as_str().map(|name| format!("{name} as ")).unwrap_or_default();
+        let policies = self.find_at_start("policies").and_then(Value::as_array).into_iter().flatten();
+        let names: String = policies.filter_map(|policy| Some(format!(", policy {}", policy["name"].as_str()?))).collect();
+        Some(format!("by {caller}{} on {}{names}", author["user"].as_str()?, author["host"].as_str()?))
     }
 
     pub(crate) fn news(&self) -> Option<&News> {

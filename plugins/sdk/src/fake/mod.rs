@@ -20,6 +20,7 @@
 use std::cell::{Cell, RefCell};
 
 pub use cluster::{Cluster, Member, Newcomer};
+pub use history::{set_author, set_history, set_policies};
 pub use samples::{Sample, Samples};
 
 use crate::change::Change;
@@ -33,6 +34,7 @@ pub mod random;
 pub mod secrets;
 
 mod cluster;
+pub(crate) mod history;
 mod samples;
 mod script;
 mod selector;

@@ -1,7 +1,7 @@
 //! Converts the contract's `change` into the SDK's types.
 
 use super::host::change as wit;
-use crate::change::{Change, Labels, Participant};
+use crate::change::{Author, Change, HistoryEntry, Labels, Participant, Policy};
 
 pub(crate) fn read() -> Option<Change> {
     let operation = Some(wit::operation()).filter(|operation| !operation.is_empty())?;
@@ -20,6 +20,39 @@ pub(crate) fn read() -> Option<Change> {
 
 pub(crate) fn read_member_labels(id: &str) -> Labels {
     convert_labels(wit::member_labels(id))
+}
+
+pub(crate) fn read_author() -> Option<Author> {
+    wit::author().map(convert_author)
+}
+
+pub(crate) fn read_policies() -> Vec<Policy> {
+    convert_policies(wit::policies())
+}
+
+pub(crate) fn read_history() -> Result<Vec<HistoryEntry>, String> {
+    let convert = |entry: wit::HistoryEntry| HistoryEntry {
+        operation: entry.operation,
+        at_ms: entry.at_ms,
+        run: entry.run,
+        member: entry.member,
+        author: entry.author.map(convert_author),
+        initiator: entry.initiator,
+        labels: convert_labels(entry.labels),
+        policies: convert_policies(entry.policies),
+        override_reason: entry.override_reason,
+        outcome: entry.outcome,
+        has_changed_voters: entry.has_changed_voters,
+    };
+    Ok(wit::history()?.into_iter().map(convert).collect())
+}
+
+fn convert_author(wit::Identity { user, sudo_user, host }: wit::Identity) -> Author {
+    Author { user, sudo_user, host }
+}
+
+fn convert_policies(policies: Vec<wit::Policy>) -> Vec<Policy> {
+    policies.into_iter().map(|wit::Policy { name, digest }| Policy { name, digest }).collect()
 }
 
 fn convert_participant(participant: wit::Participant) -> Participant {

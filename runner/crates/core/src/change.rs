@@ -6,7 +6,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::{Member, MemberId, MemberList};
+use crate::history::RecentHistory;
 use crate::pipeline::NodeSource;
+use crate::requirement::PolicyId;
+use crate::summary::Author;
 use crate::terms::words;
 
 /// The labels of a Node or of a run.
@@ -74,6 +77,19 @@ pub struct Change {
     pub member_labels: BTreeMap<String, Labels>,
     /// Why the operator overrides the policy.
     pub override_reason: Option<String>,
+}
+
+/// Who makes a change, under which policies, and what came before it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct ChangeContext {
+    /// Who runs the command.
+    pub author: Option<Author>,
+    /// The policies of the run, or those that the command has changed.
+    pub policies: Vec<PolicyId>,
+    /// The cluster's history.
+    pub history: RecentHistory,
 }
 
 /// A member that is in the cluster before or after a change.
@@ -183,6 +199,23 @@ impl Change {
         let is_changed = |member: &Member| self.joining.iter().chain(&self.leaving).any(|it| it.id == Some(member.id));
         let staying = list.voters().filter(|voter| !is_changed(voter)).map(|voter| self.describe_member(voter));
         self.voters_after = staying.chain(self.joining.clone().filter(|_| gets_vote)).collect();
+    }
+}
+
+impl Default for ChangeContext {
+    fn default() -> Self {
+        Self {
+            author: None,
+            policies: Vec::new(),
+            history: Err("the cluster's history was not read for this call".to_owned()),
+        }
+    }
+}
+
+impl ChangeContext {
+    /// Describes a command of this process. `history` is `None` if the command has not read it.
+    pub fn of_command(policies: Vec<PolicyId>, history: Option<RecentHistory>) -> Self {
+        Self { author: Some(Author::current()), policies, history: history.unwrap_or(Self::default().history) }
     }
 }
 

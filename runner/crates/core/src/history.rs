@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 pub use self::edit::Scope;
 pub use self::entry::{EntryKind, HistoryEntry};
 pub use self::members::{ListedMember, MemberRequest, MemberRole, Members};
+pub use self::recent::{RecentEntry, RecentHistory};
 pub use self::report::HistoryReport;
 use crate::cluster::{Cluster, Result};
 use crate::stored_key::{self, KeyError};
@@ -18,6 +19,7 @@ use crate::stored_key::{self, KeyError};
 mod edit;
 mod entry;
 mod members;
+mod recent;
 mod report;
 #[cfg(test)]
 mod tests;

@@ -1,12 +1,12 @@
-//! The record of a run that does not go through the pipeline. Its operation and its steps are plain words.
+//! What a run that does not go through the pipeline has done. Its operation and its steps are plain words.
 
 use jiff::Timestamp;
-use serde_json::{Value, json};
 
 use crate::{Problem, clock};
 
 /// A run, from its start until [`Self::finish`].
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct PlainRecord {
     /// The run's id.
     pub run: String,
@@ -24,12 +24,17 @@ pub struct PlainRecord {
     pub exit_status: u8,
     /// Its steps so far.
     pub steps: Vec<PlainStep>,
-    warnings: Vec<String>,
-    problem: Problem,
+    /// Whether it has changed the cluster or the node.
+    pub is_changed: bool,
+    /// The warnings that the operator has seen.
+    pub warnings: Vec<String>,
+    /// Its last message.
+    pub problem: Problem,
 }
 
 /// One step of such a run.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct PlainStep {
     /// One word.
     pub name: &'static str,
@@ -39,14 +44,27 @@ pub struct PlainStep {
     pub duration_ms: u64,
     /// Why the run failed in it.
     pub error: Option<String>,
-    summary: String,
+    /// What it does.
+    pub summary: String,
 }
 
 impl PlainRecord {
     /// Begins the record now.
     pub fn begin(run: String, operation: &'static str, member: String) -> Self {
         let (now, steps, warnings, problem) = (clock::now(), Vec::new(), Vec::new(), Problem::new(""));
-        Self { run, operation, member, started: now, finished: now, outcome: "", exit_status: 0, steps, warnings, problem }
+        Self {
+            run,
+            operation,
+            member,
+            started: now,
+            finished: now,
+            outcome: "",
+            exit_status: 0,
+            steps,
+            is_changed: false,
+            warnings,
+            problem,
+        }
     }
 
     /// Ends the present step, and begins the next.
@@ -75,24 +93,9 @@ impl PlainRecord {
         (self.outcome, self.exit_status, self.problem) = (outcome, exit_status, problem);
     }
 
-    /// Returns the record in the format of all records.
-    pub fn to_json(&self) -> Value {
-        let steps = self.steps.iter().map(|step| {
-            json!({
-                "name": step.name, "started": step.started, "state": if step.error.is_some() { "failed" } else { "done" },
-                "durationMs": step.duration_ms, "summary": step.summary, "error": step.error,
-            })
-        });
-        let findings = self.warnings.iter().map(|message| {
-            json!({ "source": "runner", "severity": "warning", "code": self.operation, "message": message, "remedy": null, "member": null })
-        });
-        json!({
-            "recordVersion": 1, "run": self.run, "operation": self.operation, "member": self.member, "memberId": null,
-            "started": self.started, "finished": self.finished, "durationMs": count_millis(self.started, self.finished),
-            "outcome": self.outcome, "exitStatus": self.exit_status, "message": self.problem.message, "hints": self.problem.hints,
-            "steps": steps.collect::<Vec<_>>(), "findings": findings.collect::<Vec<_>>(),
-            "author": crate::summary::Author::current(), "waits": [], "sync": null, "plugins": {}, "undo": [],
-        })
+    /// Returns how long the run took.
+    pub fn measure_millis(&self) -> u64 {
+        count_millis(self.started, self.finished)
     }
 
     fn end_step(&mut self) {

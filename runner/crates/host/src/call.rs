@@ -16,11 +16,10 @@ use super::limits::{Hit, Limits};
 use super::log::GuestLog;
 use super::record::{CallRecord, Exchange, Identity, Question, Recordable, Recorder};
 use super::redact::{Redact, Redactor};
-use super::state::{Ctx, Given, Permission};
+use super::state::{Ctx, Given, Permission, Subject};
 use super::text::MAX_TEXT;
 use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
-use runner_core::change::Change;
 use runner_core::clock;
 use runner_core::event::{EventSink, Usage};
 use runner_core::pipeline::{FaultKind, PluginFault};
@@ -67,7 +66,7 @@ pub(super) struct Called<T> {
 #[derive(Default)]
 pub(super) struct Trace {
     now: Timestamp,
-    change: Option<Arc<Change>>,
+    subject: Subject,
     asked: Vec<Exchange>,
     wasi_clock: Vec<u64>,
     redactor: Redactor,
@@ -77,7 +76,7 @@ impl Callee {
     /// Makes a fresh instance and lets `work` call it. Whatever the guest does, this returns within the wall-clock
     /// limit (plus one tick of the epoch), and nothing of the guest is left afterwards. Dropping the future ends the
     /// call. If more calls are running than the pool has room for, which no run does, this first waits for the others.
-    pub(super) async fn call<T, W>(&self, change: Option<Arc<Change>>, work: W) -> Called<T>
+    pub(super) async fn call<T, W>(&self, subject: Subject, work: W) -> Called<T>
     where
         T: Redact + Send,
         W: for<'a> FnOnce(Guest<'a>) -> BoxFuture<'a, wasmtime::Result<Result<T, String>>> + Send,
@@ -96,7 +95,7 @@ impl Callee {
             None => (None, None),
         };
         let cpu = Arc::new(CpuMeter::default());
-        let mut store = self.store(Ctx::new(limits, self.given(&log, &redactor, change.clone()), now, world), &cpu);
+        let mut store = self.store(Ctx::new(limits, self.given(&log, &redactor, subject.clone()), now, world), &cpu);
 
         let ticking = self.engine.ticking();
         let guest = async {
@@ -137,16 +136,16 @@ impl Callee {
             }
             Err((kind, message)) => Err(PluginFault { kind, message: redactor.line(&message, MAX_TEXT), log: log.tail() }),
         };
-        Called { result, usage, trace: Trace { now, change, asked, wasi_clock, redactor } }
+        Called { result, usage, trace: Trace { now, subject, asked, wasi_clock, redactor } }
     }
 
     /// Calls the plugin like [`Self::call`], and passes a record of the call to the recorder, if any.
-    pub(super) async fn put<T, W>(&self, question: Question, change: Option<Arc<Change>>, work: W) -> Called<T>
+    pub(super) async fn put<T, W>(&self, question: Question, subject: Subject, work: W) -> Called<T>
     where
         T: Redact + Recordable + Send,
         W: for<'a> FnOnce(Guest<'a>) -> BoxFuture<'a, wasmtime::Result<Result<T, String>>> + Send,
     {
-        let called = self.call(change, work).await;
+        let called = self.call(subject, work).await;
         if let Some(recorder) = &self.recorder {
             recorder.call(self.record(&called, question));
         }
@@ -160,7 +159,8 @@ impl Callee {
             plugin: self.identity.clone(),
             question,
             now: trace.now,
-            change: trace.change.clone(),
+            change: trace.subject.change.clone(),
+            context: Arc::clone(&trace.subject.context),
             asked: trace.asked.clone(),
             wasi_clock: trace.wasi_clock.clone(),
             result: result.as_ref().map(Recordable::answered).map_err(Clone::clone),
@@ -169,7 +169,7 @@ impl Callee {
         }
     }
 
-    fn given(&self, log: &GuestLog, redactor: &Redactor, change: Option<Arc<Change>>) -> Given {
+    fn given(&self, log: &GuestLog, redactor: &Redactor, subject: Subject) -> Given {
         Given {
             plugin: self.name.clone(),
             log: log.clone(),
@@ -177,7 +177,7 @@ impl Callee {
             permission: self.permission.clone(),
             provider: self.provider.clone(),
             redactor: redactor.clone(),
-            change,
+            subject,
         }
     }
 

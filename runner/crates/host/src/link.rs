@@ -13,7 +13,7 @@ use super::state::Ctx;
 use runner_config::grants::Capability;
 
 /// The patch version that this runner implements.
-const OURS: &str = "0.1.2";
+const OURS: &str = "0.1.3";
 
 /// A component that is ready to be instantiated, and the names of its imports that this runner lacks.
 pub(super) struct Linked {

@@ -22,7 +22,7 @@ use super::redact::Redactor;
 use super::role::Role;
 use super::roles::{Exports, configuration_role};
 use super::source::{self, Bytes, Embedded, PluginSource};
-use super::state::Permission;
+use super::state::{Permission, Subject};
 use super::text::MAX_TEXT;
 use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
@@ -321,7 +321,7 @@ pub(super) fn newer(missing: &[String]) -> String {
 
 async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     let exports = plugin.exports.clone();
-    let called = plugin.callee.call(None, |guest| {
+    let called = plugin.callee.call(Subject::default(), |guest| {
         Box::pin(async move { Ok(exports.check_types(guest.store, guest.instance).map_err(|e| chain(&e))) })
     });
     called.await.result.map_err(|fault| match fault.kind {
@@ -345,7 +345,9 @@ fn describe_mistake(plugin: &str, mistake: &SettingProblem) -> EventKind {
 
 /// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a removal.
 async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -> Result<Vec<SettingProblem>, LoadError> {
-    let called = callee.put(Question::Settings, None, |guest| Box::pin(configuration_role::validate(guest, indices))).await;
+    let called = callee
+        .put(Question::Settings, Subject::default(), |guest| Box::pin(configuration_role::validate(guest, indices)))
+        .await;
     match called.result {
         Ok(problems) if problems.iter().all(|problem| problem.message.starts_with(MISTAKE_PREFIX)) => Ok(problems),
         Ok(problems) => Err(LoadError::BadSettings(problems)),

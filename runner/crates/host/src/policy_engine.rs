@@ -20,14 +20,16 @@ use super::loading::{Failed, Loaded, Loading};
 use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, health_check_role, notifier_role, promotion_role};
+use super::state::Subject;
 use super::told::{News, Told};
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
-use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
+use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::StoredEntry;
 use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
 
@@ -42,8 +44,8 @@ pub struct Plugins {
     asked: Asked,
     loaded: Shared<BoxFuture<'static, Loaded>>,
     settings: Arc<RunSettings>,
-    /// The change that questions are about.
-    change: Mutex<Option<Arc<Change>>>,
+    /// What questions are about.
+    subject: Mutex<Subject>,
     habits: Arc<BTreeMap<String, Habits>>,
     history: Mutex<History>,
 }
@@ -148,7 +150,7 @@ impl Plugins {
             asked: Asked::Everybody,
             loaded,
             settings: Arc::default(),
-            change: Mutex::default(),
+            subject: Mutex::default(),
             habits,
             history: Mutex::default(),
         }
@@ -180,14 +182,21 @@ impl Plugins {
             asked: Asked::Nobody,
             loaded: self.loaded.clone(),
             settings: Arc::clone(&self.settings),
-            change: Mutex::new(self.read_change()),
+            subject: Mutex::new(self.lock_subject().clone()),
             habits: Arc::clone(&self.habits),
             history: Mutex::default(),
         }
     }
 
-    fn read_change(&self) -> Option<Arc<Change>> {
-        self.change.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    /// Tells the notifiers how a run without events has ended.
+    #[doc(hidden)]
+    pub async fn notify_of_record(&self, record: &PlainRecord) -> Vec<Answer<()>> {
+        let subject = self.lock_subject().clone();
+        self.tell(notifier_role::describe_record(record), News::of_end(&[], None), subject).await
+    }
+
+    fn lock_subject(&self) -> MutexGuard<'_, Subject> {
+        self.subject.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn has_habit(&self, plugin: &str, habit: impl Fn(&Habits) -> bool) -> bool {
@@ -224,16 +233,17 @@ impl Plugins {
     }
 
     /// Passes the events to the notifiers that want this news, and do not have it yet.
-    async fn tell(&self, events: Arc<[ToldEvent]>, news: News, change: Option<Arc<Change>>) -> Vec<Answer<()>> {
-        let kind = change.as_ref().map(|change| change.operation);
+    async fn tell(&self, events: Arc<[ToldEvent]>, news: News, subject: Subject) -> Vec<Answer<()>> {
+        let events = notifier_role::add_author(&events, &subject.context);
+        let kind = subject.change.as_ref().map(|change| change.operation);
         let told = &self.settings.told;
         let is_news = |plugin: &str| self.has_habit(plugin, |it| it.repeats_alerts) || !told.has(plugin, &news);
         let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && is_news(plugin);
         let question = |plugin: Arc<Plugin>, role| {
             let events = self.choose_events(&plugin.callee.name, &events, news.occasion);
-            let change = change.clone();
+            let subject = subject.clone();
             let asked = Question::Notifier { events: events.clone() };
-            async move { plugin.callee.put(asked, change, |guest| notifier_role::notify(guest, role, events).boxed()).await }
+            async move { plugin.callee.put(asked, subject, |guest| notifier_role::notify(guest, role, events).boxed()).await }
                 .boxed()
         };
 
@@ -312,17 +322,20 @@ impl PolicyEngine for Plugins {
 
     async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
         let newcomer = Arc::new(newcomer.clone());
-        let change = self.read_change();
+        let subject = self.lock_subject().clone();
         let is_repeated = std::mem::replace(&mut self.lock_history().has_checked, true);
         let is_chosen = |plugin: &str| {
-            self.is_judge(plugin, change.as_deref()) && !self.has_habit(plugin, |it| is_repeated && it.is_asked_once)
+            self.is_judge(plugin, subject.change.as_deref()) && !self.has_habit(plugin, |it| is_repeated && it.is_asked_once)
         };
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
-            let change = change.clone();
+            let subject = subject.clone();
             let ask = async move {
                 let asked = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
-                plugin.callee.put(asked, change, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await
+                plugin
+                    .callee
+                    .put(asked, subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed())
+                    .await
             };
             ask.boxed()
         };
@@ -336,16 +349,16 @@ impl PolicyEngine for Plugins {
     }
 
     async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
-        let change = self.read_change();
-        let is_chosen = |plugin: &str| self.is_judge(plugin, change.as_deref());
+        let subject = self.lock_subject().clone();
+        let is_chosen = |plugin: &str| self.is_judge(plugin, subject.change.as_deref());
         let question = |plugin: Arc<Plugin>, role| {
             let (view, window) = (view.clone(), window.clone());
-            let change = change.clone();
+            let subject = subject.clone();
             let ask = async move {
                 let asked = Question::Promotion { view: view.clone(), candidate, window: window.clone() };
                 plugin
                     .callee
-                    .put(asked, change, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
+                    .put(asked, subject, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
                     .await
             };
             ask.boxed()
@@ -358,8 +371,8 @@ impl PolicyEngine for Plugins {
     }
 
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        let change = self.read_change();
-        self.tell(notifier_role::events(events), News::of_end(events, change.as_deref()), change).await
+        let subject = self.lock_subject().clone();
+        self.tell(notifier_role::events(events), News::of_end(events, subject.change.as_deref()), subject).await
     }
 
     fn input(&self) -> PolicyInput {
@@ -367,7 +380,11 @@ impl PolicyEngine for Plugins {
     }
 
     fn set_change(&self, change: &Arc<Change>) {
-        *self.change.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(change));
+        self.lock_subject().change = Some(Arc::clone(change));
+    }
+
+    fn set_context(&self, context: &Arc<ChangeContext>) {
+        self.lock_subject().context = Arc::clone(context);
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {
@@ -379,8 +396,9 @@ impl PolicyEngine for Plugins {
     }
 
     async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
-        let change = self.read_change();
-        self.tell(notifier_role::append_notice(events, notice), News::of_notice(notice, change.as_deref()), change).await
+        let subject = self.lock_subject().clone();
+        self.tell(notifier_role::append_notice(events, notice), News::of_notice(notice, subject.change.as_deref()), subject)
+            .await
     }
 
     fn summarize(&self) -> PolicySummary {

@@ -14,7 +14,7 @@ use super::role::Role;
 use super::setting_problem::SettingProblem;
 use runner_config::capabilities::{HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
 use runner_core::pipeline::{Finding, Newcomer, PluginFault, Sample, Verdict};
@@ -112,6 +112,9 @@ pub struct CallRecord {
     pub now: Timestamp,
     /// The change that the call was about, if any.
     pub change: Option<Arc<Change>>,
+    /// Who made that change, and the history that the plugin could read.
+    #[doc(hidden)]
+    pub context: Arc<ChangeContext>,
     /// What the plugin asked, in order. The answer to a request for a secret does not contain the secret's text.
     pub asked: Vec<Exchange>,
     /// What the plugin read from WASI's clocks, in nanoseconds since the call began.
@@ -185,7 +188,18 @@ impl CallRecord {
     /// Creates the record of a call that happens now and asked nothing, to test a [`Recorder`] with.
     pub fn new(plugin: Arc<Identity>, question: Question, result: Result<Answered, PluginFault>, usage: Usage) -> Self {
         let (asked, wasi_clock, redactor) = (Vec::new(), Vec::new(), Redactor::default());
-        Self { plugin, question, now: runner_core::clock::now(), change: None, asked, wasi_clock, result, usage, redactor }
+        Self {
+            plugin,
+            question,
+            now: runner_core::clock::now(),
+            change: None,
+            context: Arc::default(),
+            asked,
+            wasi_clock,
+            result,
+            usage,
+            redactor,
+        }
     }
 
     /// Returns what the plugin asked, with its secrets redacted, as it would be recorded.

@@ -16,12 +16,12 @@ use super::record::{CallRecord, Question};
 use super::role::Role;
 use super::roles::{configuration_role, health_check_role, notifier_role, promotion_role};
 use super::source::{PluginSource, digest_text};
-use super::state::Permission;
+use super::state::{Permission, Subject};
 use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::Grants;
 use runner_core::Problem;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::event::EventSink;
 
 /// A compiled component that is asked outside of any run.
@@ -115,6 +115,19 @@ impl StandalonePlugin {
         at: CallContext,
         question: Question,
     ) -> Result<CallRecord, Problem> {
+        self.ask_with(change, Arc::default(), at, question).await
+    }
+
+    /// Like [`Self::ask_about`], with the change's author and the cluster's history.
+    #[doc(hidden)]
+    pub async fn ask_with(
+        &self,
+        change: Option<Arc<Change>>,
+        context: Arc<ChangeContext>,
+        at: CallContext,
+        question: Question,
+    ) -> Result<CallRecord, Problem> {
+        let subject = Subject { change, context };
         let refuse = |error: LoadError| error.of(&self.name);
         let grants = at.grants.clone().unwrap_or_default();
         let config = PluginConfig {
@@ -141,7 +154,8 @@ impl StandalonePlugin {
         match question.clone() {
             Question::Settings => match exports.configuration.clone() {
                 Some(role) => {
-                    let called = callee.call(None, |guest| configuration_role::validate(guest, role).boxed()).await;
+                    let called =
+                        callee.call(Subject::default(), |guest| configuration_role::validate(guest, role).boxed()).await;
                     Ok(callee.record(&called, question))
                 }
                 None => Err(lacks()),
@@ -149,19 +163,19 @@ impl StandalonePlugin {
             Question::HealthCheck { view, newcomer } => {
                 let role = exports.health_check.clone().ok_or_else(lacks)?;
                 let called =
-                    callee.call(change, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await;
+                    callee.call(subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await;
                 Ok(callee.record(&called, question))
             }
             Question::Promotion { view, candidate, window } => {
                 let role = exports.promotion.clone().ok_or_else(lacks)?;
                 let called = callee
-                    .call(change, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
+                    .call(subject, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
                     .await;
                 Ok(callee.record(&called, question))
             }
             Question::Notifier { events } => {
                 let role = exports.notifier.clone().ok_or_else(lacks)?;
-                let called = callee.call(change, |guest| notifier_role::notify(guest, role, events).boxed()).await;
+                let called = callee.call(subject, |guest| notifier_role::notify(guest, role, events).boxed()).await;
                 Ok(callee.record(&called, question))
             }
         }

@@ -12,7 +12,7 @@ use super::record::Exchange;
 use super::redact::Redactor;
 use runner_config::capabilities::{self, CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 
 /// The state of one call.
 pub(super) struct Ctx {
@@ -31,12 +31,19 @@ pub(super) struct Ctx {
     pub(super) redactor: Redactor,
     /// The time of the call, which is the same throughout the call.
     pub(super) now: Timestamp,
-    /// The change that the call is about, which is the same throughout the call.
-    pub(super) change: Option<Arc<Change>>,
+    /// What the call is about, which is the same throughout the call.
+    pub(super) subject: Subject,
     /// The empty WASI world, or `None` for a guest that does not import WASI and so cannot reach it.
     wasi: Option<WasiCtx>,
     /// Whether the component was instantiated and its role is being called.
     pub(super) entered: bool,
+}
+
+/// What a call is about.
+#[derive(Clone, Default)]
+pub(super) struct Subject {
+    pub(super) change: Option<Arc<Change>>,
+    pub(super) context: Arc<ChangeContext>,
 }
 
 /// The questions that a plugin may ask the world.
@@ -56,7 +63,7 @@ pub(super) struct Given {
     pub(super) permission: Permission,
     pub(super) provider: Arc<dyn CapabilityProvider>,
     pub(super) redactor: Redactor,
-    pub(super) change: Option<Arc<Change>>,
+    pub(super) subject: Subject,
 }
 
 /// Returns the time in milliseconds since 1970, or 0 for earlier times.
@@ -66,7 +73,7 @@ pub(super) fn millis(at: Timestamp) -> u64 {
 
 impl Ctx {
     pub(super) fn new(limits: &Limits, given: Given, now: Timestamp, wasi: Option<WasiCtx>) -> Self {
-        let Given { plugin, log, settings, permission, provider, redactor, change } = given;
+        let Given { plugin, log, settings, permission, provider, redactor, subject } = given;
         let mut table = ResourceTable::new();
         table.set_max_capacity(limits.handles);
         let (meter, memory) = (Meter::new(limits), Memory::new(limits));
@@ -83,7 +90,7 @@ impl Ctx {
             asked,
             redactor,
             now,
-            change,
+            subject,
             wasi,
             entered: false,
         }

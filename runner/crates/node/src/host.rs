@@ -8,6 +8,7 @@ use runner_core::plain_record::PlainRecord;
 
 use crate::defaults::Defaults;
 use crate::setup::run_config::RunConfig;
+use crate::setup::trust::Trust;
 use crate::state::MemberState;
 
 /// The program's settings and its terminal.
@@ -28,8 +29,11 @@ pub trait Host: Signals + Sync {
     /// Returns the text with this invocation's flags in its commands.
     fn complete(&self, text: &str) -> String;
 
-    /// Sends the spans of a run that does not go through the pipeline.
-    fn trace(&self, record: &PlainRecord);
+    /// Writes the record of a run that does not go through the pipeline, and sends its spans. Neither changes the exit status.
+    fn keep_record(&self, state: &MemberState, record: &PlainRecord);
+
+    /// Tells the notifiers of this node's policy how such a run has ended.
+    async fn notify(&self, record: &PlainRecord, trust: Trust, endpoints: Vec<String>);
 
     /// Executes a run through the pipeline, and shows how it ended.
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure>;

@@ -17,13 +17,16 @@ use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
 use runner_core::summary::RunSummary;
-use runner_core::terms::{self, Outcome, RunKind, Severity, VerdictKind};
+use runner_core::terms::{self, Severity, VerdictKind};
 
+mod plain;
 pub(crate) mod summary;
 
 /// How many differently worded verdicts of one plugin, or reasons for waiting, are told apart; further ones are counted
 /// with the last.
 const SHAPES: usize = 16;
+
+const RECORD_VERSION: u32 = 1;
 
 /// How many findings are kept: a check that finds more has made its point.
 const FINDINGS: usize = 1_000;
@@ -40,13 +43,13 @@ struct Record {
     /// The version of this document's layout.
     record_version: u32,
     run: String,
-    operation: Option<RunKind>,
+    operation: Option<&'static str>,
     member: String,
     member_id: Option<MemberId>,
     started: Option<Timestamp>,
     finished: Option<Timestamp>,
     duration_ms: Option<u64>,
-    outcome: Option<Outcome>,
+    outcome: Option<&'static str>,
     exit_status: Option<u8>,
     changed: bool,
     message: Option<String>,
@@ -71,7 +74,7 @@ struct Record {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Step {
-    name: terms::Step,
+    name: &'static str,
     started: Timestamp,
     /// `running`, `done` or `failed`.
     state: &'static str,
@@ -235,9 +238,9 @@ impl Record {
         match event.kind {
             EventKind::RunStarted { run, operation, member } => {
                 *self = Self {
-                    record_version: 1,
+                    record_version: RECORD_VERSION,
                     run,
-                    operation: Some(operation),
+                    operation: Some(operation.name()),
                     member,
                     started: Some(at),
                     ..std::mem::take(self)
@@ -252,7 +255,7 @@ impl Record {
                 self.plugins.entry(plugin).or_default().take(at, (verdict, would), reason, &usage);
             }
             EventKind::StepStarted { step } => self.steps.push(Step {
-                name: step,
+                name: step.name(),
                 started: at,
                 state: "running",
                 duration_ms: None,
@@ -260,12 +263,12 @@ impl Record {
                 error: None,
             }),
             EventKind::StepFinished { step, duration, summary } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step.name()) {
                     (step.state, step.duration_ms, step.summary) = ("done", Some(millis(duration)), Some(summary));
                 }
             }
             EventKind::StepFailed { step, error } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step.name()) {
                     (step.state, step.duration_ms, step.error) = ("failed", Some(between(step.started, at)), Some(error));
                 }
             }
@@ -312,7 +315,7 @@ impl Record {
             }
             EventKind::RunFinished { outcome, exit_status, message, hints, duration } => {
                 (self.finished, self.duration_ms) = (Some(at), Some(millis(duration)));
-                (self.outcome, self.exit_status) = (Some(outcome), Some(exit_status));
+                (self.outcome, self.exit_status) = (Some(outcome.name()), Some(exit_status));
                 (self.message, self.hints) = (Some(message), hints);
             }
         }

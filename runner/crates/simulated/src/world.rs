@@ -7,9 +7,10 @@ use std::time::Duration;
 use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
+use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::history::RecentHistory;
 use runner_core::pipeline::{
     Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan, Journal,
     Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
@@ -69,6 +70,8 @@ pub trait OuterLock: JoinLock {
 #[derive(Default)]
 pub struct Events(Mutex<Vec<Event>>);
 
+type HistoryRule = fn(&RecentHistory) -> bool;
+
 /// Plugins that give the answers that the test sets: its verdicts in order, then approval.
 #[derive(Default)]
 pub struct Verdicts {
@@ -90,6 +93,10 @@ pub struct Verdicts {
     pub input: Mutex<PolicyInput>,
     /// The change as it was last described.
     pub change: Mutex<Change>,
+    /// Its author and the history, as they were last described.
+    pub context: Mutex<ChangeContext>,
+    /// Says for which history the health check refuses.
+    pub history_rule: Mutex<Option<HistoryRule>>,
     /// The notices that the notifier has begun to deliver.
     pub notices: Mutex<Vec<Notice>>,
     /// How long each such delivery takes.
@@ -507,7 +514,8 @@ impl PolicyEngine for Verdicts {
 
     async fn check(&self, _view: &Arc<View>, _newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
         self.think().await;
-        vec![self.answer(self.findings.lock().unwrap().clone())]
+        let refuses = self.history_rule.lock().unwrap().is_some_and(|rule| rule(&self.context.lock().unwrap().history));
+        vec![self.answer(self.findings.lock().unwrap().iter().cloned().chain(refuses.then(closed)).collect())]
     }
 
     async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
@@ -529,6 +537,10 @@ impl PolicyEngine for Verdicts {
 
     fn set_change(&self, change: &Arc<Change>) {
         self.change.lock().unwrap().clone_from(change);
+    }
+
+    fn set_context(&self, context: &Arc<ChangeContext>) {
+        self.context.lock().unwrap().clone_from(context);
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {

@@ -26,6 +26,7 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirmed;
 use crate::cli::wiring::inquiry::Inquiry;
+use crate::cli::wiring::policy_status::OwnPolicy;
 use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
 use crate::event::EventKind;
 use crate::pipeline::{Failure, Mode, PolicyEngine};
@@ -129,6 +130,14 @@ async fn open_cluster(
     let warn = move |text: &str| printer.print_warning(text);
     let editor = PolicyEditor::open(Arc::clone(&inquiry.client), &inquiry.known.endpoints, warn).await?;
     Ok((inquiry, editor))
+}
+
+/// Tells this node's notifiers what the editor has changed, if anything.
+async fn notify(inquiry: Inquiry, editor: PolicyEditor, context: &Context) {
+    if let Some((record, policies)) = editor.describe_change() {
+        let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+        own.notify(&record, Some(policies), inquiry.trust, editor.view.endpoints(), context).await;
+    }
 }
 
 /// Asks before the cluster's rules change, unless `yes`.

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use clap::parser::ValueSource;
-use runner_core::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
 use runner_core::policy_keys::StoredEntry;
 use runner_core::printed_command::{self, PrintedCommand, Program};
 use runner_core::summary::{PolicySummary, RunSummary, StoredRules, UnusablePlugin};
@@ -396,6 +396,10 @@ impl PolicyEngine for Completing<dyn PolicyEngine> {
 
     fn set_change(&self, change: &Arc<Change>) {
         self.inner.set_change(change);
+    }
+
+    fn set_context(&self, context: &Arc<ChangeContext>) {
+        self.inner.set_context(context);
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {

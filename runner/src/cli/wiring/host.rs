@@ -4,11 +4,16 @@ use async_trait::async_trait;
 use runner_core::plain_record::PlainRecord;
 use runner_node::defaults::Defaults;
 use runner_node::host::{Host, OpenRun, Signals};
+use runner_node::setup::trust::Trust;
+use runner_node::state::MemberState;
 
 use super::execution::execute_until;
+use super::policy_status::OwnPolicy;
+use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
 use crate::pipeline::{Failure, Interrupt, Outcome};
+use crate::report::RunRecord;
 
 #[async_trait(?Send)]
 impl Host for Context {
@@ -37,10 +42,18 @@ impl Host for Context {
         self.commands.complete(text)
     }
 
-    fn trace(&self, record: &PlainRecord) {
+    fn keep_record(&self, state: &MemberState, record: &PlainRecord) {
         if let Some(traces) = self.telemetry.start_traces(&self.defaults.distribution, self.printer) {
             traces.add_run(record);
         }
+        let path = state.record_file(&record.run);
+        if let Err(error) = RunRecord::from(record).write(&path) {
+            self.warn(&format!("the run's record could not be written to {}: {error}", path.display()));
+        }
+    }
+
+    async fn notify(&self, record: &PlainRecord, trust: Trust, endpoints: Vec<String>) {
+        OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults).notify(record, None, trust, endpoints, self).await;
     }
 
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure> {

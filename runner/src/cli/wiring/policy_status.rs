@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
+use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::runner;
@@ -18,11 +19,13 @@ use runner_node::policy::effective::Flags;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::run_config;
+use runner_node::setup::trust::Trust;
 use serde::Serialize;
 
 use super::inquiry::Inquiry;
 use crate::cli::args::policy::find_own_source;
 use crate::cli::args::store::StoreArgs;
+use crate::cli::invocation::context::Context;
 use crate::cluster::View;
 use crate::launch::UnmanagedLauncher;
 use crate::pipeline::{Failure, Finding, Severity};
@@ -82,6 +85,24 @@ impl OwnPolicy {
         let has = |accepted: &&PolicyId| objection.is_none() && applied.iter().any(|own| own.id.digest == accepted.digest);
         let met_by = requirement.policies.iter().rfind(has).cloned();
         Ok(Some(RequirementStatus { requirement, is_met: objection.is_none(), met_by, objection }))
+    }
+
+    /// Calls the policy's notifiers, and warns if that fails.
+    pub(crate) async fn notify(
+        self,
+        record: &PlainRecord,
+        changed: Option<Vec<PolicyId>>,
+        trust: Trust,
+        endpoints: Vec<String>,
+        context: &Context,
+    ) {
+        let notify = async {
+            let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
+            let config = run_config(&context.defaults, trust, launcher, self.0?, None);
+            Box::pin(config.notify(record, changed, endpoints, &context.defaults.distribution)).await
+        };
+        let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
+        warnings.iter().for_each(|warning| context.print_warning(warning));
     }
 
     /// Returns `None` if no policy and no plugin applies.

@@ -87,7 +87,14 @@ impl ClusterHistory {
         }
     }
 
-    fn notice_except(&mut self, own: &[MemberRequest], list: &MemberList, scope: Scope, seen_at: Option<Timestamp>) {
+    /// Adds an entry for what the history lacks, apart from the requests of the run that asks.
+    pub(crate) fn notice_except(
+        &mut self,
+        own: &[MemberRequest],
+        list: &MemberList,
+        scope: Scope,
+        seen_at: Option<Timestamp>,
+    ) {
         let Some(baseline) = self.find_baseline() else { return };
         let known = baseline.find_members_after(&Members::of(&list.members));
         self.append_difference(known, own, list, scope, seen_at.max(Some(baseline.time)));

@@ -154,3 +154,13 @@ fn a_large_entry_is_cut_and_keeps_its_members_and_its_short_texts() {
     assert!(read.is_cut && read.labels["ticket"] == "CHG0012345");
     assert_eq!((read.members_after, read.author), (entry.members_after, entry.author));
 }
+
+#[test]
+fn other_entries_do_not_hide_the_last_change_from_plugins() {
+    let mut store = Store::default();
+    store.remove("killed", "abc", None);
+    (0..100).for_each(|_| store.edit(|history| history.append(HistoryEntry::new(EntryKind::Policy, &list("ab")))));
+    let select = |members, run| store.read(usize::MAX).select_recent(&list(members), run).unwrap();
+    assert!(select("ab", "next").len() == 21 && select("ab", "next")[0].has_changed_voters);
+    assert_eq!([select("abc", "next").len(), select("ab", "killed").len()], [20, 20]);
+}

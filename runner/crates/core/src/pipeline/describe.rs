@@ -9,9 +9,9 @@ use tokio::time::timeout;
 use super::findings::{self, Counts};
 use super::plan::workflow::Role;
 use super::run::Run;
-use super::{Failure, Finding, NodeSource};
+use super::{Failure, Finding, NodeSource, recent_history};
 use crate::Problem;
-use crate::change::{Change, Labels, Participant, find_contradiction};
+use crate::change::{Change, ChangeContext, Labels, Participant, find_contradiction};
 use crate::cluster::View;
 use crate::terms::{Outcome, Severity};
 
@@ -57,6 +57,7 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
             check_labels(&input.labels, own_node, of_node)?;
         }
     }
+    recent_history::refresh(run, view).await?;
     publish(run, Some(view));
     Ok(())
 }
@@ -82,7 +83,12 @@ pub(crate) async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<St
 /// Tells the plugins the change with these members, and reads no Node.
 pub(super) fn publish(run: &Run, view: Option<&View>) {
     let change = Arc::new(build_change(run, view));
-    run.engines().for_each(|engine| engine.set_change(&change));
+    let policies = run.judges().flat_map(|engine| engine.summarize().policies).map(|policy| policy.id).collect();
+    let context = Arc::new(ChangeContext::of_command(policies, run.history.shown.clone()));
+    for engine in run.engines() {
+        engine.set_change(&change);
+        engine.set_context(&context);
+    }
 }
 
 fn build_change(run: &Run, view: Option<&View>) -> Change {

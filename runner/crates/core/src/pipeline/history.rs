@@ -8,7 +8,7 @@ use super::run::{Interrupt, Run};
 use super::workflows::Ending;
 use super::{findings, summary};
 use crate::clock;
-use crate::cluster::{Class, ClusterError, MemberId, MemberList, Reason, Result};
+use crate::cluster::{Class, ClusterError, MemberList, Reason, Result};
 use crate::history::{ClusterHistory, HistoryEntry, MemberRequest, MemberRole, Scope};
 use crate::terms::Outcome;
 
@@ -31,22 +31,35 @@ pub(super) async fn prefetch(run: &mut Run) {
 }
 
 /// Writes the open entry with which the run gives this member this role. Call it under the lock, before the proof.
-pub(super) async fn open(run: &mut Run, list: MemberList, id: MemberId, role: MemberRole) {
-    let request = MemberRequest { id, role };
-    run.history.may_have_removed |= role == MemberRole::Absent;
-    if run.history.opened_for.replace(request) == Some(request) || run.history.has_failed {
-        return;
-    }
-    let mut draft = describe_run(run, &list);
-    draft.requests.extend((!draft.requests.contains(&request)).then_some(request));
+///
+/// `is_judged` says that the plugins' answers must hold for the history to which the entry is added. Returns `false`, and writes
+/// nothing, if somebody else has written since they have seen it.
+pub(super) async fn open(run: &mut Run, list: MemberList, request: MemberRequest, is_judged: bool) -> bool {
+    if run.history.opened_for != Some(request) && !run.history.has_failed {
+        let mut draft = describe_run(run, &list);
+        draft.requests.extend((!draft.requests.contains(&request)).then_some(request));
 
-    let fresh = run.endpoints.first().map(|endpoint| (endpoint.clone(), list));
-    let cancel = run.cancel.clone();
-    if let Some(Err(why)) = cancel.run_until_cancelled(write(run, &draft, fresh, Scope::Members)).await {
-        // The end of the run tries again, and warns.
-        tracing::debug!("cannot begin the entry in the history: {why}");
-        run.history.has_failed = true;
+        // The view of a removal may be older than the history that was read for its plugins.
+        let is_fresh = request.role != MemberRole::Absent || run.history.read.is_none();
+        let fresh = run.endpoints.first().filter(|_| is_fresh).map(|endpoint| (endpoint.clone(), list));
+        let is_conditional = is_judged && run.history.shown_with.is_some() && matches!(run.history.shown, Some(Ok(_)));
+        let cancel = run.cancel.clone();
+        match cancel.run_until_cancelled(write(run, &draft, fresh, Scope::Members, is_conditional)).await {
+            Some(Ok(false)) => {
+                run.history.shown_with = None;
+                return false;
+            }
+            Some(Err(why)) => {
+                // The end of the run tries again, and warns.
+                tracing::debug!("cannot begin the entry in the history: {why}");
+                run.history.has_failed = true;
+            }
+            Some(Ok(true)) | None => {}
+        }
     }
+    run.history.may_have_removed |= request.role == MemberRole::Absent;
+    run.history.opened_for = Some(request);
+    true
 }
 
 /// Whether the run may have changed a member, or has begun its entry.
@@ -64,7 +77,7 @@ pub(super) async fn complete(run: &mut Run, ending: &Ending, fresh: Option<Fresh
         (draft.outcome, draft.finished) = (Some(outcome.name().to_owned()), Some(clock::today()));
         draft.is_undone = state.undo_intended && state.added.is_some_and(|id| list.get(id).is_none());
         // The lock is released, and the next join may have added its learner.
-        write(run, &draft, fresh, Scope::Voters).await
+        write(run, &draft, fresh, Scope::Voters, false).await
     };
     if let Some(Err(why)) = interrupt.leave.run_until_cancelled(complete).await {
         findings::warn(run, "history-not-written", &format!("the cluster's history may lack this run, or its end: {why}"));
@@ -79,7 +92,7 @@ fn describe_run(run: &Run, list: &MemberList) -> HistoryEntry {
 }
 
 /// Lists what this process or an earlier one of the run may have asked etcd for.
-fn list_requests(run: &Run) -> Vec<MemberRequest> {
+pub(super) fn list_requests(run: &Run) -> Vec<MemberRequest> {
     let state = run.journal.state();
     let leaving = run.workflow.leaving_member().map(|member| member.id);
     let requests = [
@@ -91,14 +104,21 @@ fn list_requests(run: &Run) -> Vec<MemberRequest> {
     requests.into_iter().filter_map(|(id, role)| Some(MemberRequest { id: id?, role })).collect()
 }
 
-async fn write(run: &mut Run, draft: &HistoryEntry, mut fresh: Option<FreshList>, scope: Scope) -> Result<(), String> {
+/// Returns `false` if somebody else has written first, and the write `is_conditional` on the history that the run has read.
+async fn write(
+    run: &mut Run,
+    draft: &HistoryEntry,
+    mut fresh: Option<FreshList>,
+    scope: Scope,
+    is_conditional: bool,
+) -> Result<bool, String> {
     run.history.has_entry = true;
     let repeat = async {
         let mut retries = 0..MAX_RETRIES;
         loop {
             match try_write(run, draft, fresh.take(), scope).await {
-                Ok(true) => return Ok(()),
-                Ok(false) => {}
+                Ok(false) if !is_conditional => {}
+                Ok(is_written) => return Ok(is_written),
                 Err(error) if error.class() == Class::Fatal || retries.next().is_none() => return Err(error.to_string()),
                 Err(_) => sleep(RETRY_DELAY).await,
             }
@@ -116,7 +136,7 @@ async fn try_write(run: &mut Run, draft: &HistoryEntry, fresh: Option<FreshList>
             summary::read_members(run).await.ok_or_else(|| ClusterError::new(Reason::Unreachable, "no voter answers", ""))?
         }
     };
-    let before = match run.history.read.take() {
+    let before = match run.history.read.clone() {
         Some(history) => history,
         None => {
             let history = ClusterHistory::read_recent(cluster, &endpoint).await?;
@@ -131,7 +151,10 @@ async fn try_write(run: &mut Run, draft: &HistoryEntry, fresh: Option<FreshList>
     let mut after = before.clone();
     after.record(draft, &list, scope);
     if let Some(write) = before.plan_write(&after) {
-        let Some(revision) = cluster.write_history(&endpoint, &write).await? else { return Ok(false) };
+        let Some(revision) = cluster.write_history(&endpoint, &write).await? else {
+            run.history.read = None;
+            return Ok(false);
+        };
         after.revision = revision;
     }
     run.history.read = Some(after);

@@ -65,6 +65,7 @@ mod peer_ports;
 pub(crate) mod ports;
 mod proof;
 mod quiet;
+mod recent_history;
 mod redundant;
 mod run;
 mod seed;

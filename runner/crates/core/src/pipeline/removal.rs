@@ -67,8 +67,9 @@ pub(super) trait Decision: Send {
     /// Fails if the removal is no longer allowed in this cluster.
     async fn renew(&mut self, view: &View) -> Result<(), Failure>;
 
-    /// Writes to the cluster's history that the member is about to be removed. A second call does nothing.
-    async fn record_removal(&mut self, view: &View, id: MemberId);
+    /// Writes to the cluster's history that the member is about to be removed. A second call does nothing. Returns `false` if the
+    /// history has changed, so that the decision must be renewed.
+    async fn record_removal(&mut self, view: &View, id: MemberId) -> bool;
 }
 
 /// A decision that the caller has made without a policy.
@@ -81,7 +82,9 @@ impl Decision for Unconditional {
     }
 
     /// Without a run there is no entry, and the next writer notices the removal.
-    async fn record_removal(&mut self, _view: &View, _id: MemberId) {}
+    async fn record_removal(&mut self, _view: &View, _id: MemberId) -> bool {
+        true
+    }
 }
 
 /// Observes the cluster, and waits for a new leader if the last one was lost a moment ago: until then the others still name
@@ -322,8 +325,7 @@ pub(super) async fn under_lock(
         let is_interrupted = || cancel.is_cancelled() && !*requested;
         if held == Ok(true) && !is_interrupted() {
             let held_at = Instant::now();
-            decision.record_removal(&view, chosen.id).await;
-            if held_at.elapsed() > MAX_RENEWAL_TIME {
+            if !decision.record_removal(&view, chosen.id).await || held_at.elapsed() > MAX_RENEWAL_TIME {
                 continue;
             }
         }

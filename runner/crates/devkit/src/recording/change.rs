@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use runner_core::change::{Change, ChangeKind, Labels, Participant};
+use runner_core::change::{Change, ChangeContext, ChangeKind, Labels, Participant};
 use runner_core::cluster::MemberId;
 
 /// Adds the change to a scenario's facts, and the members and labels that it refers to.
@@ -45,6 +45,22 @@ pub(super) fn add_change(facts: &mut Value, change: &Change) {
     facts["change"] = described;
 }
 
+/// Adds the author and the history to a scenario's change. The recording of an earlier release has neither.
+pub(super) fn add_context(change: &mut Value, context: &ChangeContext) {
+    let Some(author) = &context.author else { return };
+    change["author"] = json!(author);
+    change["policies"] = json!(context.policies);
+    match &context.history {
+        Ok(entries) => change["history"] = entries.iter().map(|entry| drop_nulls(json!(entry))).collect(),
+        Err(why) => change["historyError"] = why.as_str().into(),
+    }
+}
+
+fn drop_nulls(mut object: Value) -> Value {
+    object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+    object
+}
+
 /// Returns the members that a change names. A notifier gets no other facts of the cluster.
 fn list_members(change: &Change) -> Vec<Value> {
     let staying = change.voters_after.iter().filter(|voter| Some(*voter) != change.joining.as_ref());
@@ -81,7 +97,7 @@ fn set_labels(facts: &mut Value, labels: Option<&Labels>) {
 mod tests {
     use std::sync::Arc;
 
-    use crate::recording::{Limited, Recorded, RecordedPlugin, scenarios};
+    use crate::recording::{Limited, Recorded, RecordedPlugin, write_scenarios};
     use crate::scenario::of_bytes;
     use crate::scenario::situation::Situation;
     use runner_host::{Answered, Limits, Question, Role};
@@ -125,6 +141,8 @@ mod tests {
         for facts in [
             "newcomer: {name: cp-4, labels: {zone: d}}\nchange: {run: r, labels: {ticket: '1'}, overrideReason: fire}",
             "change: {standby: true}",
+            "change: {author: {user: '0', sudoUser: ops}, history: [{operation: unrecorded, ago: 2h}, {ago: 1m, labels: {a: 'no'}}]}",
+            "change: {historyError: permission denied, policies: [{name: p, digest: 'sha256:1'}]}",
             "change: {operation: promote}",
             "change: {operation: remove, leaving: cp-2}",
             "change: {operation: remove, leaving: cp-2, leavingIsLost: true, initiator: watcher}",
@@ -137,9 +155,9 @@ mod tests {
             let has_promotion = !facts.contains("remove") && !facts.contains("standby");
             for role in Role::ALL.into_iter().filter(|role| has_promotion || *role != Role::Promotion) {
                 let before = situate(&format!("name: a\n{FACTS}{facts}\nexpect: {{decision: allowed}}\n"), role);
-                let text = scenarios([&record(&before, role)]).unwrap();
+                let text = write_scenarios([(&record(&before, role), before.context.clone())]).unwrap();
                 let after = situate(&text, role);
-                assert_eq!(after.change, before.change, "{text}");
+                assert_eq!((&after.change, &after.context), (&before.change, &before.context), "{text}");
                 assert!(role == Role::Notifier || after.view.list() == before.view.list(), "{text}");
             }
         }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use runner_config::grants::Grants;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
 use runner_core::pipeline::{Newcomer, PluginFault, Sample};
@@ -26,8 +26,16 @@ pub const FORMAT: u32 = 1;
 pub(super) enum Line {
     Run(Run),
     Plugin(Box<PluginLine>),
-    View { id: u64, view: View },
-    Change { id: u64, change: Box<Change> },
+    View {
+        id: u64,
+        view: View,
+    },
+    Change {
+        id: u64,
+        change: Box<Change>,
+        #[serde(default)]
+        context: Box<ChangeContext>,
+    },
     Window(WindowLine),
     Call(Box<CallLine>),
     Left(Left),

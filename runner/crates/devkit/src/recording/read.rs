@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::format::{CallLine, FORMAT, Left, Limited, Line, PluginLine};
 use runner_config::grants::Grants;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::View;
 use runner_core::pipeline::{PluginFault, Sample};
 use runner_host::{Answered, Exchange, Question, Role};
@@ -73,6 +73,15 @@ pub struct Recorded {
 ///
 /// Fails if the file cannot be read, is not a recording, or was written by a version of runner with another format.
 pub fn read(path: &Path) -> Result<Recording, String> {
+    read_with_contexts(path).map(|(recording, _)| recording)
+}
+
+/// Like [`read`], and also returns the author and the history for each of the calls.
+///
+/// # Errors
+///
+/// The same as [`read`].
+pub fn read_with_contexts(path: &Path) -> Result<(Recording, Vec<Arc<ChangeContext>>), String> {
     let text = runner_core::user_file::read(path, MAX_RECORDING_SIZE)
         .map_err(|e| format!("cannot read {}: {e}", path.display()))?;
     let text = String::from_utf8_lossy(&text);
@@ -93,15 +102,16 @@ pub fn read(path: &Path) -> Result<Recording, String> {
     if damaged > 0 {
         reader.recording.missing.push(format!("{damaged} damaged lines"));
     }
-    Ok(reader.recording)
+    Ok((reader.recording, reader.contexts))
 }
 
 #[derive(Default)]
 struct Reader {
     recording: Recording,
+    contexts: Vec<Arc<ChangeContext>>,
     plugins: HashMap<u64, Arc<RecordedPlugin>>,
     views: HashMap<u64, Arc<View>>,
-    changes: HashMap<u64, Arc<Change>>,
+    changes: HashMap<u64, (Arc<Change>, Arc<ChangeContext>)>,
     windows: HashMap<u64, Arc<[Sample]>>,
 }
 
@@ -126,8 +136,8 @@ impl Reader {
             Line::View { id, view } => {
                 self.views.insert(id, Arc::new(view));
             }
-            Line::Change { id, change } => {
-                self.changes.insert(id, change.into());
+            Line::Change { id, change, context } => {
+                self.changes.insert(id, (change.into(), context.into()));
             }
             Line::Window(window) => {
                 let base = match window.base {
@@ -139,7 +149,9 @@ impl Reader {
                 self.windows.insert(window.id, base.into_iter().chain(window.samples).collect());
             }
             Line::Call(call) => {
+                let context = call.change.and_then(|id| Some(self.changes.get(&id)?.1.clone()));
                 let call = self.call(*call)?;
+                self.contexts.push(context.unwrap_or_default());
                 self.recording.calls.push(call);
             }
             Line::Left(Left { calls, why }) => self.recording.missing.push(format!("{calls} calls: {why}")),
@@ -161,7 +173,7 @@ impl Reader {
         };
         let plugin = self.plugins.get(&line.plugin)?.clone();
         let change = match line.change {
-            Some(id) => Some(self.changes.get(&id)?.clone()),
+            Some(id) => Some(self.changes.get(&id)?.0.clone()),
             None => None,
         };
         let CallLine { now, asked, wasi_clock, result, .. } = line;

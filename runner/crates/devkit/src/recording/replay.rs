@@ -10,6 +10,7 @@ use super::read::Recorded;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
 use runner_core::Problem;
+use runner_core::change::ChangeContext;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{FaultKind, PluginFault};
 use runner_host::{Answered, CallContext, CallRecord, Exchange, Secrets, StandalonePlugin};
@@ -77,6 +78,19 @@ impl CapabilityProvider for ReplayProvider {
 ///
 /// Fails if the component cannot be used, see [`StandalonePlugin::ask`].
 pub async fn replay(component: &StandalonePlugin, recorded: &Recorded) -> Result<Replayed, Problem> {
+    replay_with_context(component, recorded, Arc::default()).await
+}
+
+/// Like [`replay`], with the author and the history that the call has had.
+///
+/// # Errors
+///
+/// The same as [`replay`].
+pub async fn replay_with_context(
+    component: &StandalonePlugin,
+    recorded: &Recorded,
+    change_context: Arc<ChangeContext>,
+) -> Result<Replayed, Problem> {
     let plugin = &recorded.plugin;
     let mut limits = plugin.limits.limits();
     match &recorded.result {
@@ -101,7 +115,7 @@ pub async fn replay(component: &StandalonePlugin, recorded: &Recorded) -> Result
         provider: Arc::new(ReplayProvider::new(&recorded.asked)),
         sink: Arc::new(NullSink),
     };
-    let call = component.ask_about(recorded.change.clone(), context, recorded.question.clone()).await?;
+    let call = component.ask_with(recorded.change.clone(), change_context, context, recorded.question.clone()).await?;
     let mut differences = asked_otherwise(&recorded.asked, &call.asked_redacted());
     if let Some(difference) = ended_otherwise(&recorded.result, &call.result) {
         differences.push(difference);

@@ -1,11 +1,13 @@
 //! Makes scenario files from a recording: what a real cluster looked like becomes a test.
 
 use std::fmt::Write as _;
+use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
-use super::change::add_change;
+use super::change::{add_change, add_context};
 use super::read::Recorded;
+use runner_core::change::ChangeContext;
 use runner_core::cluster::{AlarmKind, MemberView, View};
 use runner_core::pipeline::{FaultKind, Newcomer, Sample, Verdict};
 use runner_host::{Answered, Exchange, Question};
@@ -19,18 +21,24 @@ const FACT_KEYS: [&str; 7] = ["role", "change", "cluster", "newcomer", "candidat
 /// Returns a scenario file with at most 20 calls of one plugin. Of the calls that ended in a wait, only the first and
 /// the last are included. Returns `None` if there is nothing to write.
 pub fn scenarios<'a>(calls: impl IntoIterator<Item = &'a Recorded>) -> Option<String> {
+    write_scenarios(calls.into_iter().map(|call| (call, Arc::default())))
+}
+
+/// Like [`scenarios`], with the author and the history of each call.
+pub fn write_scenarios<'a>(calls: impl IntoIterator<Item = (&'a Recorded, Arc<ChangeContext>)>) -> Option<String> {
+    let (calls, contexts): (Vec<_>, Vec<_>) = calls.into_iter().unzip();
     let calls: Vec<(usize, &Recorded)> = calls.into_iter().enumerate().collect();
     let waits = |call: &Recorded| matches!(call.result, Ok(Answered::Verdict(Verdict::Wait { .. })));
     let all_waits: Vec<usize> = calls.iter().filter(|(_, call)| waits(call)).map(|(n, _)| *n).collect();
     let (first, last) = (all_waits.first().copied(), all_waits.last().copied());
     let kept = calls.iter().filter(|(n, call)| !waits(call) || Some(*n) == first || Some(*n) == last);
-    let written: Vec<String> = kept.take(MOST).filter_map(|(n, call)| scenario(n + 1, call)).collect();
+    let written: Vec<String> = kept.take(MOST).filter_map(|(n, call)| scenario(n + 1, call, &contexts[*n])).collect();
     (!written.is_empty()).then(|| written.join("---\n"))
 }
 
 /// Returns the scenario of one call, or `None` if it cannot be written: whether a call takes too long depends on the
 /// machine.
-fn scenario(number: usize, call: &Recorded) -> Option<String> {
+fn scenario(number: usize, call: &Recorded, context: &ChangeContext) -> Option<String> {
     let mut parts: Vec<(&str, Value)> = Vec::new();
     parts.push(("name", format!("call {number}: {}", call.question.name()).into()));
     parts.push(("now", call.now.to_string().into()));
@@ -53,6 +61,7 @@ fn scenario(number: usize, call: &Recorded) -> Option<String> {
     };
     if let Some(change) = &call.change {
         add_change(&mut facts, change);
+        add_context(&mut facts["change"], context);
     }
     parts.extend(FACT_KEYS.into_iter().map(|key| (key, facts[key].take())).filter(|(_, value)| !value.is_null()));
     if !call.asked.is_empty() {

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::format::{CallLine, FORMAT, Left, Limited, PluginLine, Run, WindowLine};
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::clock;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Sample, Verdict};
@@ -100,7 +100,7 @@ struct Writer {
     plugins: Vec<Arc<Identity>>,
     ids: u64,
     view: Option<(u64, Arc<View>)>,
-    change: Option<(u64, Arc<Change>)>,
+    change: Option<(u64, Arc<Change>, Arc<ChangeContext>)>,
     window: Option<(u64, Arc<[Sample]>)>,
     left: u64,
     lost: Arc<AtomicU64>,
@@ -149,7 +149,7 @@ impl Writer {
             plugin,
             role: call.question.role(),
             now: call.now,
-            change: call.change.as_ref().map(|change| self.write_change(change)).transpose()?,
+            change: call.change.as_ref().map(|change| self.write_change(change, &call.context)).transpose()?,
             view: None,
             newcomer: None,
             candidate: None,
@@ -211,15 +211,15 @@ impl Writer {
     }
 
     /// Writes a change unless it is the same as the last one, and returns its id. A run describes it anew in each round.
-    fn write_change(&mut self, change: &Arc<Change>) -> io::Result<u64> {
-        if let Some((id, last)) = &self.change
-            && last == change
+    fn write_change(&mut self, change: &Arc<Change>, context: &Arc<ChangeContext>) -> io::Result<u64> {
+        if let Some((id, last, last_context)) = &self.change
+            && (last, last_context) == (change, context)
         {
             return Ok(*id);
         }
         let id = self.next_id();
-        self.line("change", &json!({ "id": id, "change": &**change }))?;
-        self.change = Some((id, change.clone()));
+        self.line("change", &json!({ "id": id, "change": &**change, "context": &**context }))?;
+        self.change = Some((id, change.clone(), context.clone()));
         Ok(id)
     }
 

@@ -4,8 +4,10 @@ use serde::Deserialize;
 
 use super::facts::NewcomerFacts;
 use super::file::{At, Scenario};
+use super::history::{AuthorFacts, EntryFacts};
 use runner_config::document::Diagnostic;
 use runner_core::change::{ChangeKind, InitiatorKind, Labels};
+use runner_core::requirement::PolicyId;
 use runner_host::Role;
 
 /// The kinds of the events that `runner watch` sends outside of any change.
@@ -32,6 +34,10 @@ pub struct ChangeFacts {
     pub override_reason: Option<String>,
     /// Whether the newcomer stays a learner.
     pub standby: bool,
+    pub(super) author: AuthorFacts,
+    pub(super) policies: Vec<PolicyId>,
+    pub(super) history: Vec<EntryFacts>,
+    pub(super) history_error: Option<String>,
 }
 
 impl Default for ChangeFacts {
@@ -45,6 +51,10 @@ impl Default for ChangeFacts {
             leaving_is_lost: None,
             override_reason: None,
             standby: false,
+            author: AuthorFacts::default(),
+            policies: Vec::new(),
+            history: Vec::new(),
+            history_error: None,
         }
     }
 }
@@ -99,6 +109,12 @@ impl ChangeFacts {
 }
 
 impl Scenario {
+    /// Whether the events tell of a recovery or of a change of policies, which have an author and no change.
+    pub(super) fn is_command_news(&self) -> bool {
+        let first = self.events.iter().flatten().next();
+        matches!(first.and_then(|event| event.get("operation")?.as_str()), Some("recover" | "policy"))
+    }
+
     /// Whether the events are what a watcher tells about a voter.
     pub(super) fn is_voter_news(&self) -> bool {
         let last = self.events.iter().flatten().last();

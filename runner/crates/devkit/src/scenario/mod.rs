@@ -25,6 +25,7 @@ mod compare;
 mod expect;
 mod facts;
 mod file;
+mod history;
 mod host_calls;
 mod junit;
 mod pattern;

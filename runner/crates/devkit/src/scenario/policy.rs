@@ -131,7 +131,9 @@ impl Trial<'_> {
                 provider: self.calls.clone(),
                 sink: heard.clone(),
             };
-            let call = component.ask_about(Some(Arc::clone(change)), context, question.clone()).await;
+            let call = component
+                .ask_with(Some(Arc::clone(change)), Arc::clone(&situation.context), context, question.clone())
+                .await;
             self.log.extend(heard.lines().into_iter().map(|line| format!("{name}: {line}")));
             let call = call.map_err(|problem| problem.message)?;
 

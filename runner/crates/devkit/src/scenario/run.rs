@@ -11,7 +11,7 @@ use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::situation::{Mistake, Situation};
 use runner_core::Problem;
-use runner_core::change::Change;
+use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, StandalonePlugin, ToldEvent};
@@ -26,7 +26,15 @@ const OTHER_SEED: [u8; 32] = [0xa5; 32];
 pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) -> Report {
     let started = Instant::now();
     let heard = Arc::new(Heard::default());
-    let mut play = Play { scenario, plugin, heard: heard.clone(), change: None, differences: Vec::new(), usage: None };
+    let mut play = Play {
+        scenario,
+        plugin,
+        heard: heard.clone(),
+        change: None,
+        change_context: Arc::default(),
+        differences: Vec::new(),
+        usage: None,
+    };
     if let Err(what) = play.play().await {
         play.differences.push(Difference::said(what));
     }
@@ -43,6 +51,7 @@ struct Play<'a> {
     heard: Arc<Heard>,
     /// The change that the scenario's question is about.
     change: Option<Arc<Change>>,
+    change_context: Arc<ChangeContext>,
     differences: Vec<Difference>,
     usage: Option<runner_core::event::Usage>,
 }
@@ -94,7 +103,7 @@ impl Play<'_> {
             provider: calls,
             sink,
         };
-        self.plugin.ask_about(self.change.clone(), context, question).await
+        self.plugin.ask_with(self.change.clone(), Arc::clone(&self.change_context), context, question).await
     }
 
     /// Whether the plugin accepts the scenario's settings. In a run, a plugin that does not is asked nothing else.
@@ -153,7 +162,8 @@ impl Play<'_> {
         let role = self.role()?;
         let situation = Situation::new(scenario, role).map_err(Mistake::describe)?;
         if role != Role::Notifier || !scenario.is_voter_news() {
-            self.change = Some(Arc::clone(&situation.change));
+            self.change = (!scenario.is_command_news()).then(|| Arc::clone(&situation.change));
+            self.change_context = Arc::clone(&situation.context);
         }
         let question = match role {
             Role::HealthCheck => situation.to_health_check(),

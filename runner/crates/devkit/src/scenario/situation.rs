@@ -8,7 +8,7 @@ use super::cluster::{ClusterFacts, MemberFacts, MemberRole, RAFT_INDEX, find};
 use super::facts::{LagFacts, SamplesFacts};
 use super::file::Scenario;
 use super::shorthand::Time;
-use runner_core::change::{Change, ChangeKind, InitiatorKind, find_contradiction};
+use runner_core::change::{Change, ChangeContext, ChangeKind, InitiatorKind, find_contradiction};
 use runner_core::cluster::{Member, MemberId, MemberView, View};
 use runner_core::pipeline::{Newcomer, Sample};
 use runner_host::{Question, Role};
@@ -21,6 +21,7 @@ pub(crate) struct Situation {
     /// The cluster as these plugins see it.
     pub(crate) view: Arc<View>,
     pub(crate) change: Arc<Change>,
+    pub(crate) context: Arc<ChangeContext>,
     newcomer: Newcomer,
     window: Vec<Sample>,
 }
@@ -51,6 +52,8 @@ impl Situation {
         let listed = builder.settle_joining(role, &window)?;
         let newcomer = builder.describe_newcomer(listed.and_then(|id| builder.view.get(id)));
         let change = builder.describe_change(listed, is_lost)?;
+        let context =
+            builder.change.describe_context(scenario.now).map_err(|what| Mistake { keys: &["change", "history"], what })?;
 
         // A member that is down, or a learner, leaves before its successor is added. A successor that runs already is
         // judged while the old member is still listed.
@@ -61,7 +64,7 @@ impl Situation {
             view.members.retain(|seen| seen.member.id != old.id);
             view.leader = view.leader.filter(|leader| *leader != old.id);
         }
-        Ok(Self { view: Arc::new(view), change: Arc::new(change), newcomer, window })
+        Ok(Self { view: Arc::new(view), change: Arc::new(change), context: Arc::new(context), newcomer, window })
     }
 
     pub(crate) fn to_health_check(&self) -> Question {

@@ -1,9 +1,12 @@
 //! `change`: the change of the members that the call is about.
 
 use runner_core::change::{Change, Labels, Participant};
+use runner_core::history::RecentEntry;
+use runner_core::requirement::PolicyId;
+use runner_core::summary::Author;
 
 use crate::bindings::runner::plugin::change as wit;
-use crate::state::Ctx;
+use crate::state::{Ctx, millis};
 
 type Result<T> = wasmtime::Result<T>;
 
@@ -11,7 +14,7 @@ impl Ctx {
     /// Reads one fact of the change. Returns its type's empty value if the call is about none.
     fn read_change<T: Default>(&mut self, fact: impl FnOnce(&Change) -> T) -> Result<T> {
         self.host_call()?;
-        Ok(self.change.as_deref().map(fact).unwrap_or_default())
+        Ok(self.subject.change.as_deref().map(fact).unwrap_or_default())
     }
 
     /// Returns the value of `key` among the labels that `find` chooses.
@@ -30,6 +33,31 @@ impl Ctx {
             id: self.optional_text(participant.id.map(|id| id.to_string()))?,
             name: self.text(participant.name)?,
             labels: self.give_labels(participant.labels)?,
+        })
+    }
+
+    fn give_author(&mut self, author: Option<Author>) -> Result<Option<wit::Identity>> {
+        let Some(Author { user, sudo_user, host, .. }) = author else { return Ok(None) };
+        Ok(Some(wit::Identity { user: self.text(user)?, sudo_user: self.optional_text(sudo_user)?, host: self.text(host)? }))
+    }
+
+    fn give_policies(&mut self, policies: Vec<PolicyId>) -> Result<Vec<wit::Policy>> {
+        policies.into_iter().map(|it| Ok(wit::Policy { name: self.text(it.name)?, digest: self.text(it.digest)? })).collect()
+    }
+
+    fn give_entry(&mut self, entry: RecentEntry) -> Result<wit::HistoryEntry> {
+        Ok(wit::HistoryEntry {
+            operation: self.text(entry.operation.to_string())?,
+            at_ms: millis(entry.at),
+            run: self.optional_text(entry.run)?,
+            member: self.optional_text(entry.member)?,
+            author: self.give_author(entry.author)?,
+            initiator: self.optional_text(entry.initiator.map(|initiator| initiator.to_string()))?,
+            labels: self.give_labels(entry.labels)?,
+            policies: self.give_policies(entry.policies)?,
+            override_reason: self.optional_text(entry.override_reason)?,
+            outcome: self.optional_text(entry.outcome)?,
+            has_changed_voters: entry.has_changed_voters,
         })
     }
 }
@@ -81,5 +109,23 @@ impl wit::Host for Ctx {
     fn override_reason(&mut self) -> Result<Option<String>> {
         let reason = self.read_change(|change| change.override_reason.clone())?;
         self.optional_text(reason)
+    }
+
+    fn author(&mut self) -> Result<Option<wit::Identity>> {
+        self.host_call()?;
+        self.give_author(self.subject.context.author.clone())
+    }
+
+    fn policies(&mut self) -> Result<Vec<wit::Policy>> {
+        self.host_call()?;
+        self.give_policies(self.subject.context.policies.clone())
+    }
+
+    fn history(&mut self) -> Result<std::result::Result<Vec<wit::HistoryEntry>, String>> {
+        self.host_call()?;
+        match self.subject.context.history.clone() {
+            Ok(entries) => entries.into_iter().map(|entry| self.give_entry(entry)).collect::<Result<_>>().map(Ok),
+            Err(why) => self.text(why).map(Err),
+        }
     }
 }

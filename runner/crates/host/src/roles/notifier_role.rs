@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
 use crate::bindings::exports::runner::plugin::notifier as wit;
 use crate::call::Guest;
 use crate::record::ToldEvent;
 use crate::state::millis;
-use runner_core::change::Notice;
+use runner_core::change::{ChangeContext, Notice};
 use runner_core::event::Event;
+use runner_core::plain_record::PlainRecord;
 
 /// Returns the events as guests see them: the whole event as JSON, with its kind and time beside it.
 pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {
@@ -17,11 +21,36 @@ pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {
 
 /// Returns the events, and the notice as a last one.
 pub(crate) fn append_notice(before: &[Event], notice: &Notice) -> Arc<[ToldEvent]> {
-    let at = runner_core::clock::now();
-    let mut json = serde_json::to_value(notice).unwrap_or_default();
-    json["at"] = at.to_string().into();
-    let kind = json["kind"].as_str().unwrap_or_default().to_owned();
-    events(before).iter().cloned().chain([ToldEvent { kind, at_ms: millis(at), json: json.to_string() }]).collect()
+    let notice = make_event(runner_core::clock::now(), json!(notice));
+    events(before).iter().cloned().chain([notice]).collect()
+}
+
+/// Returns the first and the last event of a run that has none of its own.
+pub(crate) fn describe_record(record: &PlainRecord) -> Arc<[ToldEvent]> {
+    let started =
+        json!({ "kind": "run-started", "run": record.run, "operation": record.operation, "member": record.member });
+    let finished = json!({
+        "kind": "run-finished", "outcome": record.outcome, "exitStatus": record.exit_status, "message": record.problem.message,
+        "hints": record.problem.hints, "durationMs": record.measure_millis(),
+    });
+    Arc::new([make_event(record.started, started), make_event(record.finished, finished)])
+}
+
+/// Adds the author and the policies to the start of the run, so that a notifier of any contract can pass them on.
+pub(crate) fn add_author(events: &[ToldEvent], context: &ChangeContext) -> Arc<[ToldEvent]> {
+    let mut events = events.to_vec();
+    for start in events.iter_mut().filter(|event| event.kind == "run-started" && context.author.is_some()) {
+        let mut fields: Value = serde_json::from_str(&start.json).unwrap_or_default();
+        fields["author"] = json!(context.author);
+        fields["policies"] = json!(context.policies);
+        start.json = fields.to_string();
+    }
+    events.into()
+}
+
+fn make_event(at: Timestamp, mut fields: Value) -> ToldEvent {
+    fields["at"] = at.to_string().into();
+    ToldEvent { kind: fields["kind"].as_str().unwrap_or_default().to_owned(), at_ms: millis(at), json: fields.to_string() }
 }
 
 /// Tells the plugin about these events.

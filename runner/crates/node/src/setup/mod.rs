@@ -3,6 +3,7 @@
 pub mod certificates;
 pub mod etcd_user;
 pub mod launcher;
+mod news;
 pub mod planned;
 pub mod policy_notes;
 pub mod rehearsal;

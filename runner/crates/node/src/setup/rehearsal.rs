@@ -12,7 +12,7 @@ use runner_core::cluster::View;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{Mode, PolicyEngine as _, Selector};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::rehearsal::{Repair, rehearse};
+use runner_core::rehearsal::{Repair, describe_history, rehearse};
 use runner_etcd::EtcdCluster;
 use runner_host::{Loading, Plugins, RunSettings};
 use serde::Serialize;
@@ -126,6 +126,7 @@ impl RunConfig {
             }
         }
         let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
+        describe_history(&judges, &*stage.client, stage.view).await;
         let (repairs, unread) = rehearse(&judges, stage.view, except).await;
         rehearsal.repairs = repairs;
         rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));

@@ -20,7 +20,7 @@ use runner_core::serving::wait_until_serving;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
 
-use super::record::{complete_problem, keep_record};
+use super::record::complete_problem;
 use super::start;
 use crate::host::Host;
 use crate::member::evidence::Evidence;
@@ -231,7 +231,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
                 record.finish(failure.outcome().name(), failure.outcome().exit_status(), complete_problem(failure, host))
             }
         }
-        keep_record(&state, &record, host);
+        record.is_changed = ended.is_ok() || launcher.data_dir().await.is_ok_and(|now| now != before);
+        host.keep_record(&state, &record);
     }
     ended
 }

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use runner_core::cluster::{Cluster as _, ClusterError, Reason, View};
+use runner_core::cluster::{Cluster as _, ClusterError, MemberList, Reason, View};
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
 use runner_core::pipeline::{Failure, Outcome, observe_led};
+use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::refusal::{CommandError, Refusal};
 use runner_core::requirement::{PolicyId, Requirement};
-use runner_core::runner;
+use runner_core::{Problem, runner};
 use runner_etcd::EtcdCluster;
 
 /// How often the keys are read and written while others change them, too, as a playbook does from all of its nodes. An attempt fails
@@ -19,9 +20,40 @@ const MAX_ATTEMPTS: usize = 100;
 pub struct PolicyEditor {
     pub view: View,
     pub keys: PolicyKeys,
+    /// The change that this editor has made, whether the history has taken it or not.
+    change: Option<PolicyChange>,
     client: Arc<EtcdCluster>,
     endpoint: String,
     warn: Box<dyn Fn(&str) + Send + Sync>,
+}
+
+/// Which policies have come and gone.
+struct PolicyChange {
+    /// The word that the history has for it.
+    outcome: &'static str,
+    added: Vec<PolicyId>,
+    ended: Vec<PolicyId>,
+}
+
+impl PolicyChange {
+    fn between(before: &PolicyKeys, after: &PolicyKeys) -> Option<Self> {
+        let [stored, required] =
+            [PolicyKeys::list_stored_ids, PolicyKeys::list_required_ids].map(|list| (list(before), list(after)));
+        let (outcome, (old, new)) = match stored.0 != stored.1 {
+            true => (if stored.1.len() < stored.0.len() { "deleted" } else { "stored" }, stored),
+            false if required.0 == required.1 => return None,
+            false => (if required.1.is_empty() { "lifted" } else { "required" }, required),
+        };
+        let subtract =
+            |all: &[PolicyId], others: &[PolicyId]| all.iter().filter(|it| !others.contains(it)).cloned().collect();
+        Some(Self { outcome, added: subtract(&new, &old), ended: subtract(&old, &new) })
+    }
+
+    fn to_entry(&self, list: &MemberList) -> HistoryEntry {
+        let mut entry = HistoryEntry::of_command(EntryKind::Policy, self.outcome, list);
+        (entry.policies, entry.ended_policies) = (self.added.clone(), self.ended.clone());
+        entry
+    }
 }
 
 impl PolicyEditor {
@@ -33,7 +65,7 @@ impl PolicyEditor {
         let view = observe_led(&*client, endpoints).await?;
         let endpoint =
             view.membership_endpoint().map_err(|error| Failure::cluster("cannot read the cluster", &error))?.to_owned();
-        let mut editor = Self { view, keys: PolicyKeys::default(), client, endpoint, warn: Box::new(warn) };
+        let mut editor = Self { view, keys: PolicyKeys::default(), change: None, client, endpoint, warn: Box::new(warn) };
         editor.read().await?;
         Ok(editor)
     }
@@ -83,6 +115,15 @@ impl PolicyEditor {
         self.commit_or_delete(|keys| Ok(keys.without_required()?), Requirement::KEY.as_bytes()).await
     }
 
+    /// Returns the change as a run for notifiers, with the policies that have come, or else with those that have gone.
+    pub fn describe_change(&self) -> Option<(PlainRecord, Vec<PolicyId>)> {
+        let change = self.change.as_ref()?;
+        let policies = if change.added.is_empty() { &change.ended } else { &change.added };
+        let mut record = PlainRecord::begin("policy".to_owned(), "policy", "the cluster".to_owned());
+        record.finish(change.outcome, 0, Problem::new(change.to_entry(&self.view.list()).describe_change()));
+        Some((record, policies.clone()))
+    }
+
     async fn read(&mut self) -> Result<(), Failure> {
         let read = self.client.read_policy_keys(&self.endpoint).await;
         self.keys = read.map_err(|error| Failure::cluster("cannot read the cluster's policies", &error))?;
@@ -107,7 +148,9 @@ impl PolicyEditor {
                 (self.warn)(
                     "the database is full, so the cluster does not remember this change, and cannot refuse the old file",
                 );
+                let before = self.keys.clone();
                 self.keys.values.remove(key);
+                self.change = PolicyChange::between(&before, &self.keys);
                 self.client.delete_policy_key(&self.endpoint, key).await
             }
             written => written,
@@ -132,20 +175,10 @@ impl PolicyEditor {
     }
 
     async fn plan_entry(&self, after: &PolicyKeys) -> Result<Option<HistoryWrite>, ClusterError> {
-        let [stored, required] =
-            [PolicyKeys::list_stored_ids, PolicyKeys::list_required_ids].map(|list| (list(&self.keys), list(after)));
-        let (outcome, (old, new)) = match stored.0 != stored.1 {
-            true => (if stored.1.len() < stored.0.len() { "deleted" } else { "stored" }, stored),
-            false if required.0 == required.1 => return Ok(None),
-            false => (if required.1.is_empty() { "lifted" } else { "required" }, required),
-        };
+        let Some(change) = PolicyChange::between(&self.keys, after) else { return Ok(None) };
         let before = ClusterHistory::read_recent(&*self.client, &self.endpoint).await?;
-        let mut entry =
-            HistoryEntry::of_command(EntryKind::Policy, outcome, &self.client.member_list(&self.endpoint).await?);
-        entry.policies = new.iter().filter(|policy| !old.contains(policy)).cloned().collect();
-        entry.ended_policies = old.into_iter().filter(|policy| !new.contains(policy)).collect();
         let mut history = before.clone();
-        history.append(entry);
+        history.append(change.to_entry(&self.client.member_list(&self.endpoint).await?));
         Ok(before.plan_write(&history))
     }
 
@@ -161,7 +194,7 @@ impl PolicyEditor {
             }
             match self.write(&after).await {
                 Ok(true) => {
-                    self.keys = after;
+                    (self.change, self.keys) = (PolicyChange::between(&self.keys, &after), after);
                     return Ok(Ok(()));
                 }
                 Ok(false) => self.read().await?,

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster as _, Reason};
-use runner_core::history::{EntryKind, MemberRole};
+use runner_core::history::{EntryKind, MemberRole, RecentHistory};
 use runner_core::pipeline::{JoinLock, Operation, Purpose, Replaced, Verdict};
 use runner_core::terms::Outcome;
 use runner_core::watch::follow_history;
@@ -183,10 +184,10 @@ fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() 
     };
     virtually(async {
         tokio::select! {
-                    never = watch() => match never {},
-        never = watch() => match never {},
-                    () = work => {}
-                }
+            never = watch() => match never {},
+            never = watch() => match never {},
+            () = work => {}
+        }
     });
     let kinds = Vec::from_iter(simulation.read_stored_history().entries.values().map(|entry| entry.operation));
     assert_eq!(
@@ -195,4 +196,76 @@ fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() 
         "{}",
         show(&world)
     );
+}
+
+fn refuse_if(world: &World, rule: fn(&RecentHistory) -> bool) {
+    *world.verdicts().history_rule.lock().unwrap() = Some(rule);
+    world.verdicts().triggers.lock().unwrap().operations =
+        Some(vec![ChangeKind::Join, ChangeKind::Replace, ChangeKind::Promote, ChangeKind::Remove]);
+}
+
+fn has_changed_voters(history: &RecentHistory) -> bool {
+    history.as_ref().map_or(true, |entries| entries.iter().any(|entry| entry.has_changed_voters))
+}
+
+#[test]
+fn no_entry_is_written_behind_one_that_the_rules_have_not_seen() {
+    for (number, make_world) in WORLDS.into_iter().enumerate() {
+        let world = make_world();
+        refuse_if(&world, |history| history.iter().flatten().any(|entry| entry.operation == EntryKind::Policy));
+        let (voters, reads) = (world.simulation.members().voters().count(), world.simulation.count(Op::ReadHistory));
+        let store_policy = async {
+            while world.simulation.count(Op::ReadHistory) == reads {
+                sleep(Duration::from_millis(1)).await;
+            }
+            begin_history(&world).await;
+        };
+        let (ended, ()) = virtually(async { tokio::join!(world.run(Operation::Join), store_policy) });
+        assert_eq!(
+            (ended.outcome, world.simulation.members().voters().count()),
+            (Outcome::PluginRefused, voters),
+            "world {number}: {}",
+            world.story()
+        );
+    }
+}
+
+#[test]
+fn of_a_join_and_a_removal_that_overlap_one_passes() {
+    for delay_ms in (0..10).chain((10..3000).step_by(97)) {
+        let join = World::of(VERSION, 4, Faults::none());
+        let removal = plan_removal(&join, "removal", 4);
+        [&join, &removal].into_iter().for_each(|world| refuse_if(world, has_changed_voters));
+        let remove = async {
+            sleep(Duration::from_millis(delay_ms)).await;
+            removal.run(Operation::Join).await
+        };
+        let (joined, removed) = virtually(async { tokio::join!(join.run(Operation::Join), remove) });
+        let mut statuses = [joined.outcome, removed.outcome].map(Outcome::exit_status);
+        statuses.sort_unstable();
+        assert_eq!(statuses, [0, 11], "after {delay_ms} ms: {joined:?} {removed:?}");
+    }
+}
+
+#[test]
+fn another_tools_change_gets_its_time_from_the_first_run_that_it_refuses() {
+    let world = World::of(VERSION, 4, Faults::none());
+    refuse_if(&world, has_changed_voters);
+    let gone = world.simulation.members().members.into_iter().find(|it| it.name == world.simulation.voter(4)).unwrap();
+    virtually(async {
+        begin_history(&world).await;
+        world.cluster().remove(&world.plan().endpoints[0], gone.id).await.unwrap();
+        for _ in 0..2 {
+            assert_eq!(world.run(Operation::Join).await.outcome, Outcome::PluginRefused);
+            world.forget_the_run();
+        }
+    });
+    insta::assert_snapshot!(show(&world), @"unrecorded, -: removed node-4");
+}
+
+#[test]
+fn a_history_that_cannot_be_read_is_not_empty() {
+    let world = World::of(VERSION, 3, Faults::none().at(Op::ReadHistory, 1, Fault::Fail(Reason::PermissionDenied)));
+    refuse_if(&world, RecentHistory::is_err);
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::PluginRefused);
 }

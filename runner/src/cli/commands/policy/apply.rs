@@ -10,7 +10,7 @@ use runner_node::policy::cluster_policies::pack;
 use serde_json::json;
 use similar::TextDiff;
 
-use super::{check_plugins, confirm, open_cluster};
+use super::{check_plugins, confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
@@ -89,6 +89,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
     };
     let changed = (is_new || lacks_marker) && !args.dry_run;
     show(context, &text, &json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal }));
+    notify(inquiry, editor, context).await;
     Ok(ExitStatus::Success)
 }
 

@@ -3,7 +3,7 @@
 use runner_core::refusal::CommandError;
 use serde_json::json;
 
-use super::{confirm, describe_missing, open_cluster};
+use super::{confirm, describe_missing, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::show;
@@ -25,7 +25,7 @@ pub(in crate::cli) struct Args {
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     let name = &args.name;
-    let (_, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
+    let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
     let is_stored = editor.keys.find_stored(name).is_some();
     // A repeated command succeeds, and a mistyped name does not.
     if !is_stored && !editor.keys.has_retired(name) {
@@ -38,5 +38,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
     let text =
         format!("the cluster no longer stores the policy {name}{}", if is_stored { "" } else { "; nothing was changed" });
     show(context, &text, &json!({ "name": name, "changed": is_stored }));
+    notify(inquiry, editor, context).await;
     Ok(ExitStatus::Success)
 }

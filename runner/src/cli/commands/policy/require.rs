@@ -8,7 +8,7 @@ use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
 use serde_json::json;
 
-use super::{confirm, open_cluster};
+use super::{confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
@@ -61,7 +61,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
         policies.push(PolicyId::new(checked.policy, checked.digest));
     }
 
-    let (_, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
+    let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
     let list_accepted = |keys: &PolicyKeys| keys.read_requirement().map(|it| it.map(|requirement| requirement.policies));
     let before = list_accepted(&editor.keys);
     if args.lift {
@@ -89,5 +89,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
     let status = OwnPolicy::read(&args.store, defaults).judge(&editor.keys)?;
     let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
     show(context, &text, &json!({ "requirement": status, "changed": before != after }));
+    notify(inquiry, editor, context).await;
     Ok(ExitStatus::Success)
 }

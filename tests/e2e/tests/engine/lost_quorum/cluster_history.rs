@@ -7,12 +7,13 @@ use runner_core::diagnosis::Origin;
 use runner_core::history::ClusterHistory;
 use runner_core::summary::Author;
 use runner_harness::running::end;
-use runner_harness::{Node, SOON, Scratch, Tls, eventually, free_port, newest};
+use runner_harness::{MockServer, Node, Reply, SOON, Scratch, Tls, eventually, free_port, newest};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
+use super::run;
 use super::survivors::{found, kill, save_snapshot};
-use super::{recover, run};
+use crate::released::schemas::RECORD;
 
 async fn read_history(node: &Node, flags: &[&str]) -> Value {
     let printed = run(node.command("history"), &[flags, &["--output=json"]].concat()).await.expect_code(0);
@@ -64,7 +65,25 @@ async fn it_is_read_without_a_quorum_and_from_a_snapshot_and_has_the_recovery() 
     let alone = read_history(&a, &[]).await;
     assert!(alone["entries"] == before["entries"] && alone["warnings"][0].is_string(), "{alone:#}");
 
-    recover(&a, &["--yes"]).await.expect_code(0);
+    let pager = MockServer::start(scratch.path(), Reply::new(200, "")).await;
+    let http = json!({ "hosts": ["127.0.0.1"], "ports": [pager.port], "methods": ["POST"], "caFile": "ca.crt", "privateNetworks": ["127.0.0.1/32"] });
+    let webhook =
+        json!({ "source": "builtin:webhook", "grants": { "http": [http], "secrets": { "url": { "env": "HOOK" } } } });
+    let policy = json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "JoinPolicy", "metadata": { "name": "own" }, "spec": { "plugins": [webhook] } });
+    let mut recover = a.command("recover");
+    recover
+        .env("RUNNER_POLICY", scratch.write("own.yaml", policy.to_string()))
+        .env("HOOK", format!("https://127.0.0.1:{}/", pager.port));
+    run(recover, &["--yes"]).await.expect_code(0);
+    let told: Value = serde_json::from_slice(&pager.requests(200).pop().unwrap().body).unwrap();
+    assert_eq!(
+        json!([told["operation"], told["outcome"], told["author"]["user"], told["policies"][0]["name"]]),
+        json!(["recover", "recovered", Author::current().user, "own"])
+    );
+    let records = a.records();
+    records.iter().for_each(|record| RECORD.assert_accepts(record));
+    assert!(records.len() == 2 && records.iter().all(|record| record["changed"] == true), "{records:#?}");
+
     let after = read_history(&a, &[]).await;
     assert_eq!(
         (list_fields(&after, "/outcome"), &after["difference"]),

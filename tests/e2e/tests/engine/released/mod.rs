@@ -8,7 +8,7 @@ mod other_tools;
 mod record;
 mod records;
 mod recoveries;
-mod schemas;
+pub(crate) mod schemas;
 mod site;
 
 /// Fails unless the published schema describes this event and all of its fields.

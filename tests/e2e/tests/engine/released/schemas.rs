@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use super::site::{list, read, releases};
 
 pub(super) static EVENT: LazyLock<Schema> = LazyLock::new(|| Schema::compile("event"));
-pub(super) static RECORD: LazyLock<Schema> = LazyLock::new(|| Schema::compile("record"));
+pub(crate) static RECORD: LazyLock<Schema> = LazyLock::new(|| Schema::compile("record"));
 
 /// A published schema, made stricter: it refuses the kinds and fields that it does not describe.
-pub(super) struct Schema {
+pub(crate) struct Schema {
     compiled: Schemas,
     index: SchemaIndex,
 }
@@ -42,7 +42,7 @@ impl Schema {
         self.compiled.validate(value, self.index).is_ok()
     }
 
-    pub(super) fn assert_accepts(&self, value: &Value) {
+    pub(crate) fn assert_accepts(&self, value: &Value) {
         if let Err(error) = self.compiled.validate(value, self.index) {
             panic!("{error:#}\n{value}");
         }

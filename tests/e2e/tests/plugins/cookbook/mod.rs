@@ -3,6 +3,7 @@
 mod alert;
 mod commands;
 mod freeze;
+mod hourly;
 mod mistakes;
 mod page;
 mod prometheus;

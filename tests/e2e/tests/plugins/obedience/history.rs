@@ -6,10 +6,10 @@ use etcd_client::AlarmType;
 use runner::cluster::Cluster as _;
 use runner::cluster::etcd::EtcdCluster;
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, MAX_ENTRIES};
-use runner_harness::{MockServer, Reply, Stage, Tls, free_port, http_get, minors_of_tier, newest};
+use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, free_port, http_get, minors_of_tier, newest};
 use serde_json::{Value, json};
 
-use super::{FREEZE, run, show, start, write_policy};
+use super::{FREEZE, make_command, run, show, start, write_policy};
 
 async fn read_json(stage: &Stage, subcommand: &str) -> Value {
     serde_json::from_str(&run(stage, None, &[subcommand]).await.expect_code(0).stdout).unwrap()
@@ -43,13 +43,22 @@ async fn a_change_by_another_tool_is_told_and_an_override_is_kept() {
     run(&stage, None, &["remove", &id, "--yes"]).await.expect_code(11);
     run(&stage, None, &["remove", &id, "--yes", "--override-policy=INC-1"]).await.expect_code(0);
     for line in [&["delete", "freeze", "--yes"][..], &["require", show(&own)], &["require", "--lift"]] {
-        run(&stage, None, &[&["policy"], line].concat()).await.expect_code(0);
+        run(&stage, Some(&own), &[&["policy"], line].concat()).await.expect_code(0);
     }
     let entries = &read_json(&stage, "history").await["entries"];
     let outcomes = Value::from_iter(entries.as_array().unwrap().iter().map(|entry| entry["outcome"].clone()));
     assert_eq!(outcomes, json!(["stored", null, "removed", "deleted", "required", "lifted"]));
     assert_eq!((&entries[2]["overrideReason"], &entries[2]["policies"]), (&json!("INC-1"), &entries[3]["endedPolicies"]));
     assert_eq!(read_json(&stage, "status").await["history"]["lastChange"], entries[2]);
+
+    let bodies = pager.requests(200).into_iter().map(|request| serde_json::from_slice::<Value>(&request.body).unwrap());
+    let told = Vec::from_iter(bodies.filter(|body| body["operation"] == "policy"));
+    assert_eq!(Value::from_iter(told.iter().map(|body| body["outcome"].clone())), json!(["deleted", "required", "lifted"]));
+    assert_eq!((&told[0]["author"], &told[0]["policies"]), (&entries[3]["author"], &entries[3]["endedPolicies"]));
+
+    let table = Spawned::start(make_command(&stage, &["history"])).finish(SOON).await.expect_code(0).stdout;
+    let removal = table.lines().nth(3).unwrap();
+    assert!([&id, "INC-1", entries[2]["author"]["host"].as_str().unwrap()].iter().all(|it| removal.contains(it)), "{table}");
 }
 
 #[tokio::test]

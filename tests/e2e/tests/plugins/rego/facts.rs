@@ -20,6 +20,7 @@ spec:
       modules:
       - |
         package etcd
+        # Only rules that name the history get it.
         text := hex.encode(json.marshal(input))
         pieces := [substring(text, i * 800, 800) | some i in numbers.range(0, floor(count(text) / 800))]
         is_logged if every piece in array.concat(pieces, [\".\"]) { print(piece) }
@@ -84,10 +85,12 @@ async fn real_runs_send_what_the_schema_declares() {
     let remove = async |stage: &Stage, line: &[&str]| {
         let mut command = stage.node.command("remove");
         command.args(["--insecure", "--output=json", "--endpoints", &stage.cluster.endpoints().join(",")]);
-        command.arg("--policy").arg(&policy).args(line);
+        command.arg("--policy").arg(&policy).args(line).env("SUDO_USER", "ops");
         Spawned::start(command).finish(SOON).await
     };
     let joined = stage.joined_with(&["--policy", policy.to_str().unwrap(), "--label=ticket=1"]).await.expect_code(0);
+    let (_learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    remove(&stage, &[&id, "--yes", "--override-policy=INC-0"]).await.expect_code(0);
     stage.cluster.make_leader(0).await;
     stage.cluster.raise_alarm(1, AlarmType::Nospace).await;
     stage.cluster.kill(2);

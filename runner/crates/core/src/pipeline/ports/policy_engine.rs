@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
-use crate::change::{Change, ChangeKind, Notice, Occasion, PolicyInput};
+use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
@@ -133,6 +133,10 @@ pub trait PolicyEngine: Send + Sync {
 
     /// Says which change the following questions are about.
     fn set_change(&self, _change: &Arc<Change>) {}
+
+    /// Says who makes that change, and what came before it. Without this call, a plugin that reads the history gets an error.
+    #[doc(hidden)]
+    fn set_context(&self, _context: &Arc<ChangeContext>) {}
 
     /// Whether some plugin may be asked about a change of this kind.
     fn is_asked_about(&self, change: ChangeKind) -> bool {

@@ -113,7 +113,7 @@ impl Action for Check {
 /// window may have closed, a port may have been taken, or a backup may have become too old.
 pub(super) async fn again(run: &mut Run) -> Result<(), Failure> {
     backup::refresh(run).await?;
-    run.view = None;
+    (run.view, run.history.shown_with) = (None, None);
     Check(CheckFor::Member).run(run).await.map(drop)
 }
 

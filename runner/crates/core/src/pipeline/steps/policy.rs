@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::{check, plugin_checks, stored_policies};
+use super::{Sync, check, plugin_checks, stored_policies};
 use crate::Problem;
 use crate::change::InitiatorKind;
 use crate::cluster::{MemberId, View};
-use crate::history::MemberRole;
+use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::describe::{describe_change, publish};
 use crate::pipeline::findings;
+use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::ports::backups::chain_backups;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Failure, backup, history};
+use crate::pipeline::step::Action as _;
+use crate::pipeline::{Failure, backup, history, recent_history};
 use crate::refusal::{Code, CommandError, Refusal};
 use crate::summary::PolicySummary;
 
@@ -43,13 +45,14 @@ pub(super) async fn catch_up(run: &mut Run) -> Result<(), Failure> {
     }
 }
 
-/// Fails unless today's policy allows the change now. Call it right before the proof. Returns whether the policy has only just
-/// changed, so that its gate, its promotion rules and its backup are still to come.
+/// Fails unless today's policy allows the change now. Call it right before the proof. Returns whether the policy or the history has
+/// only just changed, so that the gate, the promotion rules and the backup are still to come.
 pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure> {
     if !run.is_judged(view) {
         return Ok(false);
     }
     let is_amended = admit(run, view).await?;
+    let has_new_history = recent_history::refresh(run, view).await?;
 
     let kind = run.workflow.change_kind();
     let is_fresh = run.checks.answered_at.is_some_and(|at| at.elapsed() <= MAX_ANSWER_AGE);
@@ -57,7 +60,7 @@ pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure>
         describe_change(run, view).await?;
         plugin_checks::repeat(run, view).await?;
     }
-    Ok(is_amended)
+    Ok(is_amended || has_new_history)
 }
 
 /// Reads the policy's files and the cluster's rules again, and fails unless the run can obey them. Returns whether they have changed.
@@ -176,13 +179,17 @@ impl Decision for Run {
             catch_up(self).await?;
         }
         if confirm(self, view).await? {
+            // A standby's promotion rules must approve before its predecessor leaves.
+            if self.workflow.is_promotion() {
+                Sync(Role::Voter).run(self).await?;
+            }
             catch_up(self).await?;
         }
         Ok(())
     }
 
-    async fn record_removal(&mut self, view: &View, id: MemberId) {
+    async fn record_removal(&mut self, view: &View, id: MemberId) -> bool {
         self.endpoints = view.endpoints();
-        history::open(self, view.list(), id, MemberRole::Absent).await;
+        history::open(self, view.list(), MemberRequest { id, role: MemberRole::Absent }, self.is_judged(view)).await
     }
 }

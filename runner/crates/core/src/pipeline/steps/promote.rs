@@ -10,7 +10,7 @@ use super::add_learner::removed_by_other;
 use super::look::look_again;
 use super::{Sync, check, lock, policy};
 use crate::cluster::{Member, MemberId, MemberList, Reason};
-use crate::history::MemberRole;
+use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings;
 use crate::pipeline::forecast;
@@ -121,8 +121,8 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
             run.record(Record::PromoteIntended)?;
         }
         let confirmed_at = Instant::now();
-        history::open(run, list, id, MemberRole::Voter).await;
-        if confirmed_at.elapsed() > policy::MAX_ANSWER_AGE {
+        let is_open = history::open(run, list, MemberRequest { id, role: MemberRole::Voter }, run.is_judged(&view)).await;
+        if !is_open || confirmed_at.elapsed() > policy::MAX_ANSWER_AGE {
             continue;
         }
         let proven = prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(&candidate) }).await;

@@ -12,7 +12,7 @@ use runner_recovery::{Phase, Recovery};
 use crate::host::Host;
 use crate::member::record::record_member;
 use crate::state::MemberState;
-use crate::workflows::record::{complete_problem, keep_record};
+use crate::workflows::record::complete_problem;
 
 /// Connects a recovery to the terminal, to its record and to the member's folder.
 pub(crate) struct Messages<'a> {
@@ -28,7 +28,7 @@ impl<'a> Messages<'a> {
     }
 
     /// Writes the run's record, and sends its spans. Neither changes the exit status.
-    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), CommandError>) {
+    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), CommandError>) -> PlainRecord {
         let outcome = match (recovery.phase, ended) {
             (Phase::RolledBack, _) => "rolled-back",
             (Phase::Recovered, _) | (_, Ok(())) => "recovered",
@@ -40,7 +40,9 @@ impl<'a> Messages<'a> {
         };
         let mut record = self.lock_record();
         record.finish(outcome, exit_status, problem);
-        keep_record(self.state, &record, self.host);
+        record.is_changed = recovery.phase != Phase::RolledBack;
+        self.host.keep_record(self.state, &record);
+        record.clone()
     }
 
     fn lock_record(&self) -> MutexGuard<'_, PlainRecord> {

@@ -13,6 +13,7 @@ use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
+use crate::member::record::read_config;
 use crate::member::record::{connect, use_connection};
 use crate::member::seal::check_stays_stopped;
 use crate::member::supervisor::Action;
@@ -188,6 +189,9 @@ async fn continue_recovery(
     let interrupt = host.listen();
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::run(&local, journal, &mut recovery, timeout, &interrupt, &messages).await;
-    messages.write_record(&recovery, &ended);
+    let record = messages.write_record(&recovery, &ended);
+    if let Ok(config) = read_config(&recovery.setup) {
+        interrupt.undo.run_until_cancelled(host.notify(&record, config.trust, recovery.plan.client_urls.clone())).await;
+    }
     Ok(Ending { recovery, is_changed: true, ended })
 }

@@ -6,7 +6,7 @@
 use self::message::JoinEnd;
 use super::ending::Ending;
 use super::voter;
-use crate::history::MemberRole;
+use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::removal::tidy;
@@ -106,7 +106,7 @@ impl Unpromoted<'_> {
         let state = self.run.journal.state();
         let has_vote = state.member().and_then(|id| list.get(id)).is_some_and(|member| member.voter());
         if let Some(id) = state.added.filter(|_| !has_vote) {
-            history::open(self.run, list, id, MemberRole::Learner).await;
+            history::open(self.run, list, MemberRequest { id, role: MemberRole::Learner }, false).await;
         }
         !has_vote
     }

@@ -1,0 +1,50 @@
+//! Tells notifiers of a command that does not go through the pipeline: a recovery, or a change of the cluster's policies.
+
+use std::sync::Arc;
+
+use runner_core::change::{ChangeContext, Occasion};
+use runner_core::event::NullSink;
+use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
+use runner_core::plain_record::PlainRecord;
+use runner_core::requirement::PolicyId;
+use runner_host::{Role, RunSettings};
+use tokio::time::timeout;
+
+use super::run_config::RunConfig;
+use super::run_plugins::PluginPlace;
+use crate::distribution::Distribution;
+
+impl RunConfig {
+    /// Calls the notifiers that want the end of every run. `changed` has the policies that the command has changed, if any.
+    /// Returns a sentence for each failure.
+    pub async fn notify(
+        mut self,
+        record: &PlainRecord,
+        changed: Option<Vec<PolicyId>>,
+        endpoints: Vec<String>,
+        program: &Distribution,
+    ) -> Result<Vec<String>, Failure> {
+        self.plugins.retain(|it| {
+            it.triggers.operations.is_none()
+                && it.triggers.is_told(Occasion::End, None)
+                && it.has_role(Role::Notifier, program)
+        });
+        if self.plugins.is_empty() {
+            return Ok(Vec::new());
+        }
+        let place =
+            PluginPlace { cluster: self.cluster_without_quorum()?, endpoints, sink: Arc::new(NullSink), recorder: None };
+        let notifiers = self.load_plugins(place, program, RunSettings::default())?;
+        let policies = changed.unwrap_or_else(|| self.policies.iter().map(|policy| policy.id.clone()).collect());
+        notifiers.set_context(&Arc::new(ChangeContext::of_command(policies, None)));
+
+        // The time to compile a notifier does not count, as in a run.
+        notifiers.is_partly_ready().await;
+        let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify_of_record(record)).await else {
+            return Ok(vec!["a notifier has not answered in time".to_owned()]);
+        };
+        let failures =
+            answers.into_iter().filter_map(|it| Some(format!("{} has failed: {}", it.plugin, it.result.err()?.message)));
+        Ok(failures.collect())
+    }
+}
