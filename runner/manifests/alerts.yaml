@@ -83,6 +83,13 @@ groups:
         annotations:
           summary: "The watcher {{ $labels.instance }} cannot read {{ $labels.etcd_cluster }}"
           description: "It promotes and replaces nobody there. Its log has the error."
+      - alert: RunnerWatcherOverloaded
+        expr: runner_watcher_overloaded == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The watcher {{ $labels.instance }} is overloaded"
+          description: "It may not notice a lost voter. Give it more processor time, or fewer clusters."
       - alert: RunnerWatcherBlockedByPolicy
         expr: runner_watcher_blocked_by_policy == 1
         for: 1m

@@ -243,6 +243,9 @@ fn command(defaults: &Defaults) -> clap::Command {
 
 impl Command {
     async fn run(self, context: &Context) -> CommandResult<CommandError> {
+        if matches!(self, Self::Join(_) | Self::Replace(_) | Self::Promote(_) | Self::Remove(_) | Self::Leave(_)) {
+            invocation::stopwatch::start();
+        }
         Ok(match self {
             Self::Init(args) => init::run(*args, context).await?,
             Self::Join(args) => join::run(*args, context).await?,

@@ -13,6 +13,7 @@ use runner_harness::{EtcdBinary, Scratch, etcd_versions};
 use join::Case;
 use join::launcher::Launcher;
 use join::link::Link;
+use join::machine_off::Switch;
 use join::site::Placement;
 use machine::Machine;
 use report::Report;
@@ -33,11 +34,8 @@ mod watcher;
 /// From each size of a database on, in MiB: the writes a second and the rounds, unless the arguments say otherwise.
 const LOADS: [(u64, u32, usize); 3] = [(512, 300, 5), (64, 100, 10), (0, 30, 10)];
 
-/// The rounds of `--rolling` and `--faults`, unless `--rounds` is given.
+/// The rounds of `--rolling` and `--machine-off`, unless `--rounds` is given.
 const DEFAULT_ROUNDS: usize = 5;
-
-/// The size of the database in `--faults`.
-const FAULTS_MEBIBYTES: u64 = 100;
 
 /// What is measured.
 struct Bench {
@@ -78,12 +76,18 @@ struct Arguments {
     /// Measure only `runner watch`, for 1 to 1000 clusters
     #[arg(long, conflicts_with_all = ["short", "chart", "json"])]
     watcher: bool,
+    /// With --watcher: only this many clusters, all of which answer
+    #[arg(long, value_name = "N", requires = "watcher")]
+    clusters: Option<usize>,
     /// Measure only the replacement of all three voters in turn, under writes
     #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher"])]
     rolling: bool,
-    /// Measure only what follows from a learner that never starts, and from a dead voter
+    /// Measure only what follows from a learner that never starts
     #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link"])]
     faults: bool,
+    /// Measure only the commands for a dead voter whose machine is off; as root
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link", "faults"])]
+    machine_off: bool,
     /// The size of the database; may be given several times
     #[arg(long, value_name = "N", default_values_t = [20, 100, 700])]
     mebibytes: Vec<u64>,
@@ -128,7 +132,11 @@ fn main() -> Result<()> {
     // A container's /dev/shm is too small for etcd's log.
     let disk = (!arguments.short).then(|| arguments.disk.clone());
     // The runtime's threads must start at the link's near end.
-    let placement = Placement { link: arguments.link.then(Link::enter).transpose()?, disk };
+    let placement = Placement {
+        link: arguments.link.then(Link::enter).transpose()?,
+        switch: arguments.machine_off.then(Switch::enter).transpose()?,
+        disk,
+    };
     measure(arguments, &placement)
 }
 
@@ -143,7 +151,7 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
     let machine = Machine::here();
     if arguments.watcher {
         println!("{}\n", machine.line(&[runner_harness::newest().version]));
-        return watcher::measure(&arguments.runner).await;
+        return watcher::measure(&arguments.runner, arguments.clusters).await;
     }
     if arguments.rolling {
         let binaries = if arguments.etcd.is_empty() {
@@ -154,11 +162,14 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
         println!("{}\n", machine.line(&binaries.iter().map(|binary| binary.version.clone()).collect::<Vec<_>>()));
         return rolling::measure(&arguments.runner, &binaries, arguments.rounds.unwrap_or(DEFAULT_ROUNDS)).await;
     }
-    if arguments.faults {
+    if arguments.faults || arguments.machine_off {
         let binary = chosen(&arguments.etcd)?.pop().context("there is no etcd here: run `cargo xtask setup`")?;
         println!("{}\n", machine.line(std::slice::from_ref(&binary.version)));
-        let (case, rounds) = (arguments.describe_case(FAULTS_MEBIBYTES), arguments.rounds.unwrap_or(DEFAULT_ROUNDS));
-        return join::faults::measure(&arguments.runner, &binary, case, placement, rounds).await;
+        let (case, rounds) = (arguments.describe_case(0), arguments.rounds.unwrap_or(DEFAULT_ROUNDS));
+        if arguments.faults {
+            return join::faults::measure(&arguments.runner, &binary, case, placement).await;
+        }
+        return join::machine_off::measure(&arguments.runner, &binary, case, placement, rounds).await;
     }
     let scratch = Scratch::new();
     let binaries = if arguments.no_joins { Vec::new() } else { chosen(&arguments.etcd)? };

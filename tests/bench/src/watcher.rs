@@ -17,17 +17,22 @@ use tokio::time::sleep;
 use crate::stats::Spread;
 
 /// How long the costs are measured, and how many promotions.
-const WINDOW: Duration = Duration::from_secs(10);
+const WINDOW: Duration = Duration::from_secs(30);
 const PROMOTIONS: usize = 5;
 
+/// The longest list is watched for longer, to see that no voter is reported as lost.
+const MAX_CLUSTERS: usize = 1000;
+const LONG_WINDOW: Duration = Duration::from_secs(10 * 60);
+
 /// Prints a table with one row for each number of clusters.
-pub(crate) async fn measure(runner: &Path) -> Result<()> {
+pub(crate) async fn measure(runner: &Path, only: Option<usize>) -> Result<()> {
     let shared = RealCluster::start(3, &newest(), Tls::On).await;
     println!(
-        "| clusters | the others | memory, MiB | open files | calls a second | % of a core | from its name to its vote, ms |"
+        "| clusters | the others | memory, MiB | open files | calls a second | % of a core | from its name to its vote, ms | false losses | status, s |"
     );
-    println!("|{}", " --- |".repeat(7));
-    for (clusters, hang) in [(1, false), (10, false), (100, false), (1000, false), (100, true), (1000, true)] {
+    println!("|{}", " --- |".repeat(9));
+    let all = vec![(1, false), (10, false), (100, false), (MAX_CLUSTERS, false), (100, true), (MAX_CLUSTERS, true)];
+    for (clusters, hang) in only.map_or(all, |clusters| vec![(clusters, false)]) {
         let others = if hang { "hang" } else { "answer" };
         println!("| {clusters} | {others} | {} |", row(runner, &shared, clusters, hang).await?);
     }
@@ -47,6 +52,12 @@ async fn row(runner: &Path, shared: &RealCluster, clusters: usize, hang: bool) -
     entries.push(json!({ "name": "own", "endpoints": own.endpoints(), "pkiDir": own.scratch.join("pki") }));
     let list = json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "ClusterList", "clusters": entries });
     std::fs::write(scratch.join("list.yaml"), list.to_string())?;
+    let reading = if hang {
+        "-".to_owned()
+    } else {
+        format!("{:.1}", time_status(runner, &scratch.join("list.yaml"), clusters).await?)
+    };
+
     let (mut command, probes) = (Command::new(runner), format!("127.0.0.1:{}", free_port()));
     command.args(["watch", "--all", "--voters=4", "--health-address", &probes, "--clusters"]).arg(scratch.join("list.yaml"));
     command.arg("--state-dir").arg(scratch.join("state"));
@@ -59,21 +70,35 @@ async fn row(runner: &Path, shared: &RealCluster, clusters: usize, hang: bool) -
 
     let counters = async || anyhow::Ok((calls(shared).await? + calls(&own).await?, cpu_ms(watcher.id())?, Instant::now()));
     let before = counters().await?;
-    sleep(WINDOW).await;
+    sleep(if clusters == MAX_CLUSTERS && !hang { LONG_WINDOW } else { WINDOW }).await;
     let after = counters().await?;
     let seconds = (after.2 - before.2).as_secs_f64();
     let (calls, percent) = ((after.0 - before.0) / seconds, (after.1 - before.1) / seconds / 10.0);
     let status = std::fs::read_to_string(format!("/proc/{}/status", watcher.id()))?;
-    let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.split_whitespace().next());
+    let resident = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
     let memory = resident.context("it runs")?.parse::<f64>()? / 1024.0;
     let files = std::fs::read_dir(format!("/proc/{}/fd", watcher.id()))?.count();
+    let losses = watcher.stderr().matches(" is lost; ").count();
+    watcher.stderr().lines().filter(|line| line.contains("overloaded")).for_each(|line| eprintln!("bench: {line}"));
 
     let mut times = Vec::new();
     for number in 0..PROMOTIONS {
         times.push(promotion(&own, &watcher, &format!("learner-{number}")).await?.as_secs_f64() * 1000.0);
     }
     let Spread { min, median, max, .. } = Spread::of(times).context("at least one promotion")?;
-    Ok(format!("{memory:.1} | {files} | {calls:.0} | {percent:.1} | {median:.0} ({min:.0} to {max:.0})"))
+    Ok(format!(
+        "{memory:.1} | {files} | {calls:.1} | {percent:.1} | {median:.0} ({min:.0} to {max:.0}) | {losses} | {reading}"
+    ))
+}
+
+/// Returns the seconds of a `status --clusters` that finds all clusters well.
+async fn time_status(runner: &Path, list: &Path, clusters: usize) -> Result<f64> {
+    let (mut command, began) = (Command::new(runner), Instant::now());
+    command.args(["status", "--clusters"]).arg(list);
+    let ended = Spawned::start(command).finish(SOON).await;
+    let seconds = began.elapsed().as_secs_f64();
+    anyhow::ensure!(ended.stdout.matches("3 of 3").count() == clusters, "{}{}", ended.stdout, ended.stderr);
+    Ok(seconds)
 }
 
 /// Passes connections on to this address, or leaves them without an answer.

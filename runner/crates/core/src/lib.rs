@@ -17,6 +17,7 @@ pub mod history;
 pub mod human;
 pub mod invisible;
 pub mod lockable_file;
+pub mod overload;
 pub mod owned;
 pub mod pipeline;
 pub mod plain_record;

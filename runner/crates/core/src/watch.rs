@@ -19,6 +19,7 @@ pub use self::unrecorded::follow_history;
 use self::voters::Sighting;
 use crate::cluster::{Cluster, Member, MemberList, MemberView};
 use crate::human;
+use crate::overload::Overload;
 use crate::pipeline::{
     Absent, Consent, Failure, Interrupt, JoinLock, JoinPlan, Look, NodeSource, Outcome, Selector, Wanted, Watcher,
 };
@@ -114,6 +115,16 @@ pub trait WatchHost {
     /// Takes the voters' endpoints after each look: over the years, all given ones may be replaced.
     fn note_endpoints(&self, _endpoints: &[String]) {}
 
+    /// Takes the member list after each look that has read it.
+    #[doc(hidden)]
+    fn note_members(&self, _list: &MemberList) {}
+
+    /// Returns where the program notes that it is too slow.
+    #[doc(hidden)]
+    fn share_overload(&self) -> Arc<Overload> {
+        Arc::default()
+    }
+
     /// Whether the policy has changed since the last call, so that a learner that was refused need not wait.
     #[doc(hidden)]
     fn take_policy_change(&mut self) -> bool {
@@ -152,7 +163,8 @@ pub async fn watch<H: WatchHost>(
     let nothing_seen = Sighting { cluster: host.cluster(), list: MemberList::default(), obstacles: BTreeMap::new() };
     let (sighting, sightings) = tokio::sync::watch::channel(nothing_seen);
     let (news, untold) = tokio::sync::mpsc::unbounded_channel();
-    let follow_voters = voters::follow(sightings, endpoints.clone(), news, report);
+    let overload = host.share_overload();
+    let follow_voters = voters::follow(sightings, endpoints.clone(), news, &overload, report);
     let notifiers = host.voter_notifiers();
     let notify = async move {
         match notifiers {
@@ -201,6 +213,9 @@ impl<H: WatchHost> Controller<'_, H> {
             (self.report)(WatchEvent::Looked { is_reachable });
             self.share_sighting(cluster, &look);
             self.host.note_endpoints(self.watcher.endpoints());
+            if matches!(look, Look::Nothing | Look::Ready { .. }) {
+                self.host.note_members(self.watcher.list());
+            }
 
             // The large futures are boxed, so that a cluster takes their memory only while they run.
             match look {

@@ -22,7 +22,7 @@ use tonic::codegen::Service;
 use tonic::codegen::http::Uri;
 use tonic::transport::Endpoint;
 
-use super::{CONNECT_TIMEOUT, proxy};
+use super::{CONNECT_TIMEOUT, proxy, silence};
 use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_tls::{Explainer, LoadedTls, pem};
 
@@ -100,7 +100,7 @@ impl Target {
     pub(super) async fn read_certificate_end(&self) -> Option<Timestamp> {
         let tls = self.tls.as_ref()?;
         let handshake = async {
-            let tcp = TcpStream::connect((self.host.as_str(), self.port)).await?;
+            let tcp = silence::connect(&self.authority()).await?;
             tls.connector.connect(tls.name.clone(), tcp).await
         };
         let second = match timeout(CONNECT_TIMEOUT, handshake).await.ok()? {
@@ -156,10 +156,13 @@ impl Target {
             reason: Reason::Unreachable,
             message: message + proxy::explain_unused(&self.host, &self.authority()),
         };
+        let late =
+            || unreachable(format!("cannot connect: no answer within {}", humantime::format_duration(CONNECT_TIMEOUT)));
         let attempt = async {
-            let tcp = TcpStream::connect((self.host.as_str(), self.port))
-                .await
-                .map_err(|e| unreachable(format!("cannot connect: {}", plain(&e))))?;
+            let tcp = silence::connect(&self.authority()).await.map_err(|e| match e.kind() {
+                io::ErrorKind::TimedOut => late(),
+                _ => unreachable(format!("cannot connect: {}", plain(&e))),
+            })?;
             // The messages are small, and the caller waits for each of them.
             tcp.set_nodelay(true).map_err(|e| unreachable(format!("cannot connect: {}", plain(&e))))?;
             match &self.tls {
@@ -173,9 +176,7 @@ impl Target {
                 },
             }
         };
-        let io = timeout(CONNECT_TIMEOUT, attempt).await.map_err(|_| {
-            unreachable(format!("cannot connect: no answer within {}", humantime::format_duration(CONNECT_TIMEOUT)))
-        })??;
+        let io = timeout(CONNECT_TIMEOUT, attempt).await.map_err(|_| late())??;
         Ok(TokioIo::new(Stream { io, target: self, fresh: true }))
     }
 }

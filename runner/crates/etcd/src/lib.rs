@@ -10,7 +10,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use etcd_client::{AlarmAction, AlarmType, Channel, Client, GetOptions, MemberAddOptions};
 use jiff::Timestamp;
-use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
 use connect::Target;
@@ -35,9 +34,11 @@ mod command_line;
 mod connect;
 mod error;
 mod hash;
+mod hearing;
 mod history;
 mod links;
 mod lock;
+mod look_ahead;
 mod members;
 mod metrics;
 mod peer_port;
@@ -47,6 +48,7 @@ mod proxy;
 mod quota;
 mod read;
 mod recovery;
+mod silence;
 mod snapshot;
 mod user;
 
@@ -61,7 +63,7 @@ pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The key that linearizable reads ask for. It need not exist; a read does not create it.
 const READ_KEY: &str = "/runner.dev/read";
 
-/// A real etcd cluster. Cheap to share behind an `Arc`; holds connections, no state of the cluster.
+/// A real etcd cluster. Cheap to share behind an `Arc`; answers no call from memory.
 pub struct EtcdCluster {
     tls: Option<LoadedTls>,
     connections: Mutex<HashMap<String, Connection>>,
@@ -72,6 +74,8 @@ pub struct EtcdCluster {
     /// The member that is to join, if its certificate is known.
     newcomer: Option<Newcomer>,
     user: Option<User>,
+    /// The members that it has last read, to know whom to ask about one that is silent.
+    members: Mutex<Vec<Member>>,
 }
 
 /// A kept connection, with a number that distinguishes it from a later one to the same endpoint.
@@ -93,7 +97,15 @@ impl EtcdCluster {
     pub fn new(tls: Option<ClientTls>) -> std::result::Result<Self, TlsError> {
         let tls = tls.map(|files| files.load()).transpose()?;
         let http = http(tls.as_ref())?;
-        Ok(Self { tls, connections: Mutex::default(), http, peer_tls: None, newcomer: None, user: None })
+        Ok(Self {
+            tls,
+            connections: Mutex::default(),
+            http,
+            peer_tls: None,
+            newcomer: None,
+            user: None,
+            members: Mutex::default(),
+        })
     }
 
     /// Asks peer ports with these files, which are read for each request and need not exist yet. Peers may trust another CA
@@ -221,7 +233,7 @@ fn late(deadline: Duration, endpoint: &str) -> ClusterError {
 #[async_trait]
 impl Cluster for EtcdCluster {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.read_confirmed_members(endpoint).await
+        self.read_confirmed_members(endpoint).await.inspect(|list| silence::lock(&self.members).clone_from(&list.members))
     }
 
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
@@ -234,7 +246,11 @@ impl Cluster for EtcdCluster {
     }
 
     async fn status(&self, endpoint: &str) -> Result<MemberStatus> {
-        self.status_and_quota(endpoint).await.map(|(status, _)| status)
+        tokio::select! {
+            biased;
+            answer = self.status_and_quota(endpoint) => answer.map(|(status, _)| status),
+            never = self.look_ahead(endpoint) => match never {},
+        }
     }
 
     /// Reads the alarms. In every etcd version that is a raft proposal (`Alarm` in server/etcdserver/v3_server.go),
@@ -285,6 +301,9 @@ impl Cluster for EtcdCluster {
     /// Sends `GET /members` to the peer port, as a joining etcd does (server/etcdserver/api/etcdhttp/peer.go), with a
     /// member's certificate or the client's: the peer port accepts every certificate that its CA has signed.
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
+        if silence::is_suspected(links::authority(peer_url)) && !self.listens(peer_url).await {
+            return Err(ClusterError::new(Reason::Unreachable, peers::UNREACHABLE, peer_url));
+        }
         peers::members(&self.peer_port(), peer_url).await
     }
 
@@ -296,7 +315,7 @@ impl Cluster for EtcdCluster {
     }
 
     async fn listens(&self, peer_url: &str) -> bool {
-        matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(links::authority(peer_url))).await, Ok(Ok(_)))
+        matches!(timeout(CONNECT_TIMEOUT, silence::connect(links::authority(peer_url))).await, Ok(Ok(_)))
     }
 
     /// Reads `etcd_network_active_peers` from the metrics page of the client port, which is the same from etcd 3.4 to 3.7
@@ -306,7 +325,7 @@ impl Cluster for EtcdCluster {
     }
 
     async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
-        links::hears_from(&self.http, endpoint, other).await
+        hearing::hears_from(&self.http, endpoint, other).await
     }
 
     async fn received_bytes(&self, endpoint: &str, from: MemberId) -> Option<u64> {

@@ -5,51 +5,19 @@
 //! again only when the member's own attempt has timed out.
 
 use std::net::{IpAddr, SocketAddr};
-use std::time::Duration;
 
 use tokio::net::lookup_host;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 use super::CONNECT_TIMEOUT;
-use super::metrics::{connection, explain_missing_page, page, sample};
-use runner_core::cluster::{Member, MemberId, MemberList, Result};
+use super::metrics::{page, sample};
+use runner_core::cluster::{Member, MemberId, MemberList};
 
-/// The pause between two readings: two heartbeats with etcd's defaults.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// A member is silent if the leader has heard from others in this many readings, and not from it.
-const MISSED_READINGS: usize = 4;
-/// How long to listen at most: three heartbeats of a cluster that is tuned for a slow network.
-const LISTEN_TIMEOUT: Duration = Duration::from_secs(3);
-const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
+pub(super) const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
 /// The state of an established connection in the kernel's tables.
 const TCP_ESTABLISHED: &str = "01";
 /// The state of a listening socket.
 const TCP_LISTEN: &str = "0A";
-
-/// Whether the bytes that the member at this URL has received from another one grow.
-pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberId) -> Result<Option<bool>> {
-    // The keep-alive messages of connections have the sender 0.
-    let from_all = |page: &str| (sum(page, RECEIVED_BYTES) as u64).saturating_sub(read_received(page, MemberId(0)));
-
-    let mut last = page(http, url).await.map_err(explain_missing_page)?;
-    if connection(&last, other).is_none() {
-        return Ok(None);
-    }
-    let began = Instant::now();
-    let mut missed = 0;
-    let mut has_led = is_leader(&last);
-    while began.elapsed() < LISTEN_TIMEOUT && !(has_led && missed >= MISSED_READINGS) {
-        sleep(POLL_INTERVAL).await;
-        let now = page(http, url).await?;
-        if read_received(&now, other) > read_received(&last, other) {
-            return Ok(Some(true));
-        }
-        missed += usize::from(from_all(&now) > from_all(&last));
-        has_led &= is_leader(&now);
-        last = now;
-    }
-    Ok(has_led.then_some(false))
-}
 
 /// Whether the voter at this URL is known to have connected to the learner's peer port. The
 /// learner's own machine shows that at once, and the voter's probes from 5 s after the add on.
@@ -95,12 +63,8 @@ pub(super) fn read_received(page: &str, from: MemberId) -> u64 {
     sum(page, &format!("{RECEIVED_BYTES}{{From=\"{from}\"")) as u64
 }
 
-fn is_leader(page: &str) -> bool {
-    sum(page, "etcd_server_is_leader ") > 0.0
-}
-
 /// Adds up the samples whose lines begin with this text.
-fn sum(page: &str, prefix: &str) -> f64 {
+pub(super) fn sum(page: &str, prefix: &str) -> f64 {
     page.lines().filter(|line| line.starts_with(prefix)).filter_map(sample).map(|(_, value)| value).sum()
 }
 

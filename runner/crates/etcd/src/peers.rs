@@ -12,6 +12,8 @@ use runner_tls::LoadedTls;
 /// The largest member list that is read. A member takes some 300 bytes.
 const MAX_LIST: usize = 1 << 20;
 
+pub(super) const UNREACHABLE: &str = "cannot connect to the peer port";
+
 /// The header in which a peer names its cluster (server/etcdserver/api/rafthttp).
 const CLUSTER_ID: &str = "X-Etcd-Cluster-ID";
 
@@ -39,7 +41,7 @@ pub(super) fn without_alpn(tls: &LoadedTls) -> ClientConfig {
 
 fn failed(error: &reqwest::Error, peer_url: &str) -> ClusterError {
     let (reason, text) = match () {
-        () if error.is_connect() => (Reason::Unreachable, "cannot connect to the peer port"),
+        () if error.is_connect() => (Reason::Unreachable, UNREACHABLE),
         () if error.is_timeout() => (Reason::DeadlineExceeded, "the peer port does not answer"),
         () if error.is_builder() => (Reason::Other, "not a peer URL (https://host:port)"),
         () => (Reason::ConnectionLost, "the peer port broke off the connection"),

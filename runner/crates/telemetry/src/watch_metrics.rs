@@ -12,6 +12,7 @@ use prometheus_client::registry::Registry;
 use runner_core::change::InitiatorKind;
 use runner_core::cluster::AlarmKind;
 use runner_core::event::EventSink;
+use runner_core::overload::Overload;
 use runner_core::terms::{Outcome, RunKind};
 use runner_core::watch::{ClusterHealth, OldMemberCount};
 use tokio::time::Instant;
@@ -40,6 +41,7 @@ pub struct WatchMetrics {
     clusters: Mutex<BTreeMap<&'static str, ClusterState>>,
     runs: Family<Labels, Counter>,
     durations: Durations,
+    overload: Arc<Overload>,
 }
 
 /// These have no label for the cluster: a list may have a thousand.
@@ -90,7 +92,12 @@ impl WatchMetrics {
             steps: Histograms::new_with_constructor(|| Histogram::new(STEP_BUCKETS)),
             plugin_calls: Histograms::new_with_constructor(|| Histogram::new(PLUGIN_BUCKETS)),
         };
-        Self { version, clusters: Mutex::default(), runs: Family::default(), durations }
+        Self { version, clusters: Mutex::default(), runs: Family::default(), durations, overload: Arc::default() }
+    }
+
+    /// Returns where the watcher notes that it is too slow.
+    pub fn share_overload(&self) -> Arc<Overload> {
+        Arc::clone(&self.overload)
     }
 
     /// Adds a cluster that is to have this many voters.
@@ -158,6 +165,7 @@ impl WatchMetrics {
         let mut register = |name, help| Gauges::register(&mut registry, name, help);
         let build = register("build_info", "Always 1, with the program's version");
         let ready = register("watcher_ready", "Whether the watcher could read the cluster at its last look");
+        let overloaded = register("watcher_overloaded", "Whether the watcher was too slow to look within the last minute");
         let reachable = register("cluster_reachable", "Whether any voter answers the watcher");
         let wanted = register("wanted_voters", "How many voters the cluster is to have");
         let blocked =
@@ -181,6 +189,7 @@ impl WatchMetrics {
         );
 
         build.set(&vec![("version", self.version.to_owned())], 1);
+        overloaded.set(&Vec::new(), self.overload.is_present());
         for (cluster, state) in self.lock().iter() {
             let labels = vec![("etcd_cluster", (*cluster).to_owned())];
             let health = state.health.as_ref().filter(|(health, at)| health.is_reachable && at.elapsed() < MAX_HEALTH_AGE);

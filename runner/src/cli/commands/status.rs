@@ -1,5 +1,7 @@
 //! `runner status`
 
+use std::path::PathBuf;
+
 use runner_node::member::seal::describe_seals;
 use runner_node::state::unfinished::{Run, find_unfinished};
 
@@ -13,6 +15,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::pipeline::Severity;
 
+mod list;
 mod reading;
 mod watch;
 
@@ -26,6 +29,13 @@ pub(crate) struct Args {
     /// Keep looking until Ctrl-C: redraw on a terminal, and otherwise print each change
     #[arg(long, conflicts_with = "check")]
     watch: bool,
+    /// Show one line for each cluster in this file of `runner watch --clusters`, the worst first
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with_all = ["watch", "pki_dir", "CertificateArgs", "user", "password_file", "kubeconfig", "kubernetes", "node_name"]
+    )]
+    clusters: Option<PathBuf>,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -36,9 +46,13 @@ const EXIT_STATUS: &str = "\
 It needs no quorum, changes nothing, and names the next step for each problem.
 
 Exit status: 0 if the endpoints lead to one cluster with a quorum, whatever else is wrong; otherwise 13. With --check: 0 if \
-nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost quorum, and 13 if no member can be read.";
+nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost quorum, and 13 if no member can be read. \
+With --clusters, the worst cluster counts.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    if let Some(file) = &args.clusters {
+        return list::run(file, &args, context).await;
+    }
     // This node's own runs come first. They need neither etcd nor certificates, and matter most if etcd does not
     // answer.
     let folder = args.state.resolve(&context.defaults)?;

@@ -7,4 +7,5 @@ pub(crate) mod exit_status;
 pub(crate) mod output_file;
 pub(crate) mod printed_commands;
 pub(crate) mod signals;
+pub(crate) mod stopwatch;
 pub(crate) mod telemetry;

@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
+use crate::cli::invocation::stopwatch;
 use crate::pipeline::Failure;
 
 /// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
@@ -26,6 +27,6 @@ pub(crate) fn confirmed(question: &str) -> Option<bool> {
     let _ = stderr.flush();
     drop(stderr);
     let mut answer = String::new();
-    let read = io::stdin().lock().read_line(&mut answer);
+    let read = stopwatch::pause(|| io::stdin().lock().read_line(&mut answer));
     Some(read.is_ok() && matches!(answer.trim(), "y" | "Y" | "yes"))
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::pipeline::execute_since;
 use runner_core::workflow::Workflow;
 use runner_node::host::OpenRun;
 use runner_node::policy::{builtins, large_settings};
@@ -11,10 +12,11 @@ use runner_node::setup::run_config::RunConfig;
 use runner_report::history::EARLIER_PART_SUFFIX;
 
 use crate::cli::invocation::context::Context;
+use crate::cli::invocation::stopwatch;
 use crate::cli::print::output::Readers;
 use crate::event::EventSink;
 use crate::launch::blocking;
-use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute};
+use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services};
 use crate::plugins::Recorder;
 use crate::recording::FileRecorder;
 use crate::report::{Fanout, Printer};
@@ -59,7 +61,7 @@ pub(crate) async fn execute_until(
     }
     let mut kept = serde_json::to_value(kept).unwrap_or_default();
     commands.store(&mut kept);
-    let conclusion = execute(operation, plan, kept, services, journal, interrupt).await;
+    let conclusion = execute_since(stopwatch::take_start(), operation, plan, kept, services, journal, interrupt).await;
     if let Some(session) = session {
         // A journal that cannot be read counts as unfinished, as the operator has to look at it.
         session.close(state.may_have_unfinished_run()).await;

@@ -1,5 +1,6 @@
 //! Connects the node's workflows and the pipeline to the arguments and to the terminal.
 
+pub(crate) mod cluster_list;
 pub(crate) mod execution;
 pub(crate) mod host;
 pub(crate) mod inquiry;

@@ -18,6 +18,7 @@ pub(crate) mod faults;
 mod kubeadm;
 pub(crate) mod launcher;
 pub(crate) mod link;
+pub(crate) mod machine_off;
 mod resident;
 pub(crate) mod site;
 mod writer;

@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use super::Case;
 use super::launcher::{Launcher, Supervisor};
 use super::link::{Link, NEAR_ADDRESS};
+use super::machine_off::Switch;
 use super::resident::Resident;
 
 /// What kubeadm's manifest sets for etcd 3.6 and 3.7, besides addresses and files.
@@ -44,6 +45,7 @@ const SUPERVISOR_FOLDER: &str = "supervisor";
 #[derive(Default)]
 pub(crate) struct Placement {
     pub(crate) link: Option<Link>,
+    pub(crate) switch: Option<Switch>,
     /// A folder for its data.
     pub(crate) disk: Option<PathBuf>,
 }
@@ -68,7 +70,8 @@ impl<'a> Site<'a> {
         flags.push(format!("--quota-backend-bytes={}", (2 * case.mebibytes).clamp(2 << 10, 10 << 10) << 20));
         flags.extend(case.kept_entries.map(|entries| format!("--snapshot-catchup-entries={entries}")));
         let options = ClusterOptions { members: case.voters, binary: binary.clone(), tls: Tls::On, extra: flags.clone() };
-        let address = if host.is_some() { NEAR_ADDRESS } else { Ipv4Addr::LOCALHOST.into() };
+        let on_switch = placement.switch.as_ref().map(|switch| switch.network.address());
+        let address = if host.is_some() { NEAR_ADDRESS } else { on_switch.unwrap_or(Ipv4Addr::LOCALHOST.into()) };
         let cluster = RealCluster::start_at(address, options).await;
         let serving_since = Instant::now();
 
@@ -84,7 +87,7 @@ impl<'a> Site<'a> {
         if case.voters > 1 {
             sleep(CONNECTION_TIME.saturating_sub(serving_since.elapsed())).await;
         }
-        let own_address = host.map(Host::address);
+        let own_address = host.map(Host::address).or(on_switch);
         let mut newcomer =
             RealMember::plan("new", binary, cluster.scratch.path(), Tls::On, &flags).move_to(own_address.unwrap_or(address));
         let disk = placement.disk.as_deref().map(Scratch::new_in);

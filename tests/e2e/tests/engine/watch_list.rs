@@ -127,3 +127,31 @@ async fn a_required_policy_is_asked_for_in_the_list() {
     says(&watcher, "this cluster's `policy`").await;
     stop(watcher).await;
 }
+
+#[tokio::test]
+async fn status_shows_the_worst_cluster_first_and_exits_by_it() {
+    let (scratch, etcd) = (Scratch::new(), newest());
+    let (well, mut hurt) = tokio::join!(RealCluster::start(1, &etcd, Tls::On), RealCluster::start(3, &etcd, Tls::On));
+    hurt.make_leader(0).await;
+    hurt.kill(2);
+    let without_keys = json!({ "name": "c", "endpoints": [format!("127.0.0.1:{}", free_port())], "pkiDir": "nowhere" });
+    let entries = [entry("a", &well), entry("b", &hurt), without_keys];
+    let run = async |count: usize, flags: &[&str]| {
+        let list = json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "ClusterList", "clusters": entries[..count] });
+        let mut command = Node::plan(&scratch, "reader", &etcd, Tls::On).command("status");
+        command.args(flags).arg("--clusters").arg(scratch.write("list.yaml", list.to_string()));
+        Spawned::start(command).finish(SOON).await
+    };
+
+    run(1, &["--check"]).await.expect_code(0);
+    run(2, &["--check"]).await.expect_code(4);
+    let table = run(2, &[]).await.expect_code(0).stdout;
+    assert_eq!(String::from_iter(table.lines().skip(1).map(|line| &line[..1])), "ba", "{table}");
+    let all: Value = serde_json::from_str(&run(3, &["--check", "--output=json"]).await.expect_code(13).stdout).unwrap();
+    let lines = all["clusters"].as_array().unwrap().iter().map(|it| json!([it["name"], it["state"], it["healthyVoters"]]));
+    assert_eq!(Value::from_iter(lines), json!([["c", "unknown", null], ["b", "warning", 2], ["a", "ok", 1]]));
+    assert_eq!(all["clusters"][1]["causes"][0]["code"], "member-down");
+
+    hurt.kill(1);
+    run(2, &["--check"]).await.expect_code(5);
+}

@@ -1,7 +1,10 @@
 //! Changes of the voters while the network between the members has a fault.
 
 use std::process::Command;
+use std::sync::Arc;
 
+use runner::cluster::etcd::{EtcdCluster, EtcdLock};
+use runner::pipeline::JoinLock as _;
 use runner_core::refusal::Code;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
@@ -274,4 +277,29 @@ async fn a_printed_repair_names_only_one_of_several_clusters() {
     let shown = site.run("status", &["--output=json", "--endpoints", &site.cluster.endpoints()[1]]).await.stdout;
     let repair = shown.lines().find(|line| line.contains("member update")).expect(&shown);
     assert_eq!(site.cluster.endpoints().iter().filter(|url| repair.contains(*url)).count(), 1, "{repair}");
+}
+
+#[tokio::test]
+async fn a_machine_that_comes_back_stops_its_removal_and_one_that_stays_off_does_not() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let mut site = Site::start(3, &newest()).await;
+    let endpoints = site.cluster.endpoints();
+    let lock = EtcdLock::new(Arc::new(EtcdCluster::new(None).unwrap()), "other".to_owned(), "other".to_owned());
+    assert!(lock.try_acquire(&endpoints[0]).await.unwrap().is_none());
+    site.hosts[2].partition();
+
+    let arguments = ["m3", "--yes", "--insecure", "--output=json", "--endpoints", &endpoints.join(",")];
+    let mut removal = site.spawn(site.node.stateless("remove"), &arguments);
+    removal.event_that("the wait for the lock", SOON, |event| event["step"] == "remove").await;
+    site.hosts[2].heal();
+    site.cluster.serves(2).await;
+    lock.release(&endpoints[0]).await.unwrap();
+    removal.finish(SOON).await.expect_code(10);
+    site.assert_works_with(&["m1", "m2", "m3"]).await;
+
+    site.hosts[2].partition();
+    site.run("remove", &["m3", "--yes"]).await.expect_code(0);
+    site.assert_works_with(&["m1", "m2"]).await;
 }

@@ -131,6 +131,28 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
     Diagnosis { error, ..diagnosis }
 }
 
+/// Does the same with a few calls if the members' client ports show nothing wrong. Then it asks no peer port and no metrics.
+pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
+    let is_well = |view: &View| view.members.iter().all(|seen| seen.healthy()) && view.alarms.is_empty();
+    if let Some(view) = View::observe(cluster, &known.endpoints).await.ok().filter(is_well)
+        && OldMembers::read_first(cluster, &view.endpoints()).await.is_ok_and(|old| old.list().is_empty())
+    {
+        let (causes, fault_tolerance) =
+            (checks::of_members(&view).into_iter().map(Cause::from).collect(), view.fault_tolerance());
+        let mut diagnosis = Diagnosis {
+            view: Some(view),
+            has_quorum: Some(true),
+            fault_tolerance: Some(fault_tolerance),
+            causes,
+            ..Diagnosis::default()
+        };
+        diagnosis.causes.extend(certificates::find_expiring(cluster, known, &Survey::default(), &diagnosis).await);
+        diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
+        return diagnosis;
+    }
+    Box::pin(diagnose(cluster, known)).await
+}
+
 async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &mut Survey, view: View) -> Diagnosis {
     let (old, unread) = match OldMembers::read(cluster, view.endpoints().first().map_or("", String::as_str)).await {
         Ok(old) => (old, None),

@@ -12,12 +12,17 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
+use crate::overload::attend;
 use crate::unchecked;
 
 /// How often a member is looked at.
 const EVERY: Duration = Duration::from_secs(5);
 /// After a pause of this length, nobody knows any more who was absent all the time.
 const FORGETS: Duration = Duration::from_secs(60);
+/// A longer pause between two looks counts for no member, because the watcher could not look.
+const MAX_COUNTED_PAUSE: Duration = Duration::from_secs(20);
+/// How often the leader's metrics are tried while all members answer. The page costs as much as hundreds of calls.
+const METRICS_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// What is known of a member's etcd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +45,10 @@ pub(super) enum Presence {
 pub struct Absent {
     pub(super) after: Duration,
     looked: Option<(Instant, Moment)>,
+    /// How long the last look took.
+    look_time: Duration,
+    /// When the leader last served its metrics.
+    metrics_read_at: Option<Instant>,
     silent: BTreeMap<MemberId, Duration>,
     /// What the last look found.
     presence: BTreeMap<MemberId, Presence>,
@@ -52,7 +61,16 @@ pub struct Absent {
 impl Absent {
     /// Finds members that were absent for this long at every look.
     pub fn new(after: Duration) -> Self {
-        Self { after, looked: None, silent: BTreeMap::new(), presence: BTreeMap::new(), committed: 0, trouble: None }
+        Self {
+            after,
+            looked: None,
+            look_time: Duration::ZERO,
+            metrics_read_at: None,
+            silent: BTreeMap::new(),
+            presence: BTreeMap::new(),
+            committed: 0,
+            trouble: None,
+        }
     }
 
     /// Looks at these members, unless the last look was a moment ago, and returns one that has been absent for long
@@ -70,16 +88,27 @@ impl Absent {
         let paused = self.looked.map(|(_, moment)| moment.elapsed());
         if paused.is_none_or(|paused| paused >= EVERY) {
             let (since, known) = (self.looked.map(|(looked, _)| looked.elapsed()), paused.is_some_and(|p| p < FORGETS));
-            self.looked = Some((Instant::now(), Moment::present()));
-            self.trouble = None;
+            let since = since.filter(|since| *since <= self.look_time + MAX_COUNTED_PAUSE);
+            let began = Instant::now();
+            self.looked = Some((began, Moment::present()));
+            if self.trouble.take().is_some() {
+                self.metrics_read_at = None;
+            }
             self.silent.retain(|id, _| known && members.iter().any(|member| member.id == *id));
-            let leader = leader_among(cluster, voters).await;
+            let leader = if members.is_empty() { None } else { leader_among(cluster, voters).await };
+            // Missing metrics must not first show when a voter is lost.
+            if let Some(((leader, _), member)) = leader.zip(members.first())
+                && self.metrics_read_at.is_none_or(|at| at.elapsed() >= METRICS_INTERVAL)
+            {
+                (self.trouble, self.metrics_read_at) = (cluster.connected(leader, member.id).await.err(), Some(began));
+            }
             self.presence.clear();
             for member in members {
                 if let Some((leader, _)) = leader {
-                    match find_presence(cluster, leader, list, member, self.committed).await {
-                        Ok(presence) => drop(self.presence.insert(member.id, presence)),
-                        Err(error) => self.trouble = Some(error),
+                    match attend(find_presence(cluster, leader, list, member, self.committed)).await {
+                        (Ok(presence), true) => drop(self.presence.insert(member.id, presence)),
+                        (Err(error), true) => self.trouble = Some(error),
+                        (_, false) => {}
                     }
                 }
                 if self.presence(member.id) == Some(Presence::Absent) {
@@ -90,6 +119,7 @@ impl Absent {
                 }
             }
             self.committed = leader.map_or(0, |(_, committed)| committed);
+            self.look_time = began.elapsed();
         }
         members.iter().find(|member| self.for_long(member.id)).cloned()
     }
@@ -222,8 +252,6 @@ async fn find_presence(
     committed: u64,
 ) -> Result<Presence> {
     if let Some(status) = ask_status(cluster, member).await {
-        // Missing metrics must not first show when a voter is lost.
-        cluster.connected(leader, member.id).await?;
         let is_behind = status.leader != Some(member.id) && status.raft_applied_index < committed;
         return Ok(if is_behind { Presence::Stalled } else { Presence::Answers });
     }

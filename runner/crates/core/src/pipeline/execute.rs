@@ -1,5 +1,7 @@
 //! Begins a run, lets its workflow do the work, and closes it.
 
+use tokio::time::Instant;
+
 use super::describe::describe_plan;
 use super::journal::{Journal, Record};
 use super::outcome::Conclusion;
@@ -36,10 +38,24 @@ pub async fn execute(
     journal: Journal,
     interrupt: Interrupt,
 ) -> Conclusion {
-    unchecked::collect(Box::pin(execute_workflow(operation, plan, setup, services, journal, interrupt))).await
+    execute_since(Instant::now(), operation, plan, setup, services, journal, interrupt).await
+}
+
+/// Does the same as [`execute`], and reports the time since `started`, when the command began to prepare the run.
+pub async fn execute_since(
+    started: Instant,
+    operation: Operation,
+    plan: JoinPlan,
+    setup: serde_json::Value,
+    services: Services,
+    journal: Journal,
+    interrupt: Interrupt,
+) -> Conclusion {
+    unchecked::collect(Box::pin(execute_workflow(started, operation, plan, setup, services, journal, interrupt))).await
 }
 
 async fn execute_workflow(
+    started: Instant,
     operation: Operation,
     plan: JoinPlan,
     setup: serde_json::Value,
@@ -57,6 +73,7 @@ async fn execute_workflow(
     };
 
     let mut run = Run::new(plan, workflow.clone(), services, journal, interrupt.undo.clone());
+    run.started = started;
     // An earlier process of this run may have left its place in the lock's queue.
     run.queued = operation != Operation::Join;
     run.is_resumed = operation == Operation::Resume;

@@ -11,6 +11,9 @@ use crate::runner;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The same for a cluster that has told of no old member.
+const QUIET_POLL_INTERVAL: Duration = Duration::from_secs(30);
+
 /// How many old members there are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OldMemberCount {
@@ -43,6 +46,7 @@ pub async fn follow_old_members(
             report(OldMemberCount { left: old.list().len(), running: names.len() });
             told = names;
         }
-        sleep(POLL_INTERVAL).await;
+        let is_quiet = known.as_ref().is_some_and(|old| old.list().is_empty());
+        sleep(if is_quiet { QUIET_POLL_INTERVAL } else { POLL_INTERVAL }).await;
     }
 }

@@ -9,10 +9,18 @@ use futures::stream::FuturesUnordered;
 use tokio::time::Instant;
 
 use crate::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, MemberStatus, quorum};
+use crate::overload::attend;
 use crate::pipeline::absent::ask_status;
 
 /// How long a voter must show no sign of life. A restart of etcd usually takes less.
 const LOST_DELAY: Duration = Duration::from_secs(8);
+
+/// The time between two probes of a member while all members are well, and otherwise.
+const QUIET_INTERVAL: Duration = Duration::from_secs(4);
+const BUSY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Longer than the deadlines of a login and of a call together. A call that fails later was held up on this side.
+const MAX_CALL_TIME: Duration = Duration::from_secs(11);
 
 /// How often the other voters are asked about one that is lost. That reads their metrics for seconds.
 const LOST_WITNESS_INTERVAL: Duration = Duration::from_secs(30);
@@ -60,20 +68,30 @@ pub(super) struct Probes {
 
 #[derive(Default)]
 struct Probed {
-    /// `None` until the first probe has ended.
+    /// `None` until the first probe has ended, and after a time in which the watcher could not look.
     sign: Option<Sign>,
     is_running: bool,
+    is_lost: bool,
+    started_at: Option<Instant>,
     witnesses_asked_at: Option<Instant>,
 }
 
 impl Probes {
-    /// Returns a probe of this member, or `None` if its last one is still running. Its result is for [`Self::record`].
+    /// Returns a probe of this member, or `None` if none is due in the round that was planned for `round`. Its result is for
+    /// [`Self::record`], and has no sign if the watcher was too slow to tell.
     pub(super) fn start(
         &mut self,
         cluster: &Arc<dyn Cluster>,
         list: &MemberList,
         member: &Member,
-    ) -> Option<impl Future<Output = (MemberId, Sign)> + use<>> {
+        round: Instant,
+    ) -> Option<impl Future<Output = (MemberId, Option<Sign>)> + use<>> {
+        let is_well = |probed: &Probed| probed.sign.as_ref().is_some_and(Sign::is_healthy);
+        let interval = if self.members.values().all(is_well) { QUIET_INTERVAL } else { BUSY_INTERVAL };
+        let is_busy = |probed: &Probed| probed.is_running || probed.started_at.is_some_and(|at| round < at + interval);
+        if self.members.get(&member.id).is_some_and(is_busy) {
+            return None;
+        }
         let began = Instant::now();
         let is_lost = self.is_lost(member);
         let committed = self.list_statuses().map(|status| status.raft_index).max().unwrap_or(0);
@@ -81,9 +99,7 @@ impl Probes {
         let mut witnesses: Vec<String> = others.flat_map(|voter| voter.client_urls.clone()).collect();
 
         let probed = self.members.entry(member.id).or_default();
-        if std::mem::replace(&mut probed.is_running, true) {
-            return None;
-        }
+        (probed.is_running, probed.started_at) = (true, Some(round));
         let were_just_asked = probed.witnesses_asked_at.is_some_and(|at| at.elapsed() < LOST_WITNESS_INTERVAL);
         if member.learner || (is_lost && were_just_asked) {
             witnesses.clear();
@@ -94,21 +110,38 @@ impl Probes {
         let cluster = Arc::clone(cluster);
         let member = member.clone();
         Some(async move {
-            let sign = match ask_status(&*cluster, &member).await {
-                Some(status) => Sign::Answers { is_behind: status.raft_applied_index < committed, status },
-                None if is_heard(&*cluster, &witnesses, member.id).await => Sign::Heard,
-                None => Sign::Silent(began),
+            let probe = async {
+                Some(match ask_status(&*cluster, &member).await {
+                    Some(status) => Sign::Answers { is_behind: status.raft_applied_index < committed, status },
+                    None if began.elapsed() > MAX_CALL_TIME => return None,
+                    None if is_heard(&*cluster, &witnesses, member.id).await => Sign::Heard,
+                    None => Sign::Silent(began),
+                })
             };
-            (member.id, sign)
+            let (sign, is_in_time) = attend(probe).await;
+            (member.id, sign.filter(|sign| is_in_time || !matches!(sign, Sign::Silent(_))))
         })
     }
 
     /// Takes the result of a probe.
-    pub(super) fn record(&mut self, id: MemberId, sign: Sign) {
+    pub(super) fn record(&mut self, id: MemberId, sign: Option<Sign>) {
         let Some(probed) = self.members.get_mut(&id) else { return };
         probed.is_running = false;
-        if !matches!((&probed.sign, &sign), (Some(Sign::Silent(_)), Sign::Silent(_))) {
-            probed.sign = Some(sign);
+        match (&probed.sign, sign) {
+            (Some(Sign::Silent(_)), Some(Sign::Silent(_))) => {}
+            (_, None) if probed.is_lost => {}
+            (_, sign) => (probed.sign, probed.is_lost) = (sign, false),
+        }
+    }
+
+    /// Finds the members that have been silent for too long. If the watcher `was_slow`, their time begins anew instead.
+    pub(super) fn judge(&mut self, was_slow: bool) {
+        for probed in self.members.values_mut().filter(|probed| !probed.is_lost) {
+            match probed.sign {
+                Some(Sign::Silent(_)) if was_slow => probed.sign = None,
+                Some(Sign::Silent(since)) => probed.is_lost = since.elapsed() >= LOST_DELAY,
+                _ => {}
+            }
         }
     }
 
@@ -123,7 +156,7 @@ impl Probes {
     }
 
     pub(super) fn is_lost(&self, member: &Member) -> bool {
-        member.voter() && matches!(self.find_sign(member.id), Some(Sign::Silent(since)) if since.elapsed() >= LOST_DELAY)
+        member.voter() && self.members.get(&member.id).is_some_and(|probed| probed.is_lost)
     }
 
     /// Returns the cluster's health, or `None` until every voter was probed. A learner counts from its first probe on.
@@ -132,11 +165,7 @@ impl Probes {
         let alive = voters.iter().filter(|sign| !matches!(sign, Sign::Silent(_))).count();
         let statuses = || voters.iter().filter_map(|sign| sign.status());
         let describe = |member: &Member| {
-            let is_healthy = match self.find_sign(member.id)? {
-                Sign::Answers { status, is_behind } => status.leader.is_some() && !is_behind,
-                Sign::Heard => true,
-                Sign::Silent(_) => false,
-            };
+            let is_healthy = self.find_sign(member.id)?.is_healthy();
             Some(MemberHealth { member: member.clone(), is_healthy, is_lost: self.is_lost(member) })
         };
         Some(ClusterHealth {
@@ -157,6 +186,14 @@ impl Probes {
 }
 
 impl Sign {
+    fn is_healthy(&self) -> bool {
+        match self {
+            Self::Answers { status, is_behind } => status.leader.is_some() && !is_behind,
+            Self::Heard => true,
+            Self::Silent(_) => false,
+        }
+    }
+
     fn status(&self) -> Option<&MemberStatus> {
         match self {
             Self::Answers { status, .. } => Some(status),

@@ -35,9 +35,11 @@ struct Follower {
 }
 
 /// Follows the members until it is dropped. `connect` returns today's client, lock and endpoints. After each look, `report` gets
-/// the newest unrecorded change of the last hour.
+/// the newest unrecorded change of the last hour. `take_sighting` returns the members that the watcher has read since the last
+/// call, with that time.
 pub async fn follow_history(
     connect: impl Fn() -> (Arc<dyn Cluster>, Arc<dyn JoinLock>, Vec<String>),
+    take_sighting: impl Fn() -> Option<(Members, Timestamp)>,
     report: impl Fn(Option<&HistoryEntry>),
     say: impl Fn(&str),
 ) -> Infallible {
@@ -47,7 +49,7 @@ pub async fn follow_history(
         let (cluster, lock, endpoints) = connect();
         let Some(endpoint) = endpoints.get(failures % endpoints.len().max(1)) else { continue };
         let known = follower.newest.clone();
-        if let Err(error) = Box::pin(follower.look(&*cluster, &*lock, endpoint)).await {
+        if let Err(error) = Box::pin(follower.look(&*cluster, &*lock, endpoint, take_sighting())).await {
             failures += 1;
             // The watcher's loop reports a cluster that does not answer.
             if error.class() == Class::Fatal && told_reason.replace(error.reason) != Some(error.reason) {
@@ -67,13 +69,23 @@ pub async fn follow_history(
 }
 
 impl Follower {
-    async fn look(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, endpoint: &str) -> Result<()> {
+    async fn look(
+        &mut self,
+        cluster: &dyn Cluster,
+        lock: &dyn JoinLock,
+        endpoint: &str,
+        sighting: Option<(Members, Timestamp)>,
+    ) -> Result<()> {
         let (began, suspected) = (clock::today(), self.suspected.take());
-        if let Some((recorded, _)) = self.recorded.as_ref().filter(|(_, at)| at.elapsed() < IDLE_READ_INTERVAL)
-            && Members::of(&cluster.member_list(endpoint).await?.members) == *recorded
-        {
-            self.seen_at = Some(began);
-            return Ok(());
+        if let Some((recorded, _)) = self.recorded.as_ref().filter(|(_, at)| at.elapsed() < IDLE_READ_INTERVAL) {
+            let (members, seen_at) = match sighting {
+                Some(sighting) => sighting,
+                None => (Members::of(&cluster.member_list(endpoint).await?.members), began),
+            };
+            if members == *recorded {
+                self.seen_at = Some(seen_at);
+                return Ok(());
+            }
         }
 
         let before = ClusterHistory::read_recent(cluster, endpoint).await?;

@@ -12,13 +12,17 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::WatchEvent;
-use super::probes::Probes;
+use super::probes::{Probes, Sign};
 use crate::change::{Notice, VoterNews};
 use crate::cluster::{Cluster, Member, MemberId, MemberList, quorum};
+use crate::overload::{MAX_LATENESS, Overload};
 use crate::pipeline::Obstacle;
 
-/// The time between two probes of a member, and between two reports.
+/// The time between two rounds, each of which reports and starts the probes that are due.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+const OVERLOAD_MESSAGE: &str = "the watcher is overloaded or was paused, and may be late to notice a lost voter; if that goes on, \
+    give it more processor time or fewer clusters";
 
 /// What the watcher's loop has last seen.
 #[derive(Clone)]
@@ -39,21 +43,38 @@ pub(super) async fn follow(
     sightings: watch::Receiver<Sighting>,
     endpoints: Vec<String>,
     news: mpsc::UnboundedSender<Notice>,
+    overload: &Overload,
     report: &(dyn Fn(WatchEvent) + Sync),
 ) -> Infallible {
     let mut probes = Probes::default();
     let mut running = FuturesUnordered::new();
     let mut lost = LostVoters::default();
     let mut list = MemberList::default();
+    let mut round = Instant::now();
     loop {
-        let next_at = Instant::now() + POLL_INTERVAL;
+        if round <= Instant::now() {
+            round = if round.elapsed() < POLL_INTERVAL { round } else { Instant::now() } + POLL_INTERVAL;
+        }
+        let mut was_slow = false;
         loop {
             tokio::select! {
                 biased;
-                Some((id, sign)) = running.next() => probes.record(id, sign),
-                () = sleep_until(next_at) => break,
+                Some((id, sign)) = running.next() => {
+                    let is_silent = matches!(sign, Some(Sign::Silent(_)));
+                    was_slow |= sign.is_none();
+                    probes.record(id, sign);
+                    if is_silent {
+                        break;
+                    }
+                }
+                () = sleep_until(round) => break,
             }
         }
+        was_slow |= round.elapsed() > MAX_LATENESS;
+        if was_slow && overload.note() {
+            report(WatchEvent::Message(OVERLOAD_MESSAGE.to_owned()));
+        }
+        probes.judge(was_slow);
 
         let sighting = sightings.borrow().clone();
         if !sighting.list.members.is_empty() {
@@ -82,7 +103,9 @@ pub(super) async fn follow(
         if let Some(health) = probes.summarize(&list) {
             report(WatchEvent::Probed(health));
         }
-        running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member)));
+        if round <= Instant::now() {
+            running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member, round)));
+        }
     }
 }
 

@@ -5,6 +5,7 @@ pub mod init;
 pub mod join;
 pub mod kubeadm_join;
 pub mod leave;
+pub mod overview;
 pub mod policy_edit;
 pub mod record;
 pub mod recover;

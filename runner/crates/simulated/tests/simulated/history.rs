@@ -170,7 +170,7 @@ fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() 
     let (simulation, endpoints) = (&world.simulation, &world.plan().endpoints);
     let told = std::cell::Cell::new(0);
     let connect = || (world.cluster(), simulation.lock("", "") as Arc<dyn JoinLock>, endpoints.clone());
-    let watch = || follow_history(connect, |_| (), |_| told.set(told.get() + 1));
+    let watch = || follow_history(connect, || None, |_| (), |_| told.set(told.get() + 1));
     let work = async {
         let remove = async |voter| {
             sleep(Duration::from_secs(30)).await;

@@ -2,12 +2,15 @@
 
 use std::convert::Infallible;
 use std::future::pending;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use jiff::Timestamp;
 use runner_core::change::Occasion;
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::history::HistoryEntry;
+use runner_core::history::{HistoryEntry, Members};
+use runner_core::overload::Overload;
 use runner_core::watch::{
     LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_history,
     follow_old_members, watch,
@@ -24,8 +27,9 @@ use super::rehearsals::Rehearsals;
 use crate::Problem;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::promotions::Promotions;
-use crate::cluster::Cluster;
+use crate::clock;
 use crate::cluster::etcd::{EtcdCluster, EtcdLock};
+use crate::cluster::{Cluster, MemberList};
 use crate::config::clusters::ClusterEntry;
 use crate::config::policy::Watch;
 use crate::kubernetes::NodeReader;
@@ -40,6 +44,9 @@ const POLICY_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// After how many looks a policy that blocks the watcher is read anew, although its files look the same.
 const ROUNDS_BETWEEN_READS: usize = 5;
 
+/// After how many looks the rules of a cluster without a learner or a policy are read.
+const QUIET_ROUNDS_BETWEEN_READS: usize = 7;
+
 /// How long a new watcher waits for the cluster's policies before it begins to look.
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -52,6 +59,9 @@ pub(super) struct Watched {
     policy: WatchedPolicy,
     /// The voters that were last seen to be healthy.
     voters: Mutex<Vec<String>>,
+    /// The members at the loop's last look, until the history's follower takes them.
+    sighting: Mutex<Option<(Members, Timestamp)>>,
+    has_learner: AtomicBool,
     health: Arc<Health>,
     metrics: Arc<WatchMetrics>,
 }
@@ -114,7 +124,15 @@ impl Watched {
         let health = Arc::new(Health::new(context.printer.cluster));
         let metrics = context.telemetry.watch.clone().expect("the command creates them first");
         metrics.add_cluster(health.cluster, policy.current().1.wanted.voters);
-        Ok(Self { context, policy, voters: Mutex::default(), health, metrics })
+        Ok(Self {
+            context,
+            policy,
+            voters: Mutex::default(),
+            sighting: Mutex::default(),
+            has_learner: AtomicBool::default(),
+            health,
+            metrics,
+        })
     }
 
     /// Returns what the probes see of this cluster.
@@ -178,8 +196,9 @@ impl Watched {
                 trouble.send_replace(problem);
             }
         };
+        let take_sighting = || self.sighting.lock().unwrap_or_else(PoisonError::into_inner).take();
         tokio::select! {
-            never = follow_history(connect, report, |text| self.say(text)) => match never {},
+            never = follow_history(connect, take_sighting, report, |text| self.say(text)) => match never {},
             () = self.alert(troubles, "history", "the alert about an unrecorded change has ended") => {}
         }
     }
@@ -268,7 +287,10 @@ impl Watched {
             // The voter that the loop reads comes first. One that is cut off has old rules, and each change may restart the loop.
             let asked: Vec<_> =
                 [0, round % endpoints.len().max(1)].iter().filter_map(|at| endpoints.get(*at)).cloned().collect();
-            let _ = Box::pin(self.read_keys(&client, &asked)).await;
+            let is_quiet = !self.has_learner.load(Ordering::Relaxed) && !self.policy.get_rules().0.has_policy();
+            if !is_quiet || trouble.borrow().is_some() || round % QUIET_ROUNDS_BETWEEN_READS == 1 {
+                let _ = Box::pin(self.read_keys(&client, &asked)).await;
+            }
 
             if let Some(endpoint) = asked.first() {
                 Box::pin(self.restore_marker(&client, endpoint)).await;
@@ -451,6 +473,16 @@ impl WatchHost for Host<'_> {
     fn take_policy_change(&mut self) -> bool {
         let version = self.watched.policy.get_version();
         std::mem::replace(&mut self.policy_version, version) != version
+    }
+
+    fn note_members(&self, list: &MemberList) {
+        self.watched.has_learner.store(list.learners().next().is_some(), Ordering::Relaxed);
+        *self.watched.sighting.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((Members::of(&list.members), clock::today()));
+    }
+
+    fn share_overload(&self) -> Arc<Overload> {
+        self.watched.metrics.share_overload()
     }
 
     fn note_endpoints(&self, endpoints: &[String]) {

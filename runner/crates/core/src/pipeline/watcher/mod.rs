@@ -33,7 +33,11 @@ mod obstacle;
 mod selection;
 mod selector;
 
-/// The pause between two looks while no learner can get a vote.
+/// The pause between two looks at a cluster without a learner.
+const QUIET: Duration = Duration::from_secs(5);
+/// How long a cluster does not count as quiet after its members have changed. A learner often follows a removal.
+const QUIET_DELAY: Duration = Duration::from_secs(60);
+/// The pause while a learner stands by.
 const IDLE: Duration = Duration::from_millis(250);
 /// The same while a learner that is to get a vote catches up.
 const SOON: Duration = Duration::from_millis(100);
@@ -113,6 +117,8 @@ pub struct Watcher {
     learners: BTreeMap<MemberId, Learner>,
     /// The member list at the last look.
     list: MemberList,
+    /// When it last differed from the one before.
+    changed_at: Option<Instant>,
     /// A voter that is lost, and makes way for a learner, and when [`Self::set_lost`] last said so. `None` if that is in doubt.
     lost: Option<(Member, Option<Moment>)>,
     /// Why the cluster could not be read, or `None` if it could.
@@ -169,6 +175,7 @@ impl Watcher {
             cluster: None,
             learners,
             list,
+            changed_at: None,
             lost: None,
             version_warnings: BTreeSet::new(),
             silent: None,
@@ -309,6 +316,9 @@ impl Watcher {
     /// Returns how long to wait before the next look.
     pub fn pause(&self) -> Duration {
         let near = |learner: &Learner| learner.progress.is_some() && !learner.stuck;
+        if self.learners.is_empty() && self.changed_at.is_none_or(|at| at.elapsed() >= QUIET_DELAY) {
+            return QUIET;
+        }
         if self.learners.values().any(near) { SOON } else { IDLE }
     }
 
@@ -417,6 +427,7 @@ impl Watcher {
             // What stood in the way of a promotion may be gone.
             self.learners.values_mut().for_each(|learner| learner.failed = None);
             self.left_alone.retain(|id, _| list.get(*id).is_some());
+            self.changed_at = (!self.list.members.is_empty()).then(Instant::now);
             self.list = list.clone();
         }
         let voters = list.voters().count();

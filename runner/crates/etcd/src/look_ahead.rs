@@ -1,0 +1,47 @@
+//! Uses the wait for a silent client port to ask what a command asks next: the member's peer port, and the leader.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::time::Duration;
+
+use futures::future::{join, join_all};
+use runner_core::cluster::{Cluster as _, Member};
+use tokio::time::sleep;
+
+use super::links::authority;
+use super::{EtcdCluster, hearing, silence};
+
+/// How long a call waits before anybody else is asked. A distant member's handshake should not cost the others their metrics.
+const LISTEN_DELAY: Duration = Duration::from_millis(400);
+
+/// Long enough for the call to have found its address silent. A call to an address that is known to be silent ends before.
+const POLL_INTERVAL: Duration = silence::OWN_TRY_TIME.saturating_mul(2);
+
+impl EtcdCluster {
+    /// Runs beside a call to this endpoint. The answers stay in [`silence`] and [`hearing`].
+    pub(super) async fn look_ahead(&self, endpoint: &str) -> Infallible {
+        loop {
+            sleep(POLL_INTERVAL).await;
+            if !silence::is_suspected(authority(endpoint)) {
+                return pending().await;
+            }
+            // Another call may still be reading the list.
+            let members = silence::lock(&self.members).clone();
+            let has_endpoint = |member: &&Member| member.client_urls.iter().any(|url| authority(url) == authority(endpoint));
+            if let Some(silent) = members.iter().find(has_endpoint) {
+                Box::pin(self.ask_about(silent, &members)).await;
+                return pending().await;
+            }
+        }
+    }
+
+    async fn ask_about(&self, silent: &Member, members: &[Member]) {
+        let listen = async {
+            sleep(LISTEN_DELAY).await;
+            let others = members.iter().filter(|other| other.voter() && other.id != silent.id);
+            let urls = others.flat_map(|other| &other.client_urls);
+            join_all(urls.map(|url| hearing::listen_ahead(&self.http, url, silent.id))).await
+        };
+        join(join_all(silent.peer_urls.iter().map(|url| self.listens(url))), listen).await;
+    }
+}

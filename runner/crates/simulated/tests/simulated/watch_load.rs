@@ -1,0 +1,95 @@
+//! What a watcher costs, and what it does when it is too slow itself.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+use std::time::Duration;
+
+use runner_core::change::{Notice, Occasion};
+use runner_core::watch::WatchSettings;
+use runner_simulated::watch::{WatchLog, watch_until_promotion};
+use runner_simulated::world::{VERSIONS, World, virtually};
+use runner_simulated::{Faults, Incident};
+use tokio::time::{Instant, sleep};
+
+use crate::watch::{standing_by, wanted};
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// Watches for `duration`. From the second minute on and for `slow_time`, the watcher gets a turn only after each `delay`, and
+/// every call of its own runs into the deadline.
+fn watch_slowly(world: &mut World, delay: Duration, slow_time: Duration, duration: Duration) -> WatchLog {
+    world.verdicts().triggers.lock().unwrap().notify_on = Some(vec![Occasion::Voters]);
+    let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: Some(10 * MINUTE) };
+    let simulation = world.simulation.clone();
+    virtually(async {
+        let mut watcher = pin!(watch_until_promotion(world, settings, None, duration));
+        assert!(tokio::time::timeout(MINUTE, &mut watcher).await.is_err());
+        simulation.incident(Incident::Hide((1..=3).map(|number| simulation.voter(number)).collect()));
+        let began = Instant::now();
+        while began.elapsed() < slow_time {
+            assert!(poll_fn(|context| Poll::Ready(watcher.as_mut().poll(context))).await.is_pending());
+            sleep(delay).await;
+        }
+        simulation.incident(Incident::Show);
+        watcher.await
+    })
+}
+
+#[test]
+fn a_slow_watcher_says_so_and_loses_no_healthy_voter() {
+    for delay in [400, 1_000, 4_000, 30_000].map(Duration::from_millis) {
+        let mut world = standing_by(VERSIONS[3]);
+        let members = world.simulation.members();
+
+        let log = watch_slowly(&mut world, delay, 30 * MINUTE, 45 * MINUTE);
+
+        assert_eq!(*world.verdicts().notices.lock().unwrap(), [], "{delay:?}");
+        assert!(log.runs.is_empty() && world.simulation.members() == members, "{delay:?}: {log:#?}");
+        assert_eq!(log.said.iter().filter(|line| line.contains("overloaded")).count(), 1, "{delay:?}: {log:#?}");
+    }
+}
+
+#[test]
+fn slow_time_does_not_count_towards_a_replacement_and_brings_no_voter_back() {
+    for (minutes, is_replaced) in [(17, false), (25, true)] {
+        let mut world = standing_by(VERSIONS[3]);
+        world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
+
+        let log = watch_slowly(&mut world, Duration::from_secs(4), 8 * MINUTE, minutes * MINUTE);
+
+        assert_eq!(log.has_promoted(), is_replaced, "{log:#?}");
+        let notices = world.verdicts().notices.lock().unwrap();
+        assert!(
+            matches!(&notices[..], [Notice::VoterLost(_)] | [Notice::VoterLost(_), Notice::VoterRemoved(_)]),
+            "{notices:?}"
+        );
+    }
+}
+
+#[test]
+fn a_quiet_cluster_gets_one_call_a_second() {
+    let mut world = World::of(VERSIONS[3], 3, Faults::none());
+    let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: None };
+    virtually(watch_until_promotion(&mut world, settings, None, 10 * MINUTE));
+    assert!(world.simulation.calls() <= 600, "{}", world.simulation.calls());
+}
+
+#[test]
+fn a_standby_takes_a_free_place_within_two_seconds() {
+    for offset_ms in (0..5_000).step_by(370) {
+        let mut world = standing_by(VERSIONS[3]);
+        let (simulation, cluster) = (world.simulation.clone(), world.cluster());
+        let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: None };
+        let remove = async {
+            sleep(5 * MINUTE + Duration::from_millis(offset_ms)).await;
+            let gone = simulation.members().members.into_iter().find(|it| it.name == simulation.voter(3)).unwrap();
+            cluster.remove(&simulation.endpoints()[0], gone.id).await.unwrap();
+            sleep(Duration::from_secs(2)).await;
+            simulation.members().voters().count()
+        };
+        let (log, voters) =
+            virtually(async { tokio::join!(watch_until_promotion(&mut world, settings, None, 10 * MINUTE), remove) });
+        assert_eq!(voters, 3, "{log:#?}");
+    }
+}
