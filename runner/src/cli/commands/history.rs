@@ -49,6 +49,8 @@ fn format_row(entry: &HistoryEntry, time: String) -> [String; 6] {
     let mut notes: Vec<_> = entry.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
     notes.extend(entry.override_reason.iter().map(|reason| format!("policy overridden: {reason}")));
     notes.extend(entry.since.map(|since| format!("after {since:.0}")));
+    let latest = entry.get_latest_time();
+    notes.extend((latest.duration_since(entry.time).as_mins() > 0).then(|| format!("until {latest:.0}")));
     notes.extend(entry.is_cut.then(|| "long texts were cut".to_owned()));
     let outcome =
         entry.outcome.as_deref().unwrap_or(if entry.operation == EntryKind::Unrecorded { "-" } else { "unfinished" });

@@ -1,14 +1,13 @@
 //! One run from the command line: readers, interrupts, the pipeline, the record.
 
-use std::path::Path;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use runner_core::pipeline::execute_since;
 use runner_core::workflow::Workflow;
 use runner_node::host::OpenRun;
 use runner_node::policy::{builtins, large_settings};
-use runner_node::setup::run_config::RunConfig;
 use runner_report::history::EARLIER_PART_SUFFIX;
 
 use crate::cli::invocation::context::Context;
@@ -17,7 +16,7 @@ use crate::cli::print::output::Readers;
 use crate::event::EventSink;
 use crate::launch::blocking;
 use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services};
-use crate::plugins::Recorder;
+use crate::plugins::{CallRecord, Recorder};
 use crate::recording::FileRecorder;
 use crate::report::{Fanout, Printer};
 
@@ -39,8 +38,12 @@ pub(crate) async fn execute_until(
     let printer = context.printer;
     builtins::keep_copies(&run_config.plugins, state.folder(), |text| printer.print_warning(text));
     let recording = state.recording_file(&plan.run);
-    let recorder = recorder(&recording, &plan.run, run_config, printer);
-    let to = recorder.clone().map(|recorder| recorder as Arc<dyn Recorder>);
+    let (path, run) = (recording.clone(), plan.run.clone());
+    let recorder = Arc::new(LateRecorder { path, run, printer, file: OnceLock::new() });
+    if !run_config.plugins.is_empty() {
+        recorder.start();
+    }
+    let to = Some(Arc::clone(&recorder) as Arc<dyn Recorder>);
     let session = run_config.session(&plan, operation != Operation::Join, readers.sink.clone());
     let sink: Arc<dyn EventSink> = match &session {
         Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
@@ -73,7 +76,7 @@ pub(crate) async fn execute_until(
         if let Err(error) = readers.close(&record) {
             printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
         }
-        if let Some(why) = recorder.and_then(|recorder| recorder.finish(PATIENCE)) {
+        if let Some(why) = recorder.file.get().and_then(|file| file.as_ref()?.finish(PATIENCE)) {
             printer
                 .print_warning(&format!("{} is incomplete: {why}; the run cannot be replayed from it", recording.display()));
         }
@@ -90,17 +93,28 @@ fn keep_earlier_record(record: &Path) {
     }
 }
 
-/// Starts to record the plugins' calls. Returns `None` if there are no plugins, or if the recording cannot start: the
-/// run does not depend on it.
-fn recorder(path: &Path, run: &str, run_config: &RunConfig, printer: Printer) -> Option<Arc<FileRecorder>> {
-    if run_config.plugins.is_empty() {
-        return None;
+/// Makes its file when it is needed, because a run learns of the cluster's policies only after it has begun.
+struct LateRecorder {
+    path: PathBuf,
+    run: String,
+    printer: Printer,
+    file: OnceLock<Option<FileRecorder>>,
+}
+
+impl LateRecorder {
+    /// Returns `None` if the recording cannot start: the run does not depend on it.
+    fn start(&self) -> Option<&FileRecorder> {
+        let warn = |error| {
+            self.printer.print_warning(&format!("cannot record the plugins' calls in {}: {error}", self.path.display()))
+        };
+        self.file.get_or_init(|| FileRecorder::start(&self.path, &self.run).map_err(warn).ok()).as_ref()
     }
-    match FileRecorder::start(path, run) {
-        Ok(recorder) => Some(Arc::new(recorder)),
-        Err(error) => {
-            printer.print_warning(&format!("cannot record the plugins' calls in {}: {error}", path.display()));
-            None
+}
+
+impl Recorder for LateRecorder {
+    fn call(&self, call: CallRecord) {
+        if let Some(file) = self.start() {
+            file.call(call);
         }
     }
 }

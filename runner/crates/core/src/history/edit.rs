@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use super::{ClusterHistory, EntryKind, HistoryEntry, MemberRequest, MemberRole, Members};
+use crate::clock;
 use crate::cluster::MemberList;
 use crate::terms::Outcome;
 
@@ -82,8 +83,17 @@ impl ClusterHistory {
 
     /// Completes the members of the last entry, if its run has not done that.
     pub(super) fn settle(&mut self, present: &Members) {
+        self.date_open_entry(present);
         if let Some(last) = self.entries.values_mut().rfind(|entry| entry.operation != EntryKind::Policy) {
             last.members_after = Some(last.find_members_after(present));
+        }
+    }
+
+    /// Notes the time if the last entry is open, and its change of the voters is seen for the first time.
+    pub(crate) fn date_open_entry(&mut self, present: &Members) {
+        let last = self.entries.values_mut().rfind(|entry| entry.operation != EntryKind::Policy);
+        if let Some(open) = last.filter(|last| last.members_after.is_none() && last.has_changed_voters(present)) {
+            open.noticed.get_or_insert_with(clock::today);
         }
     }
 

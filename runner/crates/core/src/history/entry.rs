@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_ENTRY_BYTES, MemberRequest, Members};
+use super::{MAX_ENTRY_BYTES, MemberRequest, MemberRole, Members};
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
@@ -47,6 +47,8 @@ pub struct HistoryEntry {
     pub time: Timestamp,
     /// When its run ended.
     pub finished: Option<Timestamp>,
+    /// For an unfinished run: when its change of the voters was first seen. Another tool may have made that change much later.
+    pub noticed: Option<Timestamp>,
     /// For an unrecorded change: when the members were last seen without that change.
     pub since: Option<Timestamp>,
     /// The cluster's id, in hex.
@@ -120,6 +122,7 @@ impl HistoryEntry {
             operation,
             time: clock::today(),
             finished: None,
+            noticed: None,
             since: None,
             cluster: format!("{:x}", list.cluster_id),
             run: None,
@@ -186,6 +189,16 @@ impl HistoryEntry {
     pub(super) fn find_members_after(&self, present: &Members) -> Members {
         let settle = || self.members_before.advance(present, |change| self.requests.contains(change));
         self.members_after.clone().unwrap_or_else(settle)
+    }
+
+    pub(super) fn has_changed_voters(&self, present: &Members) -> bool {
+        let changes = self.members_before.list_changes(&self.find_members_after(present));
+        changes.iter().any(|change| [self.members_before.get_role(change.id), change.role].contains(&MemberRole::Voter))
+    }
+
+    /// Returns the latest time at which the change may have been made.
+    pub fn get_latest_time(&self) -> Timestamp {
+        self.finished.or(self.noticed).unwrap_or(self.time)
     }
 
     /// Returns the key's value, which is cut until it fits the limit.

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{ClusterHistory, EntryKind, HistoryEntry, MemberRole, Members};
+use super::{ClusterHistory, EntryKind, HistoryEntry, Members};
 use crate::change::{InitiatorKind, Labels};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
@@ -50,6 +50,10 @@ impl ClusterHistory {
         if self.list_later_numbers().next().is_some() {
             return Err("the cluster's history has entries of a later release; upgrade runner on this node".to_owned());
         }
+        // Beside one readable entry, the members themselves show what a damaged one has recorded.
+        if self.entries.is_empty() && !self.unreadable.is_empty() {
+            return Err("every entry of the cluster's history is damaged".to_owned());
+        }
         let (present, mut counts) = (Members::of(&list.members), [0; 2]);
         let others = self.entries.values().rev().filter(|entry| entry.run.as_deref() != Some(run));
         let mut recent = Vec::from_iter(others.map(|entry| RecentEntry::of(entry, &present)).filter(|entry| {
@@ -64,12 +68,9 @@ impl ClusterHistory {
 
 impl RecentEntry {
     fn of(entry: &HistoryEntry, present: &Members) -> Self {
-        let before = &entry.members_before;
-        let mut changes = before.list_changes(&entry.find_members_after(present)).into_iter();
         Self {
             operation: entry.operation,
-            // A run that is resumed changes the voters long after it has begun its entry.
-            at: entry.finished.unwrap_or(entry.time),
+            at: entry.get_latest_time(),
             run: entry.run.clone(),
             member: entry.member.clone(),
             author: entry.author.clone(),
@@ -78,7 +79,7 @@ impl RecentEntry {
             policies: entry.policies.clone(),
             override_reason: entry.override_reason.clone(),
             outcome: entry.outcome.clone(),
-            has_changed_voters: changes.any(|it| [before.get_role(it.id), it.role].contains(&MemberRole::Voter)),
+            has_changed_voters: entry.has_changed_voters(present),
         }
     }
 }

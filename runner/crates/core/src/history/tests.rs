@@ -164,3 +164,18 @@ fn other_entries_do_not_hide_the_last_change_from_plugins() {
     assert!(select("ab", "next").len() == 21 && select("ab", "next")[0].has_changed_voters);
     assert_eq!([select("abc", "next").len(), select("ab", "killed").len()], [20, 20]);
 }
+
+#[test]
+fn a_killed_runs_change_counts_from_when_it_is_seen() {
+    let mut store = Store::default();
+    store.remove("killed", "abc", None);
+    store.edit(|history| history.entries.values_mut().for_each(|entry| entry.time = jiff::Timestamp::UNIX_EPOCH));
+    let [before, first, second] = ["abc", "ab", "ab"].map(|members| {
+        store.edit(|history| history.date_open_entry(&Members::of(&list(members).members)));
+        store.read(1).select_recent(&list(members), "next").unwrap()[0].at
+    });
+    assert!(before == jiff::Timestamp::UNIX_EPOCH && first > before && second == first);
+
+    store.0.values_mut().for_each(String::clear);
+    assert!(store.read(1).select_recent(&list("ab"), "next").is_err());
+}

@@ -32,10 +32,10 @@ pub(super) async fn prefetch(run: &mut Run) {
 
 /// Writes the open entry with which the run gives this member this role. Call it under the lock, before the proof.
 ///
-/// `is_judged` says that the plugins' answers must hold for the history to which the entry is added. Returns `false`, and writes
-/// nothing, if somebody else has written since they have seen it.
+/// `is_judged` says that the plugins' answers must hold for the history to which the entry is added. Returns `false` if they must be
+/// asked again: somebody else has written since they have seen it, or the write has failed and so proves nothing.
 pub(super) async fn open(run: &mut Run, list: MemberList, request: MemberRequest, is_judged: bool) -> bool {
-    if run.history.opened_for != Some(request) && !run.history.has_failed {
+    if run.history.opened_for != Some(request) && run.history.failure.is_none() {
         let mut draft = describe_run(run, &list);
         draft.requests.extend((!draft.requests.contains(&request)).then_some(request));
 
@@ -44,17 +44,12 @@ pub(super) async fn open(run: &mut Run, list: MemberList, request: MemberRequest
         let fresh = run.endpoints.first().filter(|_| is_fresh).map(|endpoint| (endpoint.clone(), list));
         let is_conditional = is_judged && run.history.shown_with.is_some() && matches!(run.history.shown, Some(Ok(_)));
         let cancel = run.cancel.clone();
-        match cancel.run_until_cancelled(write(run, &draft, fresh, Scope::Members, is_conditional)).await {
-            Some(Ok(false)) => {
-                run.history.shown_with = None;
-                return false;
-            }
-            Some(Err(why)) => {
-                // The end of the run tries again, and warns.
-                tracing::debug!("cannot begin the entry in the history: {why}");
-                run.history.has_failed = true;
-            }
-            Some(Ok(true)) | None => {}
+        let written = cancel.run_until_cancelled(write(run, &draft, fresh, Scope::Members, is_conditional)).await;
+        // The end of the run tries again, and warns.
+        run.history.failure = written.clone().and_then(Result::err);
+        if is_conditional && written.is_some_and(|written| written != Ok(true)) {
+            run.history.shown_with = None;
+            return false;
         }
     }
     run.history.may_have_removed |= request.role == MemberRole::Absent;

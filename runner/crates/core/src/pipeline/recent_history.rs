@@ -8,8 +8,8 @@ use tokio::time::{Instant, timeout};
 
 use super::run::Run;
 use super::{Failure, history};
-use crate::cluster::{MemberId, Result, View};
-use crate::history::{ClusterHistory, RecentHistory, Scope};
+use crate::cluster::{MemberId, MemberList, Result, View};
+use crate::history::{ClusterHistory, Members, RecentHistory, Scope};
 
 /// How long a read may delay a repair, which needs no history.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -23,13 +23,16 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
     if !is_due(run, view, &voters) {
         return Ok(false);
     }
-    let read = match run.unless_interrupted(timeout(READ_TIMEOUT, Box::pin(read(run, view)))).await? {
-        Ok(read) => read.map_err(|error| error.to_string()),
-        Err(_) => Err("etcd has not answered in time".to_owned()),
+    let read = match run.history.failure.clone() {
+        Some(why) => Err(format!("cannot be written, so it may lack a run beside this one: {why}")),
+        None => match run.unless_interrupted(timeout(READ_TIMEOUT, Box::pin(read(run, view)))).await? {
+            Ok(read) => read.map_err(|error| format!("cannot be read: {error}")),
+            Err(_) => Err("cannot be read: etcd has not answered in time".to_owned()),
+        },
     };
     let (stored, shown) = match read {
         Ok((stored, shown)) => (Some(stored), shown),
-        Err(why) => (None, Err(format!("the cluster's history cannot be read: {why}"))),
+        Err(why) => (None, Err(format!("the cluster's history {why}"))),
     };
 
     let has_changed = run.history.shown.as_ref().is_some_and(|before| before.as_ref().ok() != shown.as_ref().ok());
@@ -55,8 +58,9 @@ fn is_due(run: &Run, view: &View, voters: &[MemberId]) -> bool {
 async fn read(run: &Run, view: &View) -> Result<(ClusterHistory, RecentHistory)> {
     let (cluster, endpoint) = (&*run.services.cluster, view.membership_endpoint()?);
     let mut stored = cluster.read_history(endpoint, ClusterHistory::MAX_KEYS).await?;
-    let notice = |list: &_| {
+    let notice = |list: &MemberList| {
         let mut noticed = stored.clone();
+        noticed.date_open_entry(&Members::of(&list.members));
         noticed.notice_except(&history::list_requests(run), list, Scope::Voters, None);
         noticed
     };

@@ -264,8 +264,10 @@ fn another_tools_change_gets_its_time_from_the_first_run_that_it_refuses() {
 }
 
 #[test]
-fn a_history_that_cannot_be_read_is_not_empty() {
-    let world = World::of(VERSION, 3, Faults::none().at(Op::ReadHistory, 1, Fault::Fail(Reason::PermissionDenied)));
-    refuse_if(&world, RecentHistory::is_err);
-    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::PluginRefused);
+fn a_history_that_cannot_be_read_or_written_is_not_empty() {
+    for op in [Op::ReadHistory, Op::WriteHistory] {
+        let world = World::of(VERSION, 3, Faults::none().at(op, 1, Fault::Fail(Reason::PermissionDenied)));
+        refuse_if(&world, RecentHistory::is_err);
+        assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::PluginRefused, "{op:?}");
+    }
 }

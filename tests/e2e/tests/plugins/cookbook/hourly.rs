@@ -39,6 +39,9 @@ async fn one_of_two_changes_passes_and_a_repair_needs_no_history() {
     let run = async |stage: &Stage, line: &[&str]| start(stage, &stage.node, line).finish(SOON).await;
     let winner = list_voters(&stage).await.remove(0);
     expect_refusal(run(&stage, &["remove", &winner, "--yes"]).await, "too-soon");
+    let mut replay = stage.node.stateless("plugin");
+    replay.args(["replay", &winner, "--state-dir"]).arg(&stage.node.state_dir);
+    Spawned::start(replay).finish(SOON).await.expect_code(0);
     run(&stage, &["remove", &winner, "--yes", "--override-policy=INC-1"]).await.expect_code(0);
 
     stage.cluster.client().await.put("/runner.dev/history/9999999990", r#"{"version":2}"#, None).await.unwrap();
@@ -55,6 +58,7 @@ async fn only_a_change_of_the_voters_within_the_hour_counts() {
         ("history: [{ago: 59m}, {operation: policy, ago: 1m}]", "refused"),
         ("history: [{ago: 61m}, {ago: 1m, hasChangedVoters: false}]", "allowed"),
         ("historyError: denied", "refused"),
+        ("historyError: denied, operation: remove, leaving: cp-1, leavingIsLost: true", "allowed"),
         ("historyError: denied, operation: replace, leaving: cp-1, leavingIsLost: true, initiator: watcher", "allowed"),
     ];
     let scenarios = cases

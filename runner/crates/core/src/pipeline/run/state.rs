@@ -110,8 +110,8 @@ pub(in crate::pipeline) struct HistoryState {
     pub opened_for: Option<MemberRequest>,
     /// Whether this process has tried to write the entry.
     pub has_entry: bool,
-    /// Whether that has failed, so that it must not delay the change again.
-    pub has_failed: bool,
+    /// Why that has failed. It must not delay the change again.
+    pub failure: Option<String>,
     /// Whether the removal of the member that leaves may have been requested, also by an earlier process of this run.
     pub may_have_removed: bool,
 }
