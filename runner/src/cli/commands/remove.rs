@@ -143,6 +143,11 @@ async fn remove_seen(
 
     let printer = context.printer;
     printer.say(&plan::text(&[forecast], printer.stderr.style));
+    if condition == RemovalCondition::Always && seen.status.is_err() {
+        context.warn(&format!(
+            "{label} is running, and the forecast takes it for down only because this machine cannot reach it"
+        ));
+    }
     let old = read_old_members(&*client, view, context).await;
     if let Some(warning) = old.warn_of_removal() {
         context.warn(&warning);

@@ -133,7 +133,8 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
 
 /// Does the same with a few calls if the members' client ports show nothing wrong. Then it asks no peer port and no metrics.
 pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
-    let is_well = |view: &View| view.members.iter().all(|seen| seen.healthy()) && view.alarms.is_empty();
+    let is_well =
+        |view: &View| view.members.iter().all(|seen| seen.healthy()) && view.alarms.is_empty() && view.silent.is_empty();
     if let Some(view) = View::observe(cluster, &known.endpoints).await.ok().filter(is_well)
         && OldMembers::read_first(cluster, &view.endpoints()).await.is_ok_and(|old| old.list().is_empty())
     {

@@ -108,6 +108,8 @@ impl Absent {
                     match attend(find_presence(cluster, leader, list, member, self.committed)).await {
                         (Ok(presence), true) => drop(self.presence.insert(member.id, presence)),
                         (Err(error), true) => self.trouble = Some(error),
+                        // The time of a late look does not count, and a single one must not undo the hour before it.
+                        (Ok(Presence::Absent), false) => continue,
                         (_, false) => {}
                     }
                 }

@@ -1,6 +1,7 @@
 //! Asks each member for a sign of life. Each is asked on its own, so that one that hangs delays the news of no other.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,8 +57,8 @@ pub(super) enum Sign {
     Answers { status: MemberStatus, is_behind: bool },
     /// It does not answer this machine, but a voter hears from it.
     Heard,
-    /// There has been no sign since this time.
-    Silent(Instant),
+    /// There is no sign. The member itself was asked between these two times.
+    Silent(Range<Instant>),
 }
 
 /// The latest probe of each member.
@@ -68,8 +69,10 @@ pub(super) struct Probes {
 
 #[derive(Default)]
 struct Probed {
-    /// `None` until the first probe has ended, and after a time in which the watcher could not look.
+    /// `None` until the first probe has ended.
     sign: Option<Sign>,
+    /// Since when all probes have been silent while the watcher could look.
+    silent_since: Option<Instant>,
     is_running: bool,
     is_lost: bool,
     started_at: Option<Instant>,
@@ -88,7 +91,11 @@ impl Probes {
     ) -> Option<impl Future<Output = (MemberId, Option<Sign>)> + use<>> {
         let is_well = |probed: &Probed| probed.sign.as_ref().is_some_and(Sign::is_healthy);
         let interval = if self.members.values().all(is_well) { QUIET_INTERVAL } else { BUSY_INTERVAL };
-        let is_busy = |probed: &Probed| probed.is_running || probed.started_at.is_some_and(|at| round < at + interval);
+        // After a probe that began between two rounds, a quiet member takes the earlier round.
+        let is_busy = |probed: &Probed| {
+            probed.is_running
+                || probed.started_at.is_some_and(|at| round + BUSY_INTERVAL <= at + interval || round < at + BUSY_INTERVAL)
+        };
         if self.members.get(&member.id).is_some_and(is_busy) {
             return None;
         }
@@ -101,7 +108,9 @@ impl Probes {
         let probed = self.members.entry(member.id).or_default();
         (probed.is_running, probed.started_at) = (true, Some(round));
         let were_just_asked = probed.witnesses_asked_at.is_some_and(|at| at.elapsed() < LOST_WITNESS_INTERVAL);
-        if member.learner || (is_lost && were_just_asked) {
+        // The witnesses take seconds, so the probe that decides about a loss asks only the member.
+        let is_decisive = probed.silent_since.is_some_and(|since| since.elapsed() + BUSY_INTERVAL >= LOST_DELAY);
+        if member.learner || ((is_lost || is_decisive) && were_just_asked) {
             witnesses.clear();
         } else {
             probed.witnesses_asked_at = Some(began);
@@ -111,11 +120,12 @@ impl Probes {
         let member = member.clone();
         Some(async move {
             let probe = async {
-                Some(match ask_status(&*cluster, &member).await {
+                let (status, ended) = (ask_status(&*cluster, &member).await, Instant::now());
+                Some(match status {
                     Some(status) => Sign::Answers { is_behind: status.raft_applied_index < committed, status },
                     None if began.elapsed() > MAX_CALL_TIME => return None,
                     None if is_heard(&*cluster, &witnesses, member.id).await => Sign::Heard,
-                    None => Sign::Silent(began),
+                    None => Sign::Silent(began..ended),
                 })
             };
             let (sign, is_in_time) = attend(probe).await;
@@ -127,22 +137,19 @@ impl Probes {
     pub(super) fn record(&mut self, id: MemberId, sign: Option<Sign>) {
         let Some(probed) = self.members.get_mut(&id) else { return };
         probed.is_running = false;
-        match (&probed.sign, sign) {
-            (Some(Sign::Silent(_)), Some(Sign::Silent(_))) => {}
-            (_, None) if probed.is_lost => {}
-            (_, sign) => (probed.sign, probed.is_lost) = (sign, false),
+        let Some(sign) = sign else { return };
+        match &sign {
+            Sign::Silent(asked) => {
+                probed.is_lost |= asked.end >= *probed.silent_since.get_or_insert(asked.start) + LOST_DELAY
+            }
+            _ => (probed.silent_since, probed.is_lost) = (None, false),
         }
+        probed.sign = Some(sign);
     }
 
-    /// Finds the members that have been silent for too long. If the watcher `was_slow`, their time begins anew instead.
-    pub(super) fn judge(&mut self, was_slow: bool) {
-        for probed in self.members.values_mut().filter(|probed| !probed.is_lost) {
-            match probed.sign {
-                Some(Sign::Silent(_)) if was_slow => probed.sign = None,
-                Some(Sign::Silent(since)) => probed.is_lost = since.elapsed() >= LOST_DELAY,
-                _ => {}
-            }
-        }
+    /// Lets the time of each silent member begin anew, because the watcher was too slow to look.
+    pub(super) fn doubt_silence(&mut self) {
+        self.members.values_mut().for_each(|probed| probed.silent_since = None);
     }
 
     /// Forgets the members that have left.

@@ -55,26 +55,25 @@ pub(super) async fn follow(
         if round <= Instant::now() {
             round = if round.elapsed() < POLL_INTERVAL { round } else { Instant::now() } + POLL_INTERVAL;
         }
-        let mut was_slow = false;
-        loop {
+        let is_unknown = loop {
             tokio::select! {
                 biased;
                 Some((id, sign)) = running.next() => {
-                    let is_silent = matches!(sign, Some(Sign::Silent(_)));
-                    was_slow |= sign.is_none();
+                    let (is_unknown, is_silent) = (Option::is_none(&sign), matches!(sign, Some(Sign::Silent(_))));
                     probes.record(id, sign);
-                    if is_silent {
-                        break;
+                    if is_unknown || is_silent {
+                        break is_unknown;
                     }
                 }
-                () = sleep_until(round) => break,
+                () = sleep_until(round) => break false,
+            }
+        };
+        if is_unknown || round.elapsed() > MAX_LATENESS {
+            probes.doubt_silence();
+            if overload.note() {
+                report(WatchEvent::Message(OVERLOAD_MESSAGE.to_owned()));
             }
         }
-        was_slow |= round.elapsed() > MAX_LATENESS;
-        if was_slow && overload.note() {
-            report(WatchEvent::Message(OVERLOAD_MESSAGE.to_owned()));
-        }
-        probes.judge(was_slow);
 
         let sighting = sightings.borrow().clone();
         if !sighting.list.members.is_empty() {
@@ -103,9 +102,8 @@ pub(super) async fn follow(
         if let Some(health) = probes.summarize(&list) {
             report(WatchEvent::Probed(health));
         }
-        if round <= Instant::now() {
-            running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member, round)));
-        }
+        let due = round.min(Instant::now());
+        running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member, due)));
     }
 }
 

@@ -2,36 +2,93 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use runner_core::change::{Notice, Occasion};
+use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 use runner_core::watch::WatchSettings;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::watch::{standing_by, wanted};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Watches for `duration`. From the second minute on and for `slow_time`, the watcher gets a turn only after each `delay`, and
-/// every call of its own runs into the deadline.
+/// Like the real client, it needs several turns for a call, and gives up at a deadline.
+struct Client(Arc<dyn Cluster>);
+
+async fn call<T>(url: &str, answer: impl Future<Output = Result<T>>) -> Result<T> {
+    let connect_and_call = async {
+        for _ in 0..10 {
+            sleep(Duration::from_millis(1)).await;
+        }
+        answer.await
+    };
+    let late = |_| Err(ClusterError::new(Reason::Unreachable, "no answer in time", url));
+    timeout(Duration::from_secs(3), connect_and_call).await.unwrap_or_else(late)
+}
+
+#[async_trait]
+impl Cluster for Client {
+    async fn member_list(&self, url: &str) -> Result<MemberList> {
+        call(url, self.0.member_list(url)).await
+    }
+
+    async fn status(&self, url: &str) -> Result<MemberStatus> {
+        call(url, self.0.status(url)).await
+    }
+
+    async fn propose(&self, url: &str) -> Result<()> {
+        call(url, self.0.propose(url)).await
+    }
+
+    async fn add_learner(&self, url: &str, urls: &[String]) -> Result<MemberId> {
+        call(url, self.0.add_learner(url, urls)).await
+    }
+
+    async fn promote(&self, url: &str, id: MemberId) -> Result<()> {
+        call(url, self.0.promote(url, id)).await
+    }
+
+    async fn remove(&self, url: &str, id: MemberId) -> Result<()> {
+        call(url, self.0.remove(url, id)).await
+    }
+
+    async fn linearizable_read(&self, url: &str) -> Result<()> {
+        call(url, self.0.linearizable_read(url)).await
+    }
+
+    async fn peer_members(&self, url: &str) -> Result<MemberList> {
+        call(url, self.0.peer_members(url)).await
+    }
+
+    async fn connected(&self, url: &str, id: MemberId) -> Result<Option<bool>> {
+        call(url, self.0.connected(url, id)).await
+    }
+
+    async fn metrics(&self, url: &str) -> Result<MemberMetrics> {
+        call(url, self.0.metrics(url)).await
+    }
+}
+
+/// Watches for `duration`. From the second minute on and for `slow_time`, the watcher gets a turn only after each `delay`.
 fn watch_slowly(world: &mut World, delay: Duration, slow_time: Duration, duration: Duration) -> WatchLog {
     world.verdicts().triggers.lock().unwrap().notify_on = Some(vec![Occasion::Voters]);
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: Some(10 * MINUTE) };
-    let simulation = world.simulation.clone();
+    world.over(Box::new(|cluster| Arc::new(Client(cluster))));
     virtually(async {
         let mut watcher = pin!(watch_until_promotion(world, settings, None, duration));
-        assert!(tokio::time::timeout(MINUTE, &mut watcher).await.is_err());
-        simulation.incident(Incident::Hide((1..=3).map(|number| simulation.voter(number)).collect()));
+        assert!(timeout(MINUTE, &mut watcher).await.is_err());
         let began = Instant::now();
         while began.elapsed() < slow_time {
             assert!(poll_fn(|context| Poll::Ready(watcher.as_mut().poll(context))).await.is_pending());
             sleep(delay).await;
         }
-        simulation.incident(Incident::Show);
         watcher.await
     })
 }

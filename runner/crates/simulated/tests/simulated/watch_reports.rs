@@ -147,3 +147,14 @@ fn reason_names_what_stands_in_the_way() {
         assert_eq!(reasons, expected, "{log:#?}");
     }
 }
+
+#[test]
+fn voter_that_is_back_within_eight_seconds_was_not_lost() {
+    for offset in (0..4_000).step_by(450) {
+        let mut world = World::of(VERSIONS[3], 3, Faults::none());
+        let [stop, start] = [20_000, 27_000].map(|millis| Duration::from_millis(millis + offset));
+        let incidents = vec![(stop, crash(3)), (start, Incident::Restart("node-3".to_owned()))];
+        let log = watch(&mut world, make_settings(None), incidents, 4 * REPORT_TIME);
+        assert_eq!(list_reasons(&log, "node-3"), [""; 0], "at {stop:?}");
+    }
+}

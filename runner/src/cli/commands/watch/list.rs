@@ -15,7 +15,7 @@ use crate::pipeline::{Failure, Interrupt, Outcome};
 use crate::report::Printer;
 
 /// The time between the starts of two clusters, so that their handshakes and looks do not all come at once.
-const STAGGER: Duration = Duration::from_millis(7);
+const STAGGER: Duration = Duration::from_millis(20);
 
 /// Reads the list and every cluster's policy. Sends no request.
 pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Watched>, Failure> {
