@@ -202,11 +202,11 @@ impl<H: WatchHost> Controller<'_, H> {
         let mut unreachable_interval = MIN_UNREACHABLE_RECONNECT_INTERVAL;
         loop {
             let cluster = self.host.cluster();
-            let lock = self.host.lock();
             if self.host.take_policy_change() {
                 self.watcher.forget_failures();
             }
-            let Some(look) = stopped.run_until_cancelled(self.watcher.look(&*cluster, &*lock, &say)).await else {
+            let Some(look) = stopped.run_until_cancelled(self.watcher.look(&*cluster, &*self.host.lock(), &say)).await
+            else {
                 return Ok(());
             };
             let is_reachable = !matches!(look, Look::Unreachable);
@@ -233,6 +233,8 @@ impl<H: WatchHost> Controller<'_, H> {
 
             if connected_at.elapsed() >= if is_reachable { RECONNECT_INTERVAL } else { unreachable_interval } {
                 self.host.reconnect();
+                // Old and new connections side by side would double the memory of a long list.
+                self.sighting.send_modify(|sighting| sighting.cluster = self.host.cluster());
                 connected_at = Instant::now();
                 unreachable_interval = MAX_UNREACHABLE_RECONNECT_INTERVAL.min(2 * unreachable_interval);
             }

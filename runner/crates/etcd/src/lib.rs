@@ -216,6 +216,12 @@ impl EtcdCluster {
         Ok(connections.entry(endpoint.to_owned()).or_insert(Connection { client, target, number }).clone())
     }
 
+    /// Closes the connection to this endpoint once its calls have ended. The next call makes a new one.
+    #[doc(hidden)]
+    pub fn disconnect(&self, endpoint: &str) {
+        self.connections.lock().unwrap_or_else(PoisonError::into_inner).remove(endpoint);
+    }
+
     /// Throws the connection away, unless another call has replaced it already.
     fn forget(&self, endpoint: &str, number: u64) {
         let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);

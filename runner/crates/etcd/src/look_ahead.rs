@@ -20,6 +20,8 @@ const POLL_INTERVAL: Duration = silence::OWN_TRY_TIME.saturating_mul(2);
 impl EtcdCluster {
     /// Runs beside a call to this endpoint. The answers stay in [`silence`] and [`hearing`].
     pub(super) async fn look_ahead(&self, endpoint: &str) -> Infallible {
+        // An earlier call may have used up a part of the wait.
+        let delay = if silence::is_suspected(authority(endpoint)) { Duration::ZERO } else { LISTEN_DELAY };
         loop {
             sleep(POLL_INTERVAL).await;
             if !silence::is_suspected(authority(endpoint)) {
@@ -29,15 +31,15 @@ impl EtcdCluster {
             let members = silence::lock(&self.members).clone();
             let has_endpoint = |member: &&Member| member.client_urls.iter().any(|url| authority(url) == authority(endpoint));
             if let Some(silent) = members.iter().find(has_endpoint) {
-                Box::pin(self.ask_about(silent, &members)).await;
+                Box::pin(self.ask_about(silent, &members, delay)).await;
                 return pending().await;
             }
         }
     }
 
-    async fn ask_about(&self, silent: &Member, members: &[Member]) {
+    async fn ask_about(&self, silent: &Member, members: &[Member], delay: Duration) {
         let listen = async {
-            sleep(LISTEN_DELAY).await;
+            sleep(delay).await;
             let others = members.iter().filter(|other| other.voter() && other.id != silent.id);
             let urls = others.flat_map(|other| &other.client_urls);
             join_all(urls.map(|url| hearing::listen_ahead(&self.http, url, silent.id))).await

@@ -87,7 +87,10 @@ pub(crate) async fn measure(
                 continue;
             }
 
-            let members = site.cluster.client().await.member_list().await?.members().to_vec();
+            // The read makes the member apply the change before it tells its list.
+            let mut client = site.cluster.client_of(0).await;
+            client.get(DEAD_NAME, None).await?;
+            let members = client.member_list().await?.members().to_vec();
             let is_whole = members.iter().all(|it| !it.is_learner() && it.name() != DEAD_NAME);
             ensure!(is_whole && members.len() == if work == Work::Remove { 2 } else { 3 }, "{members:?}");
             site.clear().await?;

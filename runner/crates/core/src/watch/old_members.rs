@@ -46,6 +46,8 @@ pub async fn follow_old_members(
             report(OldMemberCount { left: old.list().len(), running: names.len() });
             told = names;
         }
+        // The watcher may replace its client meanwhile, and the old connections must close then.
+        drop(cluster);
         let is_quiet = known.as_ref().is_some_and(|old| old.list().is_empty());
         sleep(if is_quiet { QUIET_POLL_INTERVAL } else { POLL_INTERVAL }).await;
     }

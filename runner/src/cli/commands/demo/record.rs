@@ -77,6 +77,10 @@ impl Record {
         self.undo.iter().filter_map(|u| u.duration_ms).map(Duration::from_millis).sum()
     }
 
+    pub(super) fn has_undone(&self) -> bool {
+        self.undo.iter().any(|step| step.duration_ms.is_some())
+    }
+
     /// Returns the plugin that refused the join, if any.
     pub(super) fn refused_by(&self) -> Option<&str> {
         let refused = |plugin: &Plugin| plugin.verdicts.iter().any(|v| v.verdict == "reject");

@@ -64,7 +64,7 @@ impl Summary {
         for step in steps.unwrap_or_default() {
             lines.push(row(&step, self.joins.iter().map(|j| maybe(j.record.step(&step)))));
         }
-        let undo = |j: &Join| Some(j.record.undo()).filter(|_| j.record.refused_by().is_some());
+        let undo = |j: &Join| Some(j.record.undo()).filter(|_| j.record.has_undone());
         lines.push(row("undo", self.joins.iter().map(|j| maybe(undo(j)))));
         lines.push(style.bold(&row("in all", self.joins.iter().map(|j| human::duration(j.record.duration())))));
         lines.push(row("client writes", self.joins.iter().map(|j| style.count(j.writes.acknowledged))));
@@ -78,6 +78,9 @@ impl Summary {
             lines.push(match refused {
                 None if !join.record.has_joined() => format!("{}: did not join", join.name),
                 None => format!("{}: joined in {took}, with {} MB of data", join.name, self.megabytes),
+                Some(plugin) if !join.record.has_undone() => {
+                    format!("{}: refused by {plugin}, before any change", join.name)
+                }
                 Some(plugin) => {
                     let undo = human::duration(join.record.undo());
                     format!("{}: refused by {plugin}, rolled back in {undo}, nothing left of it", join.name)
@@ -213,6 +216,15 @@ mod tests {
         let mut refused = summary(0);
         refused.joins[1].record = serde_json::from_str(r#"{"outcome": "check-refused", "durationMs": 249}"#).unwrap();
         assert!(refused.text(Style::PLAIN).contains("cp-3: did not join"));
+    }
+
+    #[test]
+    fn a_join_that_has_changed_nothing_is_not_called_rolled_back() {
+        let mut refused = summary(0);
+        refused.joins[1].record =
+            serde_json::from_str(r#"{"plugins": {"p": {"verdicts": [{"verdict": "reject"}]}}}"#).unwrap();
+        let text = refused.text(Style::PLAIN);
+        insta::assert_snapshot!(text.lines().nth_back(1).unwrap(), @"cp-3: refused by p, before any change");
     }
 
     #[test]

@@ -476,7 +476,13 @@ impl WatchHost for Host<'_> {
     }
 
     fn note_members(&self, list: &MemberList) {
-        self.watched.has_learner.store(list.learners().next().is_some(), Ordering::Relaxed);
+        let has_learner = list.learners().next().is_some();
+        self.watched.has_learner.store(has_learner, Ordering::Relaxed);
+        // A quiet cluster is rarely asked at an address such as its load balancer's, and connections are most of a watcher's memory.
+        let voters = self.watched.voters.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for url in self.watched.policy.current().0.endpoints.iter().filter(|url| !has_learner && !voters.contains(url)) {
+            self.client().disconnect(url);
+        }
         *self.watched.sighting.lock().unwrap_or_else(PoisonError::into_inner) =
             Some((Members::of(&list.members), clock::today()));
     }
