@@ -74,7 +74,7 @@ fn json_tells_the_run_and_the_chosen_events() {
     let sent = posted(r#"{"cluster": "prod-1"}"#, &[start(), progress.clone(), end("joined", 0)]);
     assert_eq!(sent.len(), 1);
     let expected = json!({"source": "runner", "cluster": "prod-1", "run": "0199", "operation": "join", "member": "cp-4",
-        "outcome": "joined", "exitStatus": 0, "message": "cp-4 <is> a_voter & well", "kind": "run-finished", "change": null,
+        "outcome": "joined", "exitStatus": 0, "message": "cp-4 <is> a_voter & well", "kind": "run-finished", "change": null, "author": null, "policies": null,
         "summary": "join of cp-4 in prod-1: joined in 4.2 s: cp-4 <is> a_voter & well",
         "events": [serde_json::from_str::<Value>(&start().json).unwrap(), serde_json::from_str::<Value>(&end("joined", 0).json).unwrap()]});
     assert_eq!(sent[0], expected);

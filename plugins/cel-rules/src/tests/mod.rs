@@ -58,7 +58,10 @@ fn mistakes_are_found_where_no_evaluation_comes() {
     let found =
         |expression: &str, text: &str| assert!(wrong(expression).contains(text), "{expression}: {}", wrong(expression));
     found("true || window.all(s, s.lagg <= 10)", "at character 24: there is no field `lagg`, only appliedIndex, at, lag");
-    found("true || windw.size() > 1", "there is no `windw` here, only candidate, change, cluster, now, time, window");
+    found(
+        "true || windw.size() > 1",
+        "there is no `windw` here, only candidate, change, cluster, history, now, time, window",
+    );
     found("true || newcomer.name == 'x'", "there is no `newcomer` here");
     found("change.operation != 'leave'", "is never \"leave\", only join, replace, promote, remove");
     found("change.initiator in ['operator', 'watch']", "is never \"watch\"");

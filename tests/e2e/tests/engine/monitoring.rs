@@ -50,7 +50,7 @@ async fn prometheus_raises_the_shipped_alert_for_a_lost_voter() {
     run_promtool(&["check", "metrics"], &page);
     let rules = std::fs::read_to_string(rules).expect("it was written");
     for name in rules.split(|c: char| !c.is_ascii_lowercase() && c != '_').filter(|word| word.starts_with("runner_")) {
-        assert!(page.contains(&format!("\n{name}{{")), "{name} is not in\n{page}");
+        assert!(page.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "{name} is not in\n{page}");
     }
 
     stop(watcher).await;

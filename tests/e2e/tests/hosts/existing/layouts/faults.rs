@@ -18,7 +18,10 @@ async fn leave_with_fault(layout: Layout, fault: NodeFault, number: usize) -> bo
         assert_eq!(again.code(), Some(0), "{struck:#?}\n{}", again.stderr);
     }
 
-    assert!(!first.run("status").await.expect_code(0).stdout.contains("etcd2"), "{struck:#?}");
+    // The history names the member in its removal, and nothing else may.
+    let status = first.run("status").await.expect_code(0).stdout;
+    let is_removal = |line: &str| line.starts_with("last change: ") && line.contains("removed etcd2");
+    assert!(status.lines().filter(|line| line.contains("etcd2")).all(is_removal), "{struck:#?}\n{status}");
     assert!(second.systemd.enabled().is_empty() && !second.kubelet.manifests.join("etcd.yaml").exists(), "{struck:#?}");
     assert!(second.is_sealed() && running_on(&second.node.data_dir).is_empty());
     assert!(crate::installed::has_archive(&second.node.data_dir), "{struck:#?}");
