@@ -1,17 +1,10 @@
 //! Sums up what the addresses of one member have shown.
 
-use std::time::Duration;
-
 use futures::future::{join, join_all};
-use tokio::time::sleep;
 
 use super::survey::{Survey, Witness};
 use super::{Fact, RecoveryClient, is_local};
 use crate::cluster::{Class, Member, MemberStatus};
-
-/// How often open ports that tell nothing are tried again, and after which pause.
-const RESTART_LOOKS: usize = 10;
-const RESTART_LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What shows at a member's addresses.
 #[derive(Clone, Debug, PartialEq)]
@@ -76,12 +69,10 @@ impl Survey {
         {
             return Presence::Recovering;
         }
-        // An etcd that exits at each start has its ports for a moment, and one further look may meet its next start.
-        for _ in (0..RESTART_LOOKS).filter(|_| witness.is_none()) {
-            if !look_at_peer_ports().await.contains(&true) && !look_at_client_ports().await.contains(&true) {
-                return Presence::Silent;
-            }
-            sleep(RESTART_LOOK_INTERVAL).await;
+        // An etcd that exits at each start has its ports for a moment. The question above has waited for its end.
+        if witness.is_none() && !look_at_peer_ports().await.contains(&true) && !look_at_client_ports().await.contains(&true)
+        {
+            return Presence::Silent;
         }
 
         let mut errors = list_client_urls(member).filter_map(|url| self.errors.get(url));
