@@ -21,7 +21,7 @@ const EVERY: Duration = Duration::from_secs(5);
 const FORGETS: Duration = Duration::from_secs(60);
 /// A longer pause between two looks counts for no member, because the watcher could not look.
 const MAX_COUNTED_PAUSE: Duration = Duration::from_secs(20);
-/// How often the leader's metrics are tried while all members answer. The page costs as much as hundreds of calls.
+/// How often the leader's metrics are tried while all members answer. The page is large.
 const METRICS_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// What is known of a member's etcd.
@@ -77,6 +77,7 @@ impl Absent {
     /// enough. `voters` are endpoints of the cluster, the leader's first if it is known.
     ///
     /// After a long pause between two looks, every member gets its time again, also if this machine was suspended.
+    /// A pause of more than 20 s does not count, and neither does a look during which this process was held up.
     pub async fn look(
         &mut self,
         cluster: &dyn Cluster,
@@ -91,39 +92,48 @@ impl Absent {
             let since = since.filter(|since| *since <= self.look_time + MAX_COUNTED_PAUSE);
             let began = Instant::now();
             self.looked = Some((began, Moment::present()));
-            if self.trouble.take().is_some() {
-                self.metrics_read_at = None;
-            }
             self.silent.retain(|id, _| known && members.iter().any(|member| member.id == *id));
-            let leader = if members.is_empty() { None } else { leader_among(cluster, voters).await };
-            // Missing metrics must not first show when a voter is lost.
-            if let Some(((leader, _), member)) = leader.zip(members.first())
-                && self.metrics_read_at.is_none_or(|at| at.elapsed() >= METRICS_INTERVAL)
-            {
-                (self.trouble, self.metrics_read_at) = (cluster.connected(leader, member.id).await.err(), Some(began));
+            let ((), is_in_time) = attend(self.find_presences(cluster, voters, list, members)).await;
+            self.look_time = began.elapsed();
+            if !is_in_time {
+                // The next look must not count this one's time either.
+                (self.looked, self.look_time) = (self.looked.map(|(_, moment)| (Instant::now(), moment)), Duration::ZERO);
             }
-            self.presence.clear();
             for member in members {
-                if let Some((leader, _)) = leader {
-                    match attend(find_presence(cluster, leader, list, member, self.committed)).await {
-                        (Ok(presence), true) => drop(self.presence.insert(member.id, presence)),
-                        (Err(error), true) => self.trouble = Some(error),
-                        // The time of a late look does not count, and a single one must not undo the hour before it.
-                        (Ok(Presence::Absent), false) => continue,
-                        (_, false) => {}
-                    }
-                }
-                if self.presence(member.id) == Some(Presence::Absent) {
+                if self.presence(member.id) != Some(Presence::Absent) {
+                    self.silent.remove(&member.id);
+                } else if is_in_time {
                     let since = since.unwrap_or_default();
                     self.silent.entry(member.id).and_modify(|silent| *silent += since).or_default();
-                } else {
-                    self.silent.remove(&member.id);
                 }
             }
-            self.committed = leader.map_or(0, |(_, committed)| committed);
-            self.look_time = began.elapsed();
+            self.presence.retain(|_, _| is_in_time);
         }
         members.iter().find(|member| self.for_long(member.id)).cloned()
+    }
+
+    async fn find_presences(&mut self, cluster: &dyn Cluster, voters: &[String], list: &MemberList, members: &[Member]) {
+        if self.trouble.take().is_some() {
+            self.metrics_read_at = None;
+        }
+        let leader = if members.is_empty() { None } else { leader_among(cluster, voters).await };
+        let committed = std::mem::replace(&mut self.committed, leader.map_or(0, |(_, committed)| committed));
+        self.presence.clear();
+        let Some(((leader, _), first)) = leader.zip(members.first()) else { return };
+        // Missing metrics must not first show when a voter is lost.
+        if self.metrics_read_at.is_none_or(|at| at.elapsed() >= METRICS_INTERVAL) {
+            (self.trouble, self.metrics_read_at) = (cluster.connected(leader, first.id).await.err(), Some(Instant::now()));
+        }
+        for member in members {
+            match find_presence(cluster, leader, list, member, committed).await {
+                Ok(presence) => drop(self.presence.insert(member.id, presence)),
+                Err(error) => self.trouble = Some(error),
+            }
+            // At once, because the caller may drop the rest of the look.
+            if self.presence(member.id) != Some(Presence::Absent) {
+                self.silent.remove(&member.id);
+            }
+        }
     }
 
     /// Returns what the last look found of this member, or `None` if the leader did not tell.

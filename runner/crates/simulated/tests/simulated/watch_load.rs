@@ -9,6 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::change::{Notice, Occasion};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
+use runner_core::pipeline::Absent;
 use runner_core::watch::WatchSettings;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
@@ -149,4 +150,23 @@ fn a_standby_takes_a_free_place_within_two_seconds() {
             virtually(async { tokio::join!(watch_until_promotion(&mut world, settings, None, 10 * MINUTE), remove) });
         assert_eq!(voters, 3, "{log:#?}");
     }
+}
+
+#[test]
+fn a_stall_within_a_look_does_not_count_at_the_next_look() {
+    let world = World::of(VERSIONS[3], 3, Faults::none());
+    let (cluster, endpoints, list) = (world.cluster(), world.simulation.endpoints(), world.simulation.members());
+    world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
+    let mut absent = Absent::new(Duration::from_secs(12));
+    let mut found = Vec::new();
+    virtually(async {
+        for stall in [0, 8, 0, 0, 0] {
+            let mut look = pin!(absent.look(&*cluster, &endpoints, &list, &list.members));
+            assert!(poll_fn(|context| Poll::Ready(look.as_mut().poll(context))).await.is_pending());
+            sleep(Duration::from_secs(stall)).await;
+            found.push(look.await.is_some());
+            sleep(Duration::from_secs(5)).await;
+        }
+    });
+    assert_eq!(found, [false, false, false, false, true]);
 }
