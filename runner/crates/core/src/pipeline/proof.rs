@@ -30,6 +30,8 @@ const HANDOVER_SETTLE_TIME: Duration = Duration::from_secs(1);
 pub(super) struct VoterChange<'a> {
     pub(super) leaves: Option<MemberId>,
     pub(super) joins: Option<&'a Candidate>,
+    /// The voter that has come in the place of the member that leaves.
+    pub(super) successor: Option<MemberId>,
 }
 
 /// A learner that is to get a vote.
@@ -99,13 +101,15 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
 
     let (unreachable, unproved) = future.check_links_to_candidate().await.unwrap_or_default();
     // A learner that is cut off has both faults, and this one says more.
-    let followers = match future.apply_entry(leader).await? {
+    let mut followers = match future.apply_entry(leader).await? {
         Ok(followers) => followers,
         Err(failed) => return Ok(failed),
     };
     match unreachable {
         Some(reason) => Ok(Proof::OneWay { reason }),
         None if change.leaves == Some(leader.member.id) => {
+            // Any other voter may be the next to be replaced, and each handover can cost a client's write.
+            followers.sort_by_key(|voter| Some(voter.member.id) != change.successor);
             // A voter that only the old leader reaches would stop serving its clients.
             FutureCluster { needed: followers.len(), voters: followers, ..future }.hand_over(leader).await
         }

@@ -46,6 +46,8 @@ const MAX_RENEWAL_TIME: Duration = Duration::from_secs(1);
 pub(super) enum While {
     /// None: the operator has chosen it.
     Chosen,
+    /// None: this voter has taken its place.
+    Replaced { successor: MemberId },
     /// It is a learner, or takes no part in the cluster. If a learner is to take its place, that one follows the leader.
     Down { successor: Option<Candidate> },
     /// Nobody runs it: see [`is_absent`].
@@ -276,13 +278,12 @@ pub(super) async fn under_lock(
     let Removal { chosen, condition, cancel } = removal;
     let (label, began, mut answered) = (chosen.label(), Instant::now(), false);
     let endpoints = other_endpoints(before, chosen.id);
-    let change = VoterChange {
-        leaves: Some(chosen.id),
-        joins: match &condition {
-            While::Down { successor } => successor.as_ref(),
-            While::Chosen | While::Absent => None,
-        },
+    let (joins, successor) = match &condition {
+        While::Down { successor } => (successor.as_ref(), None),
+        While::Replaced { successor } => (None, Some(*successor)),
+        While::Chosen | While::Absent => (None, None),
     };
+    let change = VoterChange { leaves: Some(chosen.id), joins, successor };
     loop {
         let mut view = observe_led(cluster, &endpoints).await?;
         if !*requested && view.get(chosen.id).is_some() {
@@ -314,7 +315,7 @@ pub(super) async fn under_lock(
             While::Absent if !matches!(is_absent(cluster, &leader, &view.list(), &now.member).await, Ok(true)) => {
                 return Err(refusals::refuse_started(&label).into());
             }
-            While::Chosen | While::Down { .. } | While::Absent => {}
+            While::Chosen | While::Replaced { .. } | While::Down { .. } | While::Absent => {}
         }
         let looked = Moment::present();
         check_removal(&view, chosen.id)?;
@@ -338,7 +339,9 @@ pub(super) async fn under_lock(
         };
         let problem = match proof {
             _ if is_interrupted() => return Err(Failure::interrupted().into()),
-            Ok(Proof::Given { .. }) if condition != While::Chosen && looked.elapsed() > FRESH => {
+            Ok(Proof::Given { .. })
+                if matches!(condition, While::Down { .. } | While::Absent) && looked.elapsed() > FRESH =>
+            {
                 "the last look at it was too long ago".to_owned()
             }
             Ok(Proof::Given { leader, .. }) => {

@@ -135,6 +135,16 @@ fn a_leader_that_alone_reaches_all_voters_stays_and_leads() {
 }
 
 #[test]
+fn a_leader_that_is_replaced_hands_over_to_its_successor() {
+    for version in VERSIONS {
+        let world = prepare(Command::Replace(1), version, 3, 0);
+        assert_eq!(run(&world).outcome, Outcome::Joined, "{}", world.story());
+        let successor = world.simulation.members().members.into_iter().find(|member| member.name == NODE).unwrap();
+        assert_eq!((world.simulation.leader(), world.simulation.count(Op::MoveLeader)), (Some(successor.id), 1));
+    }
+}
+
+#[test]
 fn a_handover_that_fails_once_costs_no_election() {
     for fault in [Fault::AnswerLost, Fault::ConnectionLost, Fault::Fail(Reason::Unreachable), Fault::Fail(Reason::Unknown)] {
         let mut world = World::of(VERSIONS[3], 3, Faults::none().at(Op::MoveLeader, 1, fault));

@@ -298,7 +298,7 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
         run.leader().await?
     } else {
         let view = run.observe().await?;
-        match prove(&*run.services.cluster, &view, VoterChange { leaves: Some(id), joins: None }).await? {
+        match prove(&*run.services.cluster, &view, VoterChange { leaves: Some(id), joins: None, successor: None }).await? {
             Proof::Given { leader, .. } => leader,
             Proof::Missing { reason } | Proof::OneWay { reason } => {
                 return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new()));

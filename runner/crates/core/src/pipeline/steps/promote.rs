@@ -125,7 +125,8 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
         if !is_open || confirmed_at.elapsed() > policy::MAX_ANSWER_AGE {
             continue;
         }
-        let proven = prove(&*run.services.cluster, &view, VoterChange { leaves: None, joins: Some(&candidate) }).await;
+        let change = VoterChange { leaves: None, joins: Some(&candidate), successor: None };
+        let proven = prove(&*run.services.cluster, &view, change).await;
         let endpoint = match run.noted(proven) {
             Ok(Proof::Given { leader, unproved }) => {
                 if !unproved.is_empty() && !run.member.promotion_sent {

@@ -155,7 +155,8 @@ impl Action for ReplaceLast {
             if lock::ensure_held(run, self.name()).await? {
                 Verify.run(run).await?;
             }
-            remove_member(run, old, While::Chosen).await
+            let condition = run.journal.state().member().map_or(While::Chosen, |successor| While::Replaced { successor });
+            remove_member(run, old, condition).await
         };
         removal.await.map_err(|failure| {
             let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
