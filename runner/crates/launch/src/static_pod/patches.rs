@@ -13,6 +13,7 @@ use crate::{flags, refuse};
 use runner_config::document::{Format, MAX_SIZE};
 use runner_core::{Problem, user_file};
 
+mod arguments;
 mod strategic;
 
 /// How a file's content is applied.
@@ -85,8 +86,9 @@ pub(super) fn apply(pod: &Pod, patches: &[PodPatch]) -> Result<Pod, Problem> {
         }
     }
     let invalid = |e: serde_json::Error| refuse(format!("the patches in {} leave no valid pod: {e}", folder.display()), &[]);
-    let patched = serde_json::from_value(patched).map_err(invalid)?;
-    keeps(pod, &patched).map_err(|(what, hint)| refuse(format!("the patches in {} {what}", folder.display()), &[hint]))?;
+    let mut patched = serde_json::from_value(patched).map_err(invalid)?;
+    keep_member(pod, &mut patched)
+        .map_err(|(what, hint)| refuse(format!("the patches in {} {what}", folder.display()), &[hint]))?;
     Ok(patched)
 }
 
@@ -126,8 +128,8 @@ fn one(pod: &mut Value, kind: Kind, patch: Value) -> Result<(), String> {
 }
 
 /// Checks that the pod is still the same member's. Returns what the patches do wrong, and the way to do it. Further flags
-/// are allowed.
-fn keeps(before: &Pod, after: &Pod) -> Result<(), (String, &'static str)> {
+/// are allowed, and get the values that runner needs besides.
+fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (String, &'static str)> {
     const OMIT: &str = "omit that from the patch: `kubeadm reset` and runner know etcd by it";
     const ARGS: &str = "use `etcd.local.extraArgs` in kubeadm's document";
     let etcd = |pod: &Pod| -> Option<Container> {
@@ -155,25 +157,14 @@ fn keeps(before: &Pod, after: &Pod) -> Result<(), (String, &'static str)> {
             "use `etcd.local.dataDir` and `certificatesDir` in kubeadm's documents",
         ));
     }
-    let mut further = Vec::new();
-    let mut ours = old.command.unwrap_or_default().into_iter().peekable();
-    for argument in new.command.into_iter().flatten().chain(new.args.into_iter().flatten()) {
-        if ours.next_if_eq(&argument).is_none() {
-            further.push(argument);
-        }
-    }
-    if let Some(lost) = ours.next() {
-        return Err((format!("change or remove etcd's argument {lost}"), ARGS));
-    }
-    // The log's directory must be known to runner: it tells whose data is on the node.
-    let known = |name: &&str| flags::is_merged(name) || *name == flags::WAL_DIR;
-    let merged = further.iter().filter_map(|argument| flags::name(argument)).find(known);
-    if let Some(name) = merged {
-        return Err((format!("change etcd's argument --{name}"), ARGS));
+    let given: Vec<String> = new.command.into_iter().chain(new.args).flatten().collect();
+    let settled = arguments::settle(&old.command.unwrap_or_default(), given.clone()).map_err(|what| (what, ARGS))?;
+    let mut containers = after.spec.iter_mut().flat_map(|spec| &mut spec.containers);
+    if let Some(etcd) = containers.find(|container| container.name == "etcd").filter(|_| settled != given) {
+        (etcd.command, etcd.args) = (Some(settled), None);
     }
     let variables = new.env.into_iter().flatten().map(|variable| (variable.name, variable.value.unwrap_or_default()));
-    flags::environment(&variables.collect()).map_err(|problem| (format!("cannot be used: {}", problem.message), ARGS))?;
-    flags::arguments(Vec::new(), &further).map(drop).map_err(|problem| (format!("cannot be used: {problem}"), ARGS))
+    flags::environment(&variables.collect()).map_err(|problem| (format!("cannot be used: {}", problem.message), ARGS))
 }
 
 #[cfg(test)]
