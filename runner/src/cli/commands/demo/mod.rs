@@ -20,7 +20,7 @@ mod summary;
 mod writer;
 
 /// The demo's plugins, one for each role, by file name.
-const PLUGINS: [&str; 3] = ["version-window", "steady-sync", "run-summary"];
+const PLUGINS: [&str; 2] = ["version-window", "steady-sync"];
 
 /// Arguments of `runner demo`.
 #[derive(Debug, clap::Args)]
@@ -28,7 +28,7 @@ pub(crate) struct Args {
     /// The etcd binary [default: the one on the PATH]
     #[arg(long, value_name = "FILE", env = "RUNNER_ETCD")]
     etcd: Option<PathBuf>,
-    /// Plugins that judge the joins besides, or in place of, the built-in version-window, steady-sync and run-summary
+    /// Plugins that judge the joins besides, or in place of, the built-in version-window and steady-sync
     #[arg(long, value_name = "PATH", num_args = 1.., value_delimiter = ',')]
     plugins: Vec<PathBuf>,
     /// How much data is in the cluster before the first join; every member keeps it on disk twice, below TMPDIR
@@ -92,7 +92,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("steady-sync.wasm");
         std::fs::write(&file, "").unwrap();
-        let expected = [file.clone(), "builtin:version-window".into(), "builtin:run-summary".into()];
+        let expected = [file.clone(), "builtin:version-window".into()];
         assert_eq!(chosen(&[file]).unwrap(), expected);
     }
 }

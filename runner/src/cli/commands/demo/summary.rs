@@ -1,7 +1,5 @@
 //! Summarizes the demo in a few lines.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use super::record::Record;
@@ -60,13 +58,6 @@ impl Summary {
     /// Returns the summary as text.
     pub(super) fn text(&self, style: Style) -> String {
         let mut lines = vec![style.dim(&row("", self.joins.iter().map(|j| j.name.clone())))];
-        let steps = self.joins.first().map(|j| j.record.steps.iter().map(|s| s.name.clone()).collect::<Vec<_>>());
-        for step in steps.unwrap_or_default() {
-            lines.push(row(&step, self.joins.iter().map(|j| maybe(j.record.step(&step)))));
-        }
-        let undo = |j: &Join| Some(j.record.undo()).filter(|_| j.record.has_undone());
-        lines.push(row("undo", self.joins.iter().map(|j| maybe(undo(j)))));
-        lines.push(style.bold(&row("in all", self.joins.iter().map(|j| human::duration(j.record.duration())))));
         lines.push(row("client writes", self.joins.iter().map(|j| style.count(j.writes.acknowledged))));
         lines.push(row("  failed", self.joins.iter().map(|j| style.count(j.writes.failed))));
         lines.push(row("  longest pause", self.joins.iter().map(|j| human::duration(j.writes.longest_pause))));
@@ -135,16 +126,14 @@ fn tally(tally: &Tally) -> Value {
     })
 }
 
-fn maybe(duration: Option<Duration>) -> String {
-    duration.map_or_else(|| "-".to_owned(), human::duration)
-}
-
 fn row(name: &str, cells: impl Iterator<Item = String>) -> String {
     cells.fold(pad(name, NAME), |line, cell| line + &pad_left(&cell, COLUMN))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::cluster::{Member, MemberId};
 
@@ -192,11 +181,6 @@ mod tests {
         assert!(text.lines().all(|line| line.len() < 80));
         insta::assert_snapshot!(text, @r"
                                cp-2        cp-3
-        discover             4.0 ms      5.0 ms
-        sync                  1.5 s       2.0 s
-        promote               12 ms           -
-        undo                      -       72 ms
-        in all                1.8 s       2.1 s
         client writes           700         800
           failed                  0           0
           longest pause       31 ms       18 ms
