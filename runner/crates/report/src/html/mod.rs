@@ -30,7 +30,7 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inl
 /// Fails if the run's files cannot be read.
 pub fn render_page(run: &Run, program: &str) -> Result<String, Problem> {
     let record = run.read_details()?;
-    let title = format!("{} {}", run.operation, run.member);
+    let title = describe_change(run, &record);
     let page = html! {
         (DOCTYPE)
         html lang="en" class="run-report" {
@@ -56,6 +56,13 @@ pub fn render_page(run: &Run, program: &str) -> Result<String, Problem> {
     Ok(page.into_string())
 }
 
+fn describe_change(run: &Run, record: &StoredRecord) -> String {
+    match record.summary.leaving.as_ref().filter(|_| run.operation == "replace") {
+        Some(old) => format!("replace {old} with {}", run.member),
+        None => format!("{} {}", run.operation, run.member),
+    }
+}
+
 fn render_header(run: &Run, record: &StoredRecord) -> Markup {
     let is_current = record.outcome == run.outcome && !run.running;
     let tone = match run.outcome.as_deref().and_then(Outcome::from_name) {
@@ -66,7 +73,7 @@ fn render_header(run: &Run, record: &StoredRecord) -> Markup {
     };
     html! {
         header {
-            h1 { (show(&run.operation)) " " (show(&run.member)) " " span.badge.(tone) { (show(&run.describe_outcome())) } }
+            h1 { (show(&describe_change(run, record))) " " span.badge.(tone) { (show(&run.describe_outcome())) } }
             @if is_current {
                 @if let Some(message) = &record.message { p.lead { (show_with_code(message)) } }
                 @for hint in &record.hints { p.hint { "Hint: " (show_with_code(hint)) } }
