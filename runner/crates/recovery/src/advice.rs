@@ -120,10 +120,14 @@ fn describe_missing_members(survey: &Survey) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();
     }
-    let mut lines = vec![format!(
-        "runner cannot tell a lost node from one that is only cut off from here. If any of {names} still has its data, \
-         bring it back instead: that may end the outage, and loses nothing."
-    )];
+    let may_help = |voter: &&Survivor| !voter.is_alive() && !survey.source.removed.contains(&voter.member.id);
+    let helpful = join_labels(survey.list_left_behind().filter(is_voter).filter(may_help));
+    let mut lines = Vec::from_iter((!helpful.is_empty()).then(|| {
+        format!(
+            "runner cannot tell a lost node from one that is only cut off from here. If any of {helpful} still has its data, \
+             bring it back instead: that may end the outage, and loses nothing."
+        )
+    }));
     let needed = quorum(survey.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
     if survey.list_left_behind().filter(is_voter).count() >= needed {
         lines.push(format!(

@@ -185,7 +185,7 @@ impl StoredStatus {
 /// Returns a sentence for each answer, and whether it names an obstacle. Voters with the same answer share a sentence.
 pub(crate) fn describe_repairs(rehearsal: &Rehearsal) -> Vec<(String, bool)> {
     let mut sentences = Vec::new();
-    for (initiator, who) in [(InitiatorKind::Operator, "by hand"), (InitiatorKind::Watcher, "by a watcher")] {
+    for (initiator, who) in [(InitiatorKind::Operator, "by an operator"), (InitiatorKind::Watcher, "by a watcher")] {
         let mut voters: BTreeMap<&Option<String>, Vec<&str>> = BTreeMap::new();
         for repair in rehearsal.repairs.iter().filter(|repair| repair.initiator == initiator) {
             voters.entry(&repair.objection).or_default().push(&repair.voter);

@@ -75,9 +75,15 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
         None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
         Some(false) => {
             let message = format!("{name} is down, and the leader does not hear from it either: {error}");
-            return Cause::new(Severity::Warning, "member-down", message)
+            let cause = Cause::new(Severity::Warning, "member-down", message)
                 .then(format!("if it has its data, start it: {} on its node", runner!("start").elsewhere()))
                 .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
+            let replace = runner!("replace {}", seen.member.argument()).elsewhere();
+            return if seen.member.voter() {
+                cause.then(format!("if a new node is ready, run {replace} there instead of that removal"))
+            } else {
+                cause
+            };
         }
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {

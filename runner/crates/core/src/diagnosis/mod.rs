@@ -42,6 +42,12 @@ mod snapshot;
 mod survey;
 mod urls;
 
+/// A member's write-ahead log. Reading it may take seconds.
+pub trait MemberLog: std::fmt::Debug + Send + Sync {
+    /// Returns the value for [`Holdings::last_write`].
+    fn find_last_write(&self) -> u64;
+}
+
 /// What is known of a cluster before it is asked.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
@@ -55,6 +61,8 @@ pub struct Known {
     pub own: Option<MemberId>,
     /// The data of this node's member, if it has any.
     pub holdings: Option<Holdings>,
+    /// That member's log, which may have writes that its database lacks.
+    pub log: Option<std::sync::Arc<dyn MemberLog>>,
     /// Client URLs that members have had. Nothing needs to answer there.
     pub former_client_urls: Vec<String>,
     /// Peer URLs that members have had.

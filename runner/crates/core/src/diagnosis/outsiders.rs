@@ -91,7 +91,11 @@ async fn find_writes_left_behind(
     let running = survey.witnesses.iter().find(|witness| witness.id == Some(own) && witness.status.is_some());
     let own_url = running.map(|witness| witness.url.as_str());
     let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
-    let comparison = known.holdings.as_ref()?.compare(cluster, own_url, &reference.endpoint, &theirs).await;
+    let mut holdings = known.holdings.clone()?;
+    if let Some(log) = &known.log {
+        holdings.last_write = log.find_last_write();
+    }
+    let comparison = holdings.compare(cluster, own_url, &reference.endpoint, &theirs).await;
     let names = list_names(&reference.list.members);
     let verb = match comparison.has_more {
         Fact::Yes => "has",

@@ -112,7 +112,7 @@ impl WayBack {
             // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
             "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
             format!(
-                "second, run {} on each node of {names}; a node that is off must stay off until you can run that there",
+                "second, run {} on each node of that cluster ({names}); a node that is off must stay off until you can run that there",
                 runner!("leave --give-up-recovery={}", quote_for_shell(run)).elsewhere()
             ),
             format!("third, run {recover}, so that no client sees revisions go back"),

@@ -1,8 +1,10 @@
 //! The cluster of this node's member, for commands that are given no endpoints.
 
+use std::sync::Arc;
+
 use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
-use runner_core::diagnosis::{Fact, Known, Lineage, RecoveryClient, Relation, relate};
+use runner_core::diagnosis::{Fact, Known, Lineage, MemberLog, RecoveryClient, Relation, relate};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
 use runner_kubernetes::KubernetesSettings;
@@ -41,6 +43,18 @@ pub struct Local {
     pub members: Vec<NodeMember>,
     /// The cluster to ask, or `None` if Kubernetes has to say where etcd is.
     pub cluster: Option<OwnCluster>,
+}
+
+#[derive(Debug)]
+struct OwnLog(ChosenLauncher);
+
+impl MemberLog for OwnLog {
+    fn find_last_write(&self) -> u64 {
+        self.0
+            .installation()
+            .and_then(|installation| read_holdings(&installation, &[], true))
+            .map_or(0, |holdings| holdings.last_write)
+    }
 }
 
 impl Local {
@@ -134,6 +148,7 @@ impl OwnCluster {
         let known = Known {
             list: Some(MemberList { cluster_id: identity.cluster_id, members }),
             own: Some(identity.member_id),
+            log: Some(Arc::new(OwnLog(config.launcher.clone()))),
             holdings: installation.and_then(|installation| read_holdings(&installation, &recoveries, false)),
             former_client_urls,
             former_peer_urls,

@@ -44,8 +44,8 @@ without grants, a gate, `watch.except` and `timeouts.approval`. For any other po
 
 This guards against mistakes, and not against etcdctl or kubeadm.";
 
-const OLD_RELEASES: &str = "while the cluster stores a policy, runner 0.1.0 refuses every change of the members; its builds without \
-    `policy require` cannot be stopped, so upgrade every node";
+const OLD_RELEASES: &str = "if a node still has runner 0.1.0, upgrade that node: 0.1.0 refuses every change under a stored policy, \
+    and its earliest builds ignore the policy";
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     let (defaults, printer) = (&context.defaults, context.printer);

@@ -206,7 +206,10 @@ async fn own_keys_are_no_newer_writes() {
 
     // A log that breaks off may have had any write.
     let log = b.data_dir.join("member/wal/0000000000000000-0000000000000000.wal");
+    let is_warned = async || list_codes(&b).await.iter().any(|code| code == "writes-left-behind");
+    assert!(!is_warned().await);
     fs::File::options().write(true).open(log).unwrap().write_all_at(&[0; 512], 512).unwrap();
+    assert!(is_warned().await);
     let left = run(b.command("leave"), &["--after-recovery", "--endpoints", &c.client_url()]).await;
     left.expect_refusal(Code::WritesMayBeLost);
 }
