@@ -139,6 +139,13 @@ impl Api {
         Ok(info.git_version)
     }
 
+    /// Returns the host and the port of the kubeconfig's server, or `None` if the kubeconfig cannot be used.
+    pub async fn read_server(&self) -> Option<(String, u16)> {
+        let server = &self.client.get_or_try_init(|| client::open(self.kubeconfig.as_deref())).await.ok()?.server;
+        let default_port = if server.scheme_str() == Some("http") { 80 } else { 443 };
+        Some((server.host()?.trim_matches(['[', ']']).to_owned(), server.port_u16().unwrap_or(default_port)))
+    }
+
     /// Sends a request and returns the body of a successful answer.
     async fn ask<E: std::fmt::Display>(
         &self,

@@ -43,6 +43,7 @@ pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
 pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) program: Option<String>,
+    pub(super) server: http::Uri,
 }
 
 /// Like [`connect`].
@@ -78,6 +79,7 @@ pub(super) async fn open(kubeconfig: Option<&Path>) -> Result<Connection, ApiErr
     config.default_retry = false;
     runner_tls::name_provider();
 
+    let server = config.cluster_url.clone();
     let program = credential_program::find(&config.auth_info);
     let client = match &program {
         None => Client::try_from(config).map_err(|e| e.to_string()),
@@ -86,7 +88,7 @@ pub(super) async fn open(kubeconfig: Option<&Path>) -> Result<Connection, ApiErr
             .to_owned()),
         Some(program) => credential_program::build_client(config, program).await,
     };
-    Ok(Connection { client: client.map_err(|e| unusable(&source, &e))?, program })
+    Ok(Connection { client: client.map_err(|e| unusable(&source, &e))?, program, server })
 }
 
 /// Whether a kubeconfig or a pod's service account leads to the API. Does not read them. `admin` is the path of the

@@ -31,9 +31,9 @@ use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
 use crate::config::kubeadm::NodeKind;
 use crate::kubernetes::Api;
-use crate::launch::{ClusterQuota, ExternalConfig, source_toward};
+use crate::launch::{ClusterQuota, UnmanagedLauncher, source_toward};
 use crate::pipeline::Failure;
-use crate::terms::LauncherKind;
+use crate::terms::{LauncherKind, Seed};
 
 /// How long to look up an endpoint's host name for its certificate.
 const LOOKUP: Duration = Duration::from_secs(2);
@@ -155,17 +155,35 @@ impl JoinArgs {
 
     /// Checks the arguments and files that concern the cluster. Arguments about a member are not needed.
     pub(crate) async fn prepare_for_worker(&self, defaults: &Defaults) -> Result<Prepared, Failure> {
-        let name = self.member.name(defaults)?;
-        let kubernetes = self.cluster.kubernetes.settings(defaults, &name, false)?;
+        self.prepare_without_launcher(Planned::nobody(self.member.name(defaults)?), defaults).await
+    }
+
+    /// Prepares a dry run for the member of another machine, with this node's connection and policy.
+    pub(crate) async fn prepare_for_other_node(&self, context: &Context) -> Result<Prepared, Failure> {
+        let api = self.cluster.kubernetes.api(&context.defaults)?;
+        let mut defaults = self.resolve_defaults(api.as_ref(), context).await?;
+        // This machine's address is not the other node's.
+        defaults.node.advertise_address.take_if(|address| address.is_unspecified());
+        let planned = self.member.resolve(&defaults, self.cluster.trust.plain())?.planned;
+        let mut prepared = self.prepare_without_launcher(planned, &defaults).await?;
+        prepared.plan.seed = Seed::Never;
+        context.printer.say(&format!(
+            "not checked: the disk, ports, certificates, etcd version and policy file of {}",
+            prepared.plan.name
+        ));
+        Ok(prepared)
+    }
+
+    async fn prepare_without_launcher(&self, planned: Planned, defaults: &Defaults) -> Result<Prepared, Failure> {
+        let kubernetes = self.cluster.kubernetes.settings(defaults, &planned.name, false)?;
         let (chosen, limits) = self.resolve_limits(defaults, false)?;
         let trust = self.cluster.trust.trust(defaults);
         trust.cluster()?;
         let Found { endpoints, notes, .. } = self.cluster.found(kubernetes.as_ref()).await?;
-        // No member is started, so neither the launcher nor the seed matters.
-        let launcher = ChosenLauncher::External(ExternalConfig::default());
+        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
         let run_config = RunConfig { notes, ..run_config(defaults, trust, launcher, chosen, kubernetes) };
-        let state = self.state.resolve(defaults)?.member(&name);
-        Ok(Prepared { plan: plan(Planned::nobody(name), endpoints, limits), run_config, state })
+        let state = self.state.resolve(defaults)?.member(&planned.name);
+        Ok(Prepared { plan: plan(planned, endpoints, limits), run_config, state })
     }
 
     /// Reads the plugins and the policy, and merges the policy's limits with those of the command line.

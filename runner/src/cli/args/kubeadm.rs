@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use runner_config::kubeadm::NodeFile;
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
 use runner_node::kubeadm_config_map::{self, CONFIG_MAP};
@@ -24,6 +25,9 @@ pub(crate) struct KubeadmArgs {
     /// kubeadm's configuration of this node; the command line and a policy override its values
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
+    /// Only warn of mistakes in --config that kubeadm ignores, such as an unknown key
+    #[arg(long)]
+    lenient_config: bool,
     /// Without --config, do as kubeadm does: a join uses the cluster's ConfigMap also with
     /// --endpoints, and `init` needs no address
     #[arg(long)]
@@ -45,16 +49,20 @@ impl KubeadmArgs {
     /// Reads the documents of `--config`, if given. Refuses a document that is for another command: `kind` says whether
     /// this node begins a cluster or joins one.
     pub(crate) fn documents(&self, kind: NodeKind) -> Result<Option<Documents>, Failure> {
+        Ok(self.read_file(kind)?.map(|file| file.documents))
+    }
+
+    fn read_file(&self, kind: NodeKind) -> Result<Option<NodeFile>, Failure> {
         let Some(file) = &self.config else { return Ok(None) };
-        let documents = Documents::read(&absolute(file.clone()), kind).map_err(|diagnostic| {
+        let read = NodeFile::read(&absolute(file.clone()), kind, self.lenient_config).map_err(|diagnostic| {
             let mut failure = Failure::bad_input(diagnostic);
             failure.hints.extend(etcd_file_hint(file).map(str::to_owned));
             failure
         })?;
-        if let Some(node) = &documents.node {
-            fits(node, kind, &documents.path)?;
+        if let Some(node) = &read.documents.node {
+            fits(node, kind, &read.documents.path)?;
         }
-        Ok(Some(documents))
+        Ok(Some(read))
     }
 
     /// Returns these defaults with the documents applied.
@@ -74,8 +82,11 @@ impl KubeadmArgs {
         if kind == NodeKind::Join || self.is_given() {
             defaults.node.advertise_address.get_or_insert(Ipv4Addr::UNSPECIFIED.into());
         }
-        let mut documents = match self.documents(kind)? {
-            Some(documents) => documents,
+        let mut documents = match self.read_file(kind)? {
+            Some(file) => {
+                defaults.node.labels = file.labels;
+                file.documents
+            }
             None if api.is_none() && !self.kubeadm_defaults => return Ok(defaults),
             None => no_documents(),
         };

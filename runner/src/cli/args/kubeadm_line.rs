@@ -204,6 +204,10 @@ impl JoinLine {
         words
     }
 
+    pub(crate) fn read_api_port(&self) -> Option<u16> {
+        self.last_value("apiserver-bind-port")?.parse().ok()
+    }
+
     /// Returns the phases of `--skip-phases`, or `None` if it names none.
     pub(crate) fn skipped_phases(&self) -> Option<Vec<String>> {
         let phases = self.values(SKIP_FLAG).flat_map(|list| list.split(',')).filter(|phase| !phase.is_empty());

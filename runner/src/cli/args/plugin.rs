@@ -61,7 +61,7 @@ impl PluginArgs {
         if override_reason.is_some() {
             chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
         }
-        let input = PluginInput { labels: self.policy.collect_labels()?, override_reason, ..PluginInput::default() };
+        let input = PluginInput { labels: self.policy.collect_labels(defaults)?, override_reason, ..PluginInput::default() };
         Ok(Chosen { source: source.following(&chosen.plugins), input, ..chosen })
     }
 }

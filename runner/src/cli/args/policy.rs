@@ -16,6 +16,9 @@ use crate::pipeline::Failure;
 /// The variable that names a policy.
 const POLICY_VARIABLE: &str = "RUNNER_POLICY";
 
+/// The variable with further labels, for a command line that another tool writes.
+const LABELS_VARIABLE: &str = "RUNNER_LABELS";
+
 /// The most characters of a label's key or value, and of the reason for an override.
 const MAX_TEXT_LENGTH: usize = 512;
 
@@ -23,10 +26,11 @@ const MAX_TEXT_LENGTH: usize = 512;
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Plugins")]
 pub(crate) struct PolicyArgs {
-    /// The policy; if it is given several times, all must allow the change [default: /etc/runner/policy.yaml, if it exists]
+    /// The policy file; if it is given several times, all must allow the change [default: /etc/runner/policy.yaml, if it exists]
     #[arg(long, value_name = "FILE", env = POLICY_VARIABLE, value_parser = OsStringValueParser::new().try_map(parse_path))]
     policy: Vec<PathBuf>,
-    /// A label of this run and of the member that joins, for the policy; may be given several times, or as a list with commas
+    /// A label of this run and of the member that joins, for the policy; may be given several times, or as a list with commas.
+    /// RUNNER_LABELS holds further labels
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_labels)]
     label: Vec<Vec<(String, String)>>,
     /// In an emergency, go on whatever the policy's plugins say. The reason is recorded, and notifiers are told.
@@ -101,12 +105,20 @@ impl PolicyArgs {
         Self { policy: Vec::new(), ..self.clone() }
     }
 
-    /// Returns the run's labels. Fails if a key has two values.
-    pub(crate) fn collect_labels(&self) -> Result<Labels, Failure> {
-        let mut labels = Labels::new();
-        for (key, value) in self.label.iter().flatten() {
-            if labels.insert(key.clone(), value.clone()).is_some_and(|earlier| earlier != *value) {
-                return Err(Failure::bad_input(format!("--label: {key} has two values")).hint("give each key once"));
+    /// Returns the run's labels: those of kubeadm's document, of the variable and of the flags. Fails if a key has two values.
+    pub(crate) fn collect_labels(&self, defaults: &Defaults) -> Result<Labels, Failure> {
+        let list = std::env::var_os(LABELS_VARIABLE).filter(|list| !list.is_empty());
+        let of_variable = list.map(|list| parse_labels(&list.to_string_lossy())).transpose();
+        let of_variable = of_variable.map_err(|why| Failure::bad_input(format!("{LABELS_VARIABLE}: {why}")))?;
+
+        let mut labels = defaults.node.labels.clone();
+        for (source, lists) in [(LABELS_VARIABLE, of_variable.as_slice()), ("--label", &self.label)] {
+            for (key, value) in lists.iter().flatten() {
+                if labels.insert(key.clone(), value.clone()).is_some_and(|earlier| earlier != *value) {
+                    return Err(Failure::bad_input(format!("{source}: {key} has two values")).hint(format!(
+                        "give each key once; {LABELS_VARIABLE} and the `node-labels` in --config count, too"
+                    )));
+                }
             }
         }
         Ok(labels)

@@ -15,10 +15,13 @@ pub(crate) struct PurposeArgs {
     /// Do not ask before a member is replaced
     #[arg(long, short, requires = "replace")]
     yes: bool,
+    /// End after kubeadm's preflight, its files and runner's checks; start nothing, and add no member
+    #[arg(long, conflicts_with = "print", help_heading = "kubeadm")]
+    prepare_only: bool,
 }
 
 impl PurposeArgs {
     pub(crate) fn resolve(&self) -> NodePurpose {
-        NodePurpose { standby: self.standby, replace: self.replace.clone(), yes: self.yes }
+        NodePurpose { standby: self.standby, replace: self.replace.clone(), yes: self.yes, prepares_only: self.prepare_only }
     }
 }

@@ -51,7 +51,11 @@ pub(crate) fn run(called: &Path, arguments: &[OsString], program: &str) -> Resul
         Route::Kubeadm => Command::new(&kubeadm.path).args(arguments).env(real::TRIED_VARIABLE, &kubeadm.tried).exec(),
         Route::Join(arguments) => {
             let mut own = Command::new(std::env::current_exe().map_err(cannot_run)?);
-            own.arg0(program).args(["kubeadm-join", "--kubeadm"]).arg(&kubeadm.path).args(arguments).exec()
+            own.arg0(program)
+                .args(["kubeadm-join", "--lenient-config", "--kubeadm"])
+                .arg(&kubeadm.path)
+                .args(arguments)
+                .exec()
         }
         Route::Failed(output) => {
             let _ = io::stdout().write_all(&output.stdout);
@@ -69,5 +73,5 @@ pub(crate) fn run(called: &Path, arguments: &[OsString], program: &str) -> Resul
 /// Refuses a call that was parsed as runner's, because one of runner's flags came first.
 pub(crate) fn refuse_flags() -> Failure {
     Failure::bad_input("kubeadm must be the first argument, as all others are kubeadm's")
-        .hint("give runner's settings as variables, such as RUNNER_PROFILE and RUNNER_POLICY")
+        .hint("give runner's settings as variables, such as RUNNER_PROFILE, RUNNER_POLICY and RUNNER_LABELS")
 }

@@ -14,12 +14,14 @@ use runner_node::workflows::kubeadm_join::{self, NodeOrder, image};
 
 use self::printing::{given, own_arguments, print, typed_words};
 use super::replace::agreed;
+use crate::Problem;
 use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::args::kubeadm::no_documents;
 use crate::cli::args::kubeadm_line::JoinLine;
 use crate::cli::args::purpose::PurposeArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
+use crate::cli::print::output::print_result;
 use crate::cli::wiring::trial::{NodeRole, check};
 use crate::cluster::View;
 use crate::config::kubeadm::{Documents, NodeKind};
@@ -47,12 +49,15 @@ pub(crate) struct Args {
     purpose: PurposeArgs,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
     let secrets = args.line.read_secrets()?;
-    join_node(&mut args, &secrets, context).await.map_err(|failure| secrets.redact_failure(failure))
+    join_node(&mut args, &secrets, context).await.map_err(|mut error| {
+        *error = secrets.redact_failure(Failure::bad_input(Problem::clone(&error))).problem;
+        error
+    })
 }
 
-async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
+async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult<CommandError> {
     args.line.check(args.join.kubeadm.config.is_some())?;
     let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
@@ -100,7 +105,12 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         runner: &own,
     };
     if args.print {
-        return print(&Plan::documented(&input).with_kubeadm_arguments(&arguments), args.purpose.standby, secrets, context);
+        return Ok(print(
+            &Plan::documented(&input).with_kubeadm_arguments(&arguments),
+            args.purpose.standby,
+            secrets,
+            context,
+        )?);
     }
     // Unreadable patches are refused before kubeadm has written anything.
     defaults.node.patches.clone_from(&args.join.kubeadm.patches);
@@ -120,8 +130,13 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         state,
         has_endpoints: !args.join.cluster.endpoints.is_empty(),
         needs_image: !named_image && context.defaults.node.image.is_none(),
+        api_port: args.line.read_api_port(),
     };
-    Ok(kubeadm_join::run(order, &Arguments { join: &args.join, context: &context }, &context).await?.into())
+    let outcome = kubeadm_join::run(order, &Arguments { join: &args.join, context: &context }, &context).await?;
+    if outcome == Outcome::Accepted {
+        print_result(outcome, "the node is prepared for its join".to_owned(), false, &context);
+    }
+    Ok(outcome.into())
 }
 
 /// Reads the documents of `--config`, which must describe a joining node.

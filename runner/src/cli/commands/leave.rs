@@ -27,6 +27,9 @@ pub(crate) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
+    /// Remove no member: fail unless this node's member is out of its cluster already
+    #[arg(long, conflicts_with_all = ["after_recovery", "only_here", "give_up_recovery"])]
+    after_removal: bool,
     /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
     #[arg(long)]
     after_recovery: bool,
@@ -65,8 +68,15 @@ struct NamedCluster<'a> {
 
 pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
     let folder = args.state.resolve(&context.defaults)?;
+    let parting = match &args.give_up_recovery {
+        Some(run) => Parting::GiveUp(run),
+        None if args.after_removal => Parting::AfterRemoval,
+        None if args.after_recovery => Parting::AfterRecovery,
+        None if args.only_here => Parting::OnlyHere,
+        None => Parting::Removal,
+    };
     let connection = |stored: Option<&Trust>| args.cluster.trust.merge(stored, &context.defaults);
-    let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer, &connection, context).await? else {
+    let Some(leaving) = Leaving::open(&folder, args.name, args.ignore_newer, parting, &connection, context).await? else {
         print_result(Outcome::Removed, "this node's member has already left".to_owned(), false, context);
         return Ok(ExitStatus::Success);
     };
@@ -75,12 +85,6 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     let has_endpoints = args.cluster.has_endpoints();
     let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
-    let parting = match &args.give_up_recovery {
-        Some(run) => Parting::GiveUp(run),
-        None if args.after_recovery => Parting::AfterRecovery,
-        None if args.only_here => Parting::OnlyHere,
-        None => Parting::Removal,
-    };
     Ok(leaving.run(&mut cluster, parting, context).await?.into())
 }
 

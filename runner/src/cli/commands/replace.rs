@@ -29,6 +29,9 @@ pub(crate) struct Args {
     /// Only ask the checks and the policy; change nothing, and tell no notifier
     #[arg(long)]
     dry_run: bool,
+    /// With --dry-run, ask about the node that --name and --advertise-address, or --config, describe. That machine is not checked
+    #[arg(long, requires = "dry_run")]
+    for_other_node: bool,
     #[command(flatten)]
     join: JoinArgs,
 }
@@ -44,8 +47,10 @@ If the old member's data is corrupt, stop its etcd first: a running leader would
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
     warn_insecure(&args.join, context);
-    let mut prepared = args.join.prepare(!args.dry_run, context).await?;
-    warn_unsupervised(&args.join, context);
+    let mut prepared = match args.for_other_node {
+        true => args.join.prepare_for_other_node(context).await?,
+        false => args.join.prepare(!args.dry_run, context).await.inspect(|_| warn_unsupervised(&args.join, context))?,
+    };
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
     if args.if_present && has_left(&prepared, &view, &args.old)? {
         context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));

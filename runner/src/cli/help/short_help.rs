@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Other", &["demo", "rbac", "alerts", "completion", "man"]),
 ];
 
-const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir plugins";
+const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir policy";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
 const PAGES: [(&str, &str, &str); 56] = [
@@ -23,14 +23,14 @@ const PAGES: [(&str, &str, &str); 56] = [
     (
         "kubeadm-join",
         "10.0.0.1:6443 --token TOKEN --control-plane \\\n    --discovery-token-ca-cert-hash HASH --certificate-key KEY",
-        "config plugins print",
+        "config policy print",
     ),
     ("kubeadm", "join --config join.yaml", ""),
-    ("promote", "cp-4", "replace endpoints plugins"),
-    ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes if-present endpoints launcher plugins"),
-    ("remove", "cp-2", "yes if-present endpoints plugins"),
-    ("leave", "", "yes endpoints plugins"),
-    ("watch", "--all --voters 3", "all voters endpoints plugins"),
+    ("promote", "cp-4", "replace endpoints policy"),
+    ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes if-present endpoints launcher policy"),
+    ("remove", "cp-2", "yes if-present endpoints policy"),
+    ("leave", "", "yes endpoints policy"),
+    ("watch", "--all --voters 3", "all voters endpoints policy"),
     ("status", "", "check watch endpoints pki-dir kubeconfig"),
     ("history", "", "snapshot endpoints pki-dir"),
     ("plan", "--remove cp-2 --join", "remove promote join down endpoints"),

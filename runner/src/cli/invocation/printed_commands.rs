@@ -34,9 +34,11 @@ const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume
 const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 13] = [
+const DROPPED_FLAGS: [&str; 15] = [
     "yes",
     "dry-run",
+    "for-other-node",
+    "after-removal",
     "ignore-newer",
     "override-policy",
     "if-present",

@@ -21,6 +21,8 @@ pub(crate) struct Inquiry {
     pub(crate) client: Arc<EtcdCluster>,
     pub(crate) trust: Trust,
     pub(crate) known: Known,
+    /// The names of the members that are set up on this node.
+    pub(crate) local_members: Vec<String>,
     pub(crate) kubernetes: Option<KubernetesSettings>,
     /// Why there are no endpoints, on a node whose members serve no clients. Their peer ports may still answer.
     pub(crate) unreached: Option<Failure>,
@@ -66,6 +68,7 @@ impl Inquiry {
             Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: advise_renewal(&path), path, is_ca })
         });
         let known = Known { endpoints, is_discovered, faults, certificates: certificates.collect(), ..known };
-        Ok(Self { client, trust, known, kubernetes, unreached })
+        let local_members = members.into_iter().map(|member| member.plan.name).collect();
+        Ok(Self { client, trust, known, local_members, kubernetes, unreached })
     }
 }

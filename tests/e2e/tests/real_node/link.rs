@@ -2,9 +2,12 @@
 
 use runner_harness::{ControlPlane, Finished, Parts, RealNode, runner_bin};
 
-use crate::NEWEST;
+use crate::guide::read_fenced;
+use crate::{NEWEST, begun};
 
 const LINK: &str = "/run/link/kubeadm";
+const JOIN_LINE: &str = "join --config=/etc/join.yaml -v 0";
+const ZONE_KEY: &str = "topology.kubernetes.io/zone";
 const POLICY_FILE: &str = "/etc/runner/policy.yaml";
 
 /// The lines of Cluster API, kubespray and kind, each with the place of its JoinConfiguration.
@@ -88,7 +91,7 @@ async fn the_lines_of_other_tools_are_judged_by_the_nodes_policy() {
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn a_node_of_a_cluster_with_external_etcd_is_kubeadms() {
-    let plane = crate::begun(NEWEST, 2).await;
+    let plane = begun(NEWEST, 2).await;
     let (first, node) = (&plane.nodes[0], &plane.nodes[1]);
     let stored =
         first.kubectl(&["-n=kube-system", "get", "cm", "kubeadm-config", "-o=jsonpath={.data.ClusterConfiguration}"]).await;
@@ -113,4 +116,84 @@ async fn a_node_of_a_cluster_with_external_etcd_is_kubeadms() {
     assert!(joined.stdout.contains("a new control plane instance was created"), "{}", joined.stdout);
     assert!(!node.has("/var/lib/runner/n2"));
     plane.assert_voters(&[0]).await;
+}
+
+fn edit_join_config(plane: &ControlPlane, number: usize, from: &str, to: &str) {
+    plane.write_join_config(number);
+    let node = &plane.nodes[number];
+    let config = node.read("/etc/join.yaml");
+    assert!(config.contains(from), "{config}");
+    node.write("/etc/join.yaml", &config.replace(from, to));
+}
+
+/// Sealos copies admin.conf to a new node. A join that was cut off leaves a manifest.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_preflight_runs_whatever_files_the_node_has() {
+    let plane = begun(NEWEST, 2).await;
+    let (first, node) = (&plane.nodes[0], &plane.nodes[1]);
+    make_link(node).await;
+    edit_join_config(&plane, 1, "containerd.sock", "no-runtime.sock");
+    for file in ["/etc/kubernetes/admin.conf", "/etc/kubernetes/manifests/kube-apiserver.yaml"] {
+        node.write(file, &first.read(file));
+        let refused = call(node, JOIN_LINE).await.expect_code(10);
+        assert!(refused.stderr.contains("no-runtime.sock") && !node.has("/etc/kubernetes/pki/ca.key"), "{}", refused.stderr);
+    }
+
+    plane.write_join_config(1);
+    call(node, JOIN_LINE).await.expect_code(0);
+    plane.assert_voters(&[0, 1]).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_document_and_a_patch_that_kubeadm_accepts_are_followed() {
+    let plane = begun(NEWEST, 3).await;
+    let node = &plane.nodes[2];
+    let flag = format!("--listen-metrics-urls=http://{}:2381", node.address());
+    node.write(
+        "/etc/patches/etcd+json.yaml",
+        &format!("[{{op: add, path: /spec/containers/0/command/-, value: '{flag}'}}]"),
+    );
+
+    let mut joins = Vec::new();
+    for (number, text) in [(1, "discovery: {timeout: 5m, "), (2, "patches: {directory: /etc/patches}\ndiscovery: {")] {
+        make_link(&plane.nodes[number]).await;
+        edit_join_config(&plane, number, "discovery: {", text);
+        joins.push(call(&plane.nodes[number], JOIN_LINE).await);
+    }
+    assert_eq!(joins.iter().map(Finished::code).collect::<Vec<_>>(), [Some(0); 2], "{joins:#?}");
+    plane.assert_voters(&[0, 1, 2]).await;
+    std::net::TcpStream::connect((node.address(), 2381)).expect("etcd serves its metrics at the node's address");
+}
+
+/// Cluster API adds a machine before it removes one.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_zone_rule_lets_a_rollout_with_a_fourth_machine_pass() {
+    let plane = begun(NEWEST, 4).await;
+    let first = &plane.nodes[0];
+    first.kubectl(&["label", "node", "n1", &format!("{ZONE_KEY}=a")]).await;
+    let zones = read_fenced("cookbook.md", "Voters in different zones", "yaml").remove(0);
+    for policy in [zones, make_policy(true).replace("'true'", "'has(change.labels.ticket)'")] {
+        first.write("/etc/rules.yaml", &policy);
+        first.runner(&["policy", "apply", "/etc/rules.yaml", "--yes"]).await.expect_code(0);
+    }
+    for node in &plane.nodes {
+        make_link(node).await;
+    }
+
+    for (number, zone, labels, code) in [
+        (1, "b", "", 11),
+        (1, "a", "ticket=1", 11),
+        (1, "b", "ticket=1", 0),
+        (2, "c", "ticket=1", 0),
+        (3, "a", "ticket=1", 0),
+    ] {
+        let arguments = format!("kubeletExtraArgs: [{{name: node-labels, value: '{ZONE_KEY}={zone}'}}]");
+        edit_join_config(&plane, number, "taints: []", &arguments);
+        let line = format!("RUNNER_LABELS={labels} {LINK} {JOIN_LINE}");
+        plane.nodes[number].run("sh", &["-c", &line]).await.expect_code(code);
+    }
+    plane.assert_voters(&[0, 1, 2, 3]).await;
 }

@@ -67,6 +67,15 @@ async fn a_new_node_takes_the_place_of_one_that_is_lost() {
 async fn a_new_node_takes_the_place_of_one_that_runs() {
     let plane = begun(NEWEST, 3).await;
     plane.runner_join(1, &[]).await;
+    // The cluster's endpoint leads only to the first node.
+    plane.write_join_config(2);
+    plane.nodes[2]
+        .runner(&["kubeadm-join", "--config=/etc/join.yaml", "--replace=n1", "--yes"])
+        .await
+        .expect_refusal(Code::ApiEndpointWouldStop);
+    plane.nodes[1].runner(&["leave", "--after-removal", "--yes"]).await.expect_refusal(Code::StillAMember);
+    plane.assert_voters(&[0, 1]).await;
+
     let run = plane.runner_join(2, &["--replace=n2", "--yes", "--output=json"]).await;
     let steps = run.events_of("step-started");
     let at = |name: &str| steps.iter().rposition(|event| event["step"] == name).expect(name);

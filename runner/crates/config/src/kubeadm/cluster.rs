@@ -107,9 +107,8 @@ impl ClusterDocument {
         let gate = ["featureGates", LEARNER_GATE];
         if gates.get(LEARNER_GATE) == Some(&false) {
             let what = "without learner mode, a member votes before it has the data; runner always joins as a learner";
-            return Err(reader
-                .at(document, &gate, what)
-                .hint(format!("remove {LEARNER_GATE} from the configuration, or set it to true")));
+            let hint = format!("remove {LEARNER_GATE} from the configuration, or set it to true");
+            reader.tolerate(reader.at(document, &gate, what).hint(hint))?;
         }
         let local = etcd.local.unwrap_or_default();
         let under = |key| ["etcd", "local", key];
@@ -119,7 +118,8 @@ impl ClusterDocument {
         let arguments = arguments(reader, document, &under("extraArgs"), version, local.extra_args)?;
         let arguments = merged_args::resolve(reader, document, &under("extraArgs"), &arguments)?;
         let variables = environment::read(reader, document, &under("extraEnvs"), local.extra_envs.unwrap_or_default())?;
-        let wrong_version = |what: String| reader.at(document, &["kubernetesVersion"], what);
+        let file = reader.file;
+        let wrong_version = |what: String| document.diagnostic(file, &["kubernetesVersion"], what);
         let cluster = Self {
             version,
             kubernetes_version: kubernetes_version.transpose().map_err(wrong_version)?,

@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use super::cluster::ClusterDocument;
 use super::node::{NodeDocument, NodeKind};
+use super::node_file::{NodeFile, read_labels};
 use super::reader::{Notice, Reader};
 use super::version::{DocumentVersion, is_v1};
 use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
 
-const FORMAT: Format = Format::new("kubeadm configuration");
+pub(super) const FORMAT: Format = Format::new("kubeadm configuration");
 const GROUP: &str = "kubeadm.k8s.io";
 const KINDS: [&str; 5] =
     ["InitConfiguration", "JoinConfiguration", "ClusterConfiguration", "ResetConfiguration", "UpgradeConfiguration"];
@@ -87,12 +88,20 @@ impl ClusterDocument {
 }
 
 impl Reader<'_> {
-    fn documents(mut self, bytes: &[u8], wanted: NodeKind) -> Result<Documents, Diagnostic> {
+    fn documents(self, bytes: &[u8], wanted: NodeKind) -> Result<Documents, Diagnostic> {
+        self.read_file(bytes, wanted).map(|file| file.documents)
+    }
+
+    pub(super) fn read_file(mut self, bytes: &[u8], wanted: NodeKind) -> Result<NodeFile, Diagnostic> {
         let documents = FORMAT.yaml_with_repeated_keys(self.file, bytes)?;
-        let whose = documents.iter().map(|(document, _)| self.whose(document)).collect::<Result<Vec<_>, _>>()?;
-        let for_wanted = whose.iter().any(|whose| matches!(whose, Whose::Node(kind, _) if *kind == wanted));
+        let whose: Vec<_> = documents.iter().map(|(document, _)| self.whose(document)).collect();
+        let for_wanted = whose.iter().any(|whose| matches!(whose, Ok(Whose::Node(kind, _)) if *kind == wanted));
+        // `kubeadm join` reads only the JoinConfiguration.
+        let ignores_others = self.lenient && for_wanted && wanted == NodeKind::Join;
+        let excuse = |mistake: Diagnostic| if ignores_others { Ok(Whose::Others(mistake.what)) } else { Err(mistake) };
+        let whose = whose.into_iter().map(|whose| whose.or_else(excuse)).collect::<Result<Vec<_>, _>>()?;
         let mut first: Vec<(String, u64)> = Vec::new();
-        let (mut node, mut cluster) = (None, None);
+        let (mut node, mut cluster, mut labels) = (None, None, Default::default());
         for ((document, repeated), whose) in documents.iter().zip(whose) {
             let kind = document.get("kind").and_then(Node::text).unwrap_or_default().to_owned();
             self.once(&first, &kind, document)?;
@@ -106,10 +115,16 @@ impl Reader<'_> {
                 Whose::Node(kind, version) => {
                     self.repeated(repeated)?;
                     node = Some(NodeDocument::read(&mut self, document, kind, version)?);
+                    labels = read_labels(document);
                 }
                 Whose::Cluster(version) => {
                     self.repeated(repeated)?;
-                    cluster = Some(ClusterDocument::read(&mut self, document, version)?);
+                    match ClusterDocument::read(&mut self, document, version) {
+                        Err(mistake) if ignores_others => {
+                            self.note(document, format!("this ClusterConfiguration is not used: {}", mistake.what));
+                        }
+                        read => cluster = Some(read?),
+                    }
                 }
             }
         }
@@ -126,7 +141,7 @@ impl Reader<'_> {
             };
             return Err(Diagnostic::of_file(self.file, what).hint(HOW_TO_BEGIN));
         }
-        Ok(Documents { path: self.file.to_owned(), node, cluster, notices: self.notices })
+        Ok(NodeFile { documents: Documents { path: self.file.to_owned(), node, cluster, notices: self.notices }, labels })
     }
 
     /// Adds a notice about a whole document.

@@ -204,9 +204,9 @@ impl NodeDocument {
         Ok(self)
     }
 
-    fn timed(mut self, reader: &Reader<'_>, document: &Node, keys: Option<keys::Timeouts>) -> Result<Self, Diagnostic> {
+    fn timed(mut self, reader: &mut Reader<'_>, document: &Node, keys: Option<keys::Timeouts>) -> Result<Self, Diagnostic> {
         let Some(keys) = keys else { return Ok(self) };
-        let time = |key: &str, time: Option<GoDuration>| reader.time(document, &["timeouts", key], time);
+        let mut time = |key: &str, time: Option<GoDuration>| reader.time(document, &["timeouts", key], time);
         self.control_plane_health = time("controlPlaneComponentHealthCheck", keys.control_plane_component_health_check)?;
         self.etcd_api_call = time("etcdAPICall", keys.etcd_api_call)?;
         self.kubernetes_api_call = time("kubernetesAPICall", keys.kubernetes_api_call)?;

@@ -20,7 +20,7 @@ pub struct Notice {
     pub hints: Vec<String>,
 }
 
-/// Reads one file and collects its notices. If `lenient`, an unknown key is a notice and not an error.
+/// Reads one file and collects its notices. If `lenient`, a mistake that kubeadm ignores is a notice and not an error.
 pub(super) struct Reader<'a> {
     pub(super) file: &'a Path,
     pub(super) notices: Vec<Notice>,
@@ -35,8 +35,13 @@ impl Reader<'_> {
         kind: &str,
         version: DocumentVersion,
     ) -> Result<T, Diagnostic> {
-        since::check(self.file, document, kind, version)?;
         let mut document = document.clone();
+        while let Err(mistake) = since::check(self.file, &document, kind, version) {
+            if !document.remove(&mistake) {
+                return Err(mistake);
+            }
+            self.tolerate(mistake)?;
+        }
         // kind and others write it, and kubeadm ignores it with a warning.
         if let Some(metadata) = document.take("metadata") {
             let what = "`metadata` is not used, as a kubeadm document has none";
@@ -60,6 +65,15 @@ impl Reader<'_> {
                 Err((diagnostic, _)) => return Err(*diagnostic),
             }
         }
+    }
+
+    /// Notes a mistake that kubeadm accepts, or refuses it unless this reader is lenient.
+    pub(super) fn tolerate(&mut self, mistake: Diagnostic) -> Result<(), Diagnostic> {
+        if !self.lenient {
+            return Err(mistake);
+        }
+        self.notices.push(Notice::of(mistake));
+        Ok(())
     }
 
     /// Returns a diagnostic about the value under these keys.
@@ -87,13 +101,15 @@ impl Reader<'_> {
 
     /// Refuses a time of zero.
     pub(super) fn time(
-        &self,
+        &mut self,
         document: &Node,
         keys: &[&str],
         time: Option<GoDuration>,
     ) -> Result<Option<Duration>, Diagnostic> {
         match time {
-            Some(GoDuration(Duration::ZERO)) => Err(self.at(document, keys, "the timeout must be greater than zero")),
+            Some(GoDuration(Duration::ZERO)) => {
+                self.tolerate(self.at(document, keys, "the timeout must be greater than zero")).map(|()| None)
+            }
             other => Ok(other.map(|time| time.0)),
         }
     }

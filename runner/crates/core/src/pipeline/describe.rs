@@ -65,7 +65,7 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
 /// Fails if the operator has given a label another value than the Node of the member that joins has.
 fn check_labels(given: &Labels, node: &str, of_node: &Labels) -> Result<(), Failure> {
     let Some(contradiction) = find_contradiction(given, node, of_node) else { return Ok(()) };
-    Err(Failure::new(Outcome::CheckRefused, format!("--label {contradiction}"))
+    Err(Failure::new(Outcome::CheckRefused, format!("the label {contradiction}"))
         .hint("omit that label; or, if the Node is wrong or is that of an earlier machine, correct or delete the Node"))
 }
 

@@ -80,6 +80,7 @@ codes! {
     // Refusals of a join
     OldStarterRemains = "old-starter-remains",
     DataDirSealed = "data-dir-sealed",
+    ApiEndpointWouldStop = "api-endpoint-would-stop",
 
     // Refusals of any change
     EndpointsOfTwoClusters = "endpoints-of-two-clusters",

@@ -33,7 +33,7 @@ pub struct Folder {
 /// The parts of a join that are done.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Done {
-    /// Whether kubeadm has begun to write files, so that its preflight phase would refuse the node.
+    /// Whether the node has one of kubeadm's files. Other tools copy some of those files, too.
     pub begun: bool,
     /// Whether kubeadm has written everything that comes before the kubelet.
     pub prepared: bool,
@@ -61,11 +61,19 @@ impl Folder {
             .filter(|file| has(file))
             .collect();
         let all_there = has("admin.conf") && has("manifests/kube-apiserver.yaml");
-        let registered = has("kubelet.conf");
-        let prepared = all_there && (was(Part::Prepare) || registered);
-        let kubelet_started = prepared && (registered || (was(Part::Kubelet) && has("bootstrap-kubelet.conf")));
+        let prepared = all_there && (was(Part::Prepare) || has("kubelet.conf"));
+        let kubelet_started =
+            prepared && (self.is_kubelet_bootstrapped() || (was(Part::Kubelet) && has("bootstrap-kubelet.conf")));
         let seen = written.iter().map(|file| self.kubernetes.join(file).display().to_string()).collect();
         Done { begun: !written.is_empty(), prepared, kubelet_started, seen }
+    }
+
+    /// Whether the kubelet needs its bootstrap token no more. The kubelet writes its kubeconfig when it starts, and gets the
+    /// certificate that the kubeconfig names only from a working API server.
+    pub fn is_kubelet_bootstrapped(&self) -> bool {
+        let Ok(kubeconfig) = std::fs::read_to_string(self.kubernetes.join("kubelet.conf")) else { return false };
+        let certificate = kubeconfig.lines().find_map(|line| line.trim().strip_prefix("client-certificate:"));
+        certificate.is_none_or(|path| self.kubernetes.join(path.trim()).exists())
     }
 
     /// Records that a part has finished successfully.

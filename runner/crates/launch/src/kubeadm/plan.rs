@@ -46,10 +46,7 @@ impl Plan {
     pub fn driven(input: &PlanInput<'_>, done: &Done, can_check: bool) -> Self {
         let mut lines = Vec::new();
         if !done.prepared {
-            // kubeadm's preflight phase refuses a node on which kubeadm has already begun, by design
-            // (kubernetes/kubeadm#2095).
-            let all = [phases::PREFLIGHT, phases::PREPARE];
-            lines.push(input.kubeadm(Part::Prepare, if done.begun { &all[1..] } else { &all }));
+            lines.push(input.kubeadm(Part::Prepare, &[phases::PREFLIGHT, phases::PREPARE]));
         }
         lines.insert(if can_check { 0 } else { lines.len() }, input.runner(Part::Check, &["check"]));
         if !done.kubelet_started {

@@ -42,6 +42,8 @@ pub struct FromKubeadm {
     pub patches: Option<PathBuf>,
     /// The taints that the node gets if it is marked as a control-plane node.
     pub taints: Option<Vec<String>>,
+    /// The labels with which the kubelet will register the node.
+    pub labels: BTreeMap<String, String>,
 }
 
 impl FromKubeadm {

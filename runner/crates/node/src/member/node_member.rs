@@ -45,7 +45,7 @@ pub(crate) enum StartedBy {
 #[derive(Clone, Debug)]
 pub struct NodeMember {
     /// Has its name and its URLs.
-    pub(crate) plan: JoinPlan,
+    pub plan: JoinPlan,
     /// Has the connection, and the launcher, which says where its files are.
     pub(crate) config: RunConfig,
     pub(crate) started_by: StartedBy,

@@ -54,6 +54,8 @@ pub trait Departure {
 pub enum Parting<'a> {
     /// It is removed, if it is still listed.
     Removal,
+    /// It must have been removed already.
+    AfterRemoval,
     /// The cluster was recovered without it.
     AfterRecovery,
     /// It stays, because it runs on another machine. This machine only has a copy of its files.
@@ -79,6 +81,7 @@ impl Leaving {
         folder: &StateDir,
         name: Option<String>,
         ignores_newer: bool,
+        parting: Parting<'_>,
         connection: Connection<'_>,
         host: &dyn Host,
     ) -> Result<Option<Self>, Failure> {
@@ -87,6 +90,10 @@ impl Leaving {
         }
         let mut evidence = Evidence::collect(folder, name.as_deref(), connection, host.defaults()).await;
         let Some(member) = evidence.choose()? else {
+            // The caller is about to reset the whole node.
+            if let Some(other) = evidence.stranger.take_if(|_| parting == Parting::AfterRemoval) {
+                return Err(other);
+            }
             evidence.stranger.iter().for_each(|other| host.warn(&format!("{}; {}", other.message, other.hints.join("; "))));
             return check_has_left(folder, name).map(|()| None).map_err(|failure| evidence.explain(failure));
         };
@@ -132,7 +139,7 @@ impl Leaving {
             Parting::AfterRecovery => self.check_superseded(cluster, journal, &mut successor, host).await,
             Parting::GiveUp(run) => self.check_is_given_up(cluster, journal, run, host).await,
             Parting::OnlyHere => self.check_runs_elsewhere(cluster, journal).await,
-            Parting::Removal => self.remove(cluster, journal, &mut successor, host).await,
+            Parting::Removal | Parting::AfterRemoval => self.remove(cluster, journal, parting, &mut successor, host).await,
         };
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
         if let Some(journal) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
@@ -260,6 +267,7 @@ impl Leaving {
         &self,
         cluster: &mut dyn Departure,
         journal: &mut Journal,
+        parting: Parting<'_>,
         successor: &mut Option<String>,
         host: &dyn Host,
     ) -> Result<Outcome, CommandError> {
@@ -279,6 +287,9 @@ impl Leaving {
             return Err(refuse_successor(other).into());
         }
 
+        if parting == Parting::AfterRemoval && list.get(id).is_some() {
+            return Err(refuse_listed(&self.member.plan.name).into());
+        }
         if let Some(listed) = list.get(id).filter(|_| self.installation.is_some()) {
             check_has_address(listed).await?;
         }
@@ -398,7 +409,7 @@ impl Leaving {
         };
         host.say(&match parting {
             Parting::OnlyHere => format!("this machine no longer starts a copy of {name}, and {next}"),
-            Parting::Removal | Parting::AfterRecovery | Parting::GiveUp(_) => {
+            Parting::Removal | Parting::AfterRemoval | Parting::AfterRecovery | Parting::GiveUp(_) => {
                 format!("{name} has left: its etcd is stopped, and {next}")
             }
         });
@@ -450,6 +461,11 @@ fn check_has_left(folder: &StateDir, name: Option<String>) -> Result<(), Failure
         ))
         .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
         .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")))
+}
+
+fn refuse_listed(name: &str) -> Refusal {
+    Refusal::new(Code::StillAMember, Problem::new(format!("{name} is still a member of its cluster; nothing was changed")))
+        .hint(format!("do not reset this node; {} shows whether its replacement is finished", runner!("status")))
 }
 
 fn refuse_successor(other: &Member) -> Refusal {

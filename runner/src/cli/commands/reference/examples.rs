@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::FromArgMatches;
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
+use runner_config::document::Format;
+use runner_config::kubeadm::{Documents, NodeKind};
 use runner_node::defaults::Defaults;
 
 use crate::cli::args::kubeadm_line;
@@ -103,6 +105,10 @@ fn parse_file(language: &str, text: &str) -> Result<&'static str, String> {
         ClusterList::read(file.path()).map(|_| "clusters")
     } else if text.contains("\nexpect:") {
         crate::scenario::of_bytes(path, text.as_bytes()).map(|_| "scenario")
+    } else if text.contains("\nkind: JoinConfiguration") {
+        Documents::of_bytes(path, text.as_bytes(), NodeKind::Join).map(|_| "kubeadm")
+    } else if text.starts_with("old_nodes:") {
+        Format::new("inventory").kubernetes_yaml(path, text.as_bytes()).map(|_| "inventory")
     } else if text.starts_with("- command: ") {
         Ok("ansible")
     } else {

@@ -24,6 +24,7 @@ pub(super) struct Reading {
     /// Why the endpoints do not lead to one cluster with a quorum.
     pub(super) failure: Option<Failure>,
     pub(super) runs: Vec<Run>,
+    local_members: Vec<String>,
     /// The joins that Kubernetes knows of, if it was asked.
     joins: Option<Result<Joins, String>>,
     /// The policy that the cluster requires, if it requires one or does not tell.
@@ -78,7 +79,17 @@ impl Reading {
             }
             None => None,
         };
-        Self { diagnosis, failure, runs, joins, requirement, stored, rehearsal, history }
+        Self {
+            diagnosis,
+            failure,
+            runs,
+            local_members: inquiry.local_members.clone(),
+            joins,
+            requirement,
+            stored,
+            rehearsal,
+            history,
+        }
     }
 
     pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
@@ -114,6 +125,7 @@ impl Reading {
     pub(super) fn render_json(&self) -> Value {
         let mut value = status::diagnosis::render_json(&self.diagnosis);
         value["unfinishedRuns"] = json!(self.runs);
+        value["localMembers"] = json!(self.local_members);
         match &self.requirement {
             Some(Ok(requirement)) => value["policyRequirement"] = json!(requirement),
             Some(Err(error)) => value["policyRequirement"] = json!({ "error": error }),

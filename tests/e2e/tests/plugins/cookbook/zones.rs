@@ -48,3 +48,33 @@ async fn a_zone_is_free_only_for_the_successor_of_its_voter() {
     run_in_zone(&replace, Some("b")).await.expect_code(0);
     assert_eq!(list_voters(&stage).await, ["m1", "new"]);
 }
+
+#[tokio::test]
+async fn a_fourth_voter_may_share_a_zone_only_beside_three_zones() {
+    let stage = Stage::set(3, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let api = KubeApi::start(scratch).await;
+    let policy = write_policy(scratch, "Voters in different zones", &[]);
+    let text = format!(
+        "apiVersion: kubeadm.k8s.io/v1beta3\nkind: JoinConfiguration\ncontrolPlane: {{}}\n\
+         nodeRegistration: {{kubeletExtraArgs: {{node-labels: {ZONE_KEY}=a}}}}\n"
+    );
+    let config = scratch.write("join.yaml", text);
+    let files = ["--kubeconfig", api.kubeconfig.to_str().unwrap(), "--config", config.to_str().unwrap()];
+    let ask = async |line: &[&str]| run(&stage, &policy, &[line, &files].concat()).await;
+    for (name, zone) in [("m1", "a"), ("m2", "b"), ("m3", "b")] {
+        put_node(&api, name, zone);
+    }
+    expect_refusal(ask(&["check"]).await, "zone-taken");
+
+    put_node(&api, "m3", "c");
+    ask(&["check"]).await.expect_code(0);
+    ask(&["check", &format!("--label={ZONE_KEY}=d")]).await.expect_code(2);
+
+    // The machine that asks for another node has its own member at these ports.
+    let _taken = std::net::TcpListener::bind((stage.node.address, stage.node.peer_port)).unwrap();
+    ask(&["replace", "m1", "--dry-run"]).await.expect_code(10);
+    ask(&["replace", "m1", "--dry-run", "--for-other-node"]).await.expect_code(0);
+    expect_refusal(ask(&["replace", "m2", "--dry-run", "--for-other-node"]).await, "zone-taken");
+    assert_eq!(list_voters(&stage).await, ["m1", "m2", "m3"]);
+}

@@ -62,7 +62,7 @@ async fn check(
         ),
         (None, Workflow::Join { .. }) => (
             run_steps(&mut run, &[&steps::Discover, &check]).await,
-            "the checks would accept this node now; nothing was changed, and promotion plugins are asked only once its learner runs",
+            "the checks would accept the new node now; nothing was changed, and promotion plugins are asked only once its learner runs",
         ),
         (Some(CheckFor::Member), _) => (
             run_steps(&mut run, &[&steps::Discover, &check]).await,

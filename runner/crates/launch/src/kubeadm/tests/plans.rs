@@ -56,7 +56,7 @@ fn what_is_done_is_not_done_again() {
     ");
     insta::assert_snapshot!(driven(Done { begun: true, ..Done::default() }, true), @r"
     Check: runner check
-    Prepare: kubeadm join --config=join.yaml --skip-phases=preflight,check-etcd,kubelet-start,etcd-join,kubelet-wait-bootstrap,control-plane-join,wait-control-plane
+    Prepare: kubeadm join --config=join.yaml --skip-phases=check-etcd,kubelet-start,etcd-join,kubelet-wait-bootstrap,control-plane-join,wait-control-plane
     Kubelet: kubeadm join --config=join.yaml --skip-phases=preflight,control-plane-prepare,check-etcd,etcd-join,kubelet-wait-bootstrap,control-plane-join,wait-control-plane
     Member: runner join
     Finish: kubeadm join --config=join.yaml --skip-phases=preflight,control-plane-prepare,check-etcd,kubelet-start,etcd-join,control-plane-join/etcd
@@ -129,5 +129,10 @@ fn what_is_done_is_seen_by_files_and_by_the_record() {
     folder.forget();
     assert_eq!(done(), (true, true, true), "the node is registered");
     std::fs::write(&folder.record, "no record").unwrap();
+    assert_eq!(done(), (true, true, true));
+
+    std::fs::write(folder.kubernetes.join("kubelet.conf"), "users:\n- user:\n    client-certificate: client.pem\n").unwrap();
+    assert_eq!(done(), (true, true, false), "the kubelet has neither a certificate nor a token");
+    make("client.pem");
     assert_eq!(done(), (true, true, true));
 }

@@ -1,12 +1,14 @@
 //! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
 
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 
 use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
+use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::kubeadm::{
-    CommandLine, DO_NOT_RESET, Done, Driver, Folder, KubeadmError, Part, Plan, PlanInput, Program, Secrets, shell,
+    CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -24,11 +26,15 @@ use crate::setup::trust::Trust;
 use crate::state::MemberState;
 
 pub mod arguments;
+mod endpoint;
 mod hidden_phases;
+mod preflight;
 pub mod purpose;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
+
+const DEFAULT_API_PORT: u16 = 6443;
 
 /// What the operator asks for.
 pub struct NodeOrder<'a> {
@@ -45,6 +51,8 @@ pub struct NodeOrder<'a> {
     pub has_endpoints: bool,
     /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
     pub needs_image: bool,
+    /// The API server's port, if the command line names it.
+    pub api_port: Option<u16>,
 }
 
 /// A join of this node, with everything that is known before the first command runs.
@@ -60,6 +68,7 @@ struct NodeJoin<'a> {
     prepared_before: bool,
     /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
     needs_image: bool,
+    api_port: u16,
     /// Whether `documents` has the cluster's own ClusterConfiguration.
     has_config_map: bool,
     /// The replacement to which the operator has agreed.
@@ -70,7 +79,7 @@ struct NodeJoin<'a> {
 }
 
 /// Runs the parts of the join that are not done yet.
-pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, Failure> {
+pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, CommandError> {
     let NodeOrder {
         purpose,
         secrets,
@@ -82,20 +91,22 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         state,
         has_endpoints,
         needs_image,
+        api_port,
     } = order;
     let defaults = host.defaults().clone();
     let folder = Folder { kubernetes: PathBuf::from(KUBERNETES), record: state.kubeadm_record() };
     let mut done = folder.done();
     let has = |file: &str| folder.kubernetes.join(file).exists();
     let finds = has_endpoints || has("admin.conf");
-    // A node that stood by may have waited for longer than its bootstrap token was valid: the kubelet gets the one that
-    // the configuration names now.
-    let stood_by = state.peek()?.is_some_and(|seen| seen.state.finished == Some(Outcome::StandingBy));
-    done.kubelet_started &= !stood_by || purpose.standby || has("kubelet.conf");
+    // The kubelet's bootstrap token may have expired since, and the configuration may have a new one.
+    done.kubelet_started &=
+        folder.is_kubelet_bootstrapped() || !is_newer(&documents.path, &folder.kubernetes.join("bootstrap-kubelet.conf"));
+    let api_port = api_port.or_else(|| documents.node.as_ref()?.bind_port).unwrap_or(DEFAULT_API_PORT);
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
     let trusted = join.trust(&layered(&defaults, &documents)).lost().is_none();
     let can_check = trusted && has("manifests") && finds;
-    let plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
+    let mut plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
+    plan.lines.retain(|line| !purpose.prepares_only || line.part <= Part::Check);
     let mut node_join = NodeJoin {
         join,
         purpose,
@@ -106,6 +117,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         state,
         prepared_before: done.prepared,
         needs_image,
+        api_port,
         has_config_map: false,
         confirmed: None,
         typed,
@@ -129,12 +141,6 @@ impl NodeJoin<'_> {
             true => "the kubelet will register the node through this node's own API server, after etcd has joined",
             false => "the kubelet will register the node before etcd joins",
         });
-        if done.begun {
-            let seen = done.seen.join(", ");
-            self.host.say(&format!(
-                "kubeadm has already started on this node ({seen}): skipping its preflight, which would fail because of that"
-            ));
-        }
         if done.prepared {
             self.host.say("certificates, kubeconfigs and manifests are already written: kubeadm does not write them again");
         }
@@ -143,7 +149,7 @@ impl NodeJoin<'_> {
         }
     }
 
-    async fn go(&mut self, plan: &Plan) -> Result<Outcome, Failure> {
+    async fn go(&mut self, plan: &Plan) -> Result<Outcome, CommandError> {
         let all = plan.lines.len();
         for (i, line) in plan.lines.iter().enumerate() {
             self.host.check_interrupt()?;
@@ -177,6 +183,9 @@ impl NodeJoin<'_> {
                 ));
             }
         }
+        if self.purpose.prepares_only {
+            return Ok(Outcome::Accepted);
+        }
         self.folder.forget();
         self.host.say("the node has joined the control plane, and its etcd member is a voter");
         Ok(Outcome::Joined)
@@ -190,9 +199,7 @@ impl NodeJoin<'_> {
         let tell = move |words: &str| announce(format!("kubeadm: {}", secrets.redact(words)));
         let driver = Driver { tell: &tell, interrupt };
         let mut ended = driver.run(line).await;
-        if let Some(retry) = ended.as_ref().err().and_then(|error| self.excuse_seal(line, error)) {
-            self.host
-                .say("kubeadm takes the seal in etcd's data directory for data: repeating its preflight without that check");
+        if let Some(retry) = ended.as_ref().err().and_then(|error| self.excuse_leftovers(line, error)) {
             ended = driver.run(&retry).await;
         }
         listener.abort();
@@ -200,17 +207,7 @@ impl NodeJoin<'_> {
         ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
     }
 
-    /// Returns the command that gets kubeadm's preflight past a sealed data directory, which runner's own check judges. The flag cannot be
-    /// given at once, because kubeadm refuses it beside `all`.
-    fn excuse_seal(&self, line: &CommandLine, error: &KubeadmError) -> Option<CommandLine> {
-        let data_dir = layered(&self.defaults, &self.documents).data_dir;
-        let is_preflight = matches!(error, KubeadmError::Failed { phase: Some(phase), .. } if phase == "preflight");
-        let flag = format!("--ignore-preflight-errors=DirAvailable-{}", data_dir.to_string_lossy().replace('/', "-"));
-        (is_preflight && runner_launch::is_sealed(&data_dir))
-            .then(|| CommandLine { words: [line.words.clone(), vec![flag]].concat(), part: line.part })
-    }
-
-    async fn check(&mut self) -> Result<Outcome, Failure> {
+    async fn check(&mut self) -> Result<Outcome, CommandError> {
         self.load_cluster_settings().await?;
         self.host.check_interrupt()?;
         // Never removes a voter. If one has lost its data, the check says what to do.
@@ -218,11 +215,31 @@ impl NodeJoin<'_> {
             self.undo_what_was_reset().await?;
         }
         self.state.peek()?.map_or(Ok(()), |seen| self.purpose.continues(&seen.state))?;
+        if self.state.peek()?.is_some_and(|seen| self.has_changed_members(&seen.state)) {
+            self.host.say("an earlier run has already changed the members: the member's own run makes the checks");
+            return Ok(Outcome::Accepted);
+        }
         let mut prepared = self.join.prepare(false, &self.defaults).await?;
         self.choose_purpose(&mut prepared).await?;
+        // The endpoint is moved between the preparation and the join.
+        if let Some(old) = prepared.plan.replaces.as_ref().filter(|old| !old.first && !self.purpose.prepares_only) {
+            self.check_endpoint_outlasts(&old.member).await?;
+        }
         let checked = self.join.check(prepared).await;
         self.host.end_run();
-        checked
+        Ok(checked?)
+    }
+
+    /// Whether this command goes on with a change, or repeats a finished join. A check has no journal, so the policy would judge a
+    /// further join instead. A voter that has lost its data needs the check.
+    fn has_changed_members(&self, earlier: &JournalState) -> bool {
+        let has_data = self.join.data_dir(&layered(&self.defaults, &self.documents)).join("member").is_dir();
+        match earlier.finished {
+            _ if !self.prepared_before => false,
+            None if !earlier.promoted => earlier.member().is_some() || earlier.replace_intended,
+            None | Some(Outcome::Joined) => has_data,
+            Some(_) => false,
+        }
     }
 
     /// Joins the member, or resumes an interrupted join.
@@ -364,6 +381,12 @@ pub async fn image(program: &Program, cluster: Option<&ClusterDocument>) -> Resu
     let version = numbered.map_or(&program.version.text, |version| &version.text);
     let repository = cluster.and_then(|c| c.etcd_image_repository.as_deref().or(c.image_repository.as_deref()));
     program.etcd_image(version, repository.unwrap_or(IMAGE_REPOSITORY)).await.map(Some)
+}
+
+/// Whether the first file was written or moved after the second.
+fn is_newer(file: &Path, other: &Path) -> bool {
+    let read_time = |path: &Path| path.metadata().ok().map(|metadata| (metadata.ctime(), metadata.ctime_nsec()));
+    read_time(file).zip(read_time(other)).is_some_and(|(time, other)| time > other)
 }
 
 /// Waits for the first interrupt, prints that, and cancels the token.

@@ -16,6 +16,8 @@ pub struct NodePurpose {
     pub replace: Option<String>,
     /// Whether the operator has agreed to that already.
     pub yes: bool,
+    /// Whether the command ends after the checks.
+    pub prepares_only: bool,
 }
 
 impl NodePurpose {
@@ -62,7 +64,7 @@ impl NodePurpose {
         let same = |now: &Replaced| {
             confirmed.as_ref().is_some_and(|before| (before.member.id, before.first) == (now.member.id, now.first))
         };
-        let replaced = arguments.agree(prepared, &view, old, &|now| self.yes || same(now)).await?;
+        let replaced = arguments.agree(prepared, &view, old, &|now| self.yes || self.prepares_only || same(now)).await?;
         *confirmed = Some(replaced.clone());
         prepared.plan.replaces = Some(replaced);
         Ok(())
