@@ -61,6 +61,8 @@ check_files() {
     bash -n /usr/share/bash-completion/completions/runner
     gzip --test /usr/share/doc/runner/changelog.gz
     grep -q '^== musl' /usr/share/doc/runner/NOTICES
+    test -f /usr/share/runner/ansible/replace-control-plane.yml
+    test -f /usr/share/runner/ansible/tasks/survey.yml
     test -f /usr/lib/systemd/system/runner-watch.service
     test -z "$(find /etc -name runner-watch.service)"
 }

@@ -17,6 +17,11 @@ contents:
   - {src: completion.fish, dst: /usr/share/fish/vendor_completions.d/runner.fish, file_info: *readable}
   - {src: completion.zsh, dst: /usr/share/zsh/vendor-completions/_runner, file_info: *readable, packager: deb}
   - {src: completion.zsh, dst: /usr/share/zsh/site-functions/_runner, file_info: *readable, packager: rpm}
+  - {dst: /usr/share/runner, type: dir}
+  - {dst: /usr/share/runner/ansible, type: dir}
+  - {dst: /usr/share/runner/ansible/tasks, type: dir}
+  - {src: ansible/*.yml, dst: /usr/share/runner/ansible/, file_info: *readable}
+  - {src: ansible/tasks/*.yml, dst: /usr/share/runner/ansible/tasks/, file_info: *readable}
   - {dst: /usr/share/doc/runner, type: dir}
   - {src: LICENSE, dst: /usr/share/doc/runner/copyright, file_info: *readable}
   - {src: changelog.gz, dst: /usr/share/doc/runner/changelog.gz, file_info: *readable}

@@ -9,7 +9,7 @@ use crate::{builtins, command_line, context::Context, crates, features, links, l
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 15] = [
+    let checks: [Check; 16] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
             // No other build turns this feature on.
@@ -39,6 +39,7 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
         ("new JavaScript and TypeScript files (Biome, tsc)", linters::javascript::check),
         ("new Python files (Ruff, mypy)", linters::python::check),
         ("new C files (compiler warnings)", linters::c::check),
+        ("the playbook (ansible-lint)", linters::ansible::check),
     ];
     let checks: Vec<Check> = checks.into_iter().filter(|(name, _)| name.contains(word)).collect();
     if checks.is_empty() {

@@ -3,6 +3,7 @@
 //! A language's tools are installed only if it has a new file. Versions and settings are in
 //! `tests/tools/lint`.
 
+pub(crate) mod ansible;
 pub(crate) mod c;
 pub(crate) mod go;
 pub(crate) mod javascript;

@@ -13,7 +13,7 @@ pub(crate) fn check(context: &Context) -> Result<()> {
     if files.is_empty() {
         return Ok(());
     }
-    let folder = install(context)?;
+    let folder = install(context, "lint-python", "requirements.txt")?;
 
     let mut ruff = command_in_root(context, folder.join("bin/ruff"));
     ruff.args(["check", "--isolated", "--no-cache", "--target-version", "py310"]).args(&files);
@@ -26,15 +26,15 @@ pub(crate) fn check(context: &Context) -> Result<()> {
     require_all([process::stream(&mut ruff)].into_iter().chain(typed))
 }
 
-/// Returns the folder of the virtual environment.
-fn install(context: &Context) -> Result<PathBuf> {
-    let folder = context.tools.join("lint-python");
-    install_once(context, &folder, "requirements.txt", || {
+/// Returns the folder of the virtual environment of this name, with the packages of the file `pins`.
+pub(super) fn install(context: &Context, name: &str, pins: &str) -> Result<PathBuf> {
+    let folder = context.tools.join(name);
+    install_once(context, &folder, pins, || {
         let python = process::on_path("python3")
             .context("there is no python3 on the PATH; hint: apt-get install python3 python3-venv")?;
         let mut pip = setup::python::environment(context, &python, &folder)?;
         pip.args(["install", "--no-user", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:", "-r"]);
-        context.quiet("lint-pip", pip.arg(context.source(SETTINGS_FOLDER).join("requirements.txt")), INSTALL_TIMEOUT)
+        context.quiet("lint-pip", pip.arg(context.source(SETTINGS_FOLDER).join(pins)), INSTALL_TIMEOUT)
     })?;
     Ok(folder)
 }

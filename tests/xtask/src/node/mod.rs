@@ -17,7 +17,7 @@ use std::{
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{context::Context, guests, process, say, setup};
+use crate::{context::Context, guests, linters, process, say, setup};
 
 /// The arguments with which `cargo test` runs the test program.
 pub(crate) const PROGRAM: &str = "-p runner-e2e --test real_node";
@@ -36,6 +36,7 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     setup::everything(context)?.require_all()?;
     parts(context, &kubernetes::MINORS)?;
     guests::everything(context)?;
+    linters::ansible::install(context)?;
     let mut listing = context.cargo(&["test"]);
     listing.args(PROGRAM.split(' ')).args(["--", "--ignored", "--list"]).args(arguments);
     if !process::output(&mut listing)?.lines().any(|line| line.ends_with(": test")) {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
+use jiff::Timestamp;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind, ListParams, PostParams, WatchEvent, WatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use runner_harness::{RealNode, SOON, eventually};
@@ -36,9 +37,16 @@ struct State {
 #[derive(Debug, Default)]
 pub(super) struct Report {
     pub(super) requests: usize,
-    pub(super) failures: Vec<String>,
+    pub(super) failures: Vec<FailedRequest>,
     /// The longest time between two acknowledged writes.
     pub(super) longest_pause: Duration,
+}
+
+#[derive(Debug)]
+pub(super) struct FailedRequest {
+    pub(super) sent_at: Timestamp,
+    /// The kind of the request, its server and its error.
+    pub(super) description: String,
 }
 
 fn describe_config_maps() -> ApiResource {
@@ -54,9 +62,10 @@ async fn connect(node: &RealNode) -> Api<DynamicObject> {
 }
 
 impl State {
-    fn choose_server(&mut self) -> Api<DynamicObject> {
+    fn choose_server(&mut self) -> (String, Api<DynamicObject>) {
         self.turn += 1;
-        self.servers.values().nth(self.turn % self.servers.len()).unwrap().clone()
+        let (name, api) = self.servers.iter().nth(self.turn % self.servers.len()).unwrap();
+        (name.clone(), api.clone())
     }
 }
 
@@ -66,7 +75,7 @@ impl Client {
         for node in nodes {
             state.servers.insert(node.name.clone(), connect(node).await);
         }
-        let list = state.choose_server().list(&ListParams::default()).await.unwrap();
+        let list = state.choose_server().1.list(&ListParams::default()).await.unwrap();
         let state = Arc::new(Mutex::new(state));
         let watching = tokio::spawn(watch(state.clone(), list.metadata.resource_version.unwrap()));
         Self { tasks: [tokio::spawn(write_and_read(state.clone())), watching], state }
@@ -88,7 +97,7 @@ impl Client {
         self.state.lock().unwrap().is_stopping = true;
         writing.await.unwrap();
 
-        let api = self.state.lock().unwrap().choose_server();
+        let (_, api) = self.state.lock().unwrap().choose_server();
         let mut stored = api.list(&ListParams::default().labels(LABEL)).await.unwrap().items;
         stored.sort_by_key(|object| object.metadata.resource_version.as_ref().unwrap().parse::<u64>().unwrap());
         let stored: Vec<String> = stored.into_iter().map(|object| object.metadata.name.unwrap()).collect();
@@ -109,13 +118,19 @@ impl Client {
 }
 
 /// Sends one request to the next server, and does not repeat it.
-async fn send<T>(state: &Mutex<State>, request: impl AsyncFnOnce(Api<DynamicObject>) -> kube::Result<T>) -> Option<T> {
-    let api = state.lock().unwrap().choose_server();
+async fn send<T>(
+    state: &Mutex<State>,
+    kind: &str,
+    request: impl AsyncFnOnce(Api<DynamicObject>) -> kube::Result<T>,
+) -> Option<T> {
+    let (server, api) = state.lock().unwrap().choose_server();
+    let sent_at = Timestamp::now();
     let answer = timeout(REQUEST_TIMEOUT, request(api)).await;
     let answer = answer.map_err(|_| "no answer".to_owned()).and_then(|answer| answer.map_err(|error| error.to_string()));
     let report = &mut state.lock().unwrap().report;
     report.requests += 1;
-    answer.map_err(|error| report.failures.push(error)).ok()
+    let describe = |error| FailedRequest { sent_at, description: format!("a {kind} through {server}: {error}") };
+    answer.map_err(|error| report.failures.push(describe(error))).ok()
 }
 
 async fn write_and_read(state: Arc<Mutex<State>>) {
@@ -127,7 +142,7 @@ async fn write_and_read(state: Arc<Mutex<State>>) {
         let name = format!("write-{number}");
         let mut object = DynamicObject::new(&name, &describe_config_maps());
         object.metadata.labels = Some([(LABEL.to_owned(), String::new())].into());
-        if send(&state, async move |api| api.create(&PostParams::default(), &object).await).await.is_some() {
+        if send(&state, "write", async move |api| api.create(&PostParams::default(), &object).await).await.is_some() {
             {
                 let mut state = state.lock().unwrap();
                 state.report.longest_pause = state.report.longest_pause.max(last_write.elapsed());
@@ -135,7 +150,7 @@ async fn write_and_read(state: Arc<Mutex<State>>) {
             }
             last_write = Instant::now();
             let wanted = name.clone();
-            if send(&state, async move |api| api.get_opt(&wanted).await).await.is_some_and(|found| found.is_none()) {
+            if send(&state, "read", async move |api| api.get_opt(&wanted).await).await.is_some_and(|found| found.is_none()) {
                 state.lock().unwrap().missing.push(name);
             }
         }
@@ -147,7 +162,7 @@ async fn write_and_read(state: Arc<Mutex<State>>) {
 async fn watch(state: Arc<Mutex<State>>, mut version: String) {
     let parameters = WatchParams::default().labels(LABEL).disable_bookmarks();
     loop {
-        let api = state.lock().unwrap().choose_server();
+        let (_, api) = state.lock().unwrap().choose_server();
         let since = version.clone();
         if let Ok(Ok(events)) = timeout(REQUEST_TIMEOUT, api.watch(&parameters, &since)).await {
             let mut events = events.boxed();

@@ -1,0 +1,91 @@
+---
+- name: Join the successor
+  block:
+    - name: Configure the join
+      ansible.builtin.import_tasks: configure.yml
+
+    - name: Prepare and check the successor
+      ansible.builtin.command:
+        argv: "{{ pair_join_command + ['--prepare-only'] }}"
+      register: pair_run
+      delegate_to: "{{ successor }}"
+      changed_when: true
+      failed_when: false
+
+    - name: Report the checks
+      ansible.builtin.import_tasks: report.yml
+
+    - name: Save the database on the old node
+      ansible.builtin.command:
+        argv:
+          - "{{ pair_runner }}"
+          - snapshot
+          - "{{ runner_snapshot_folder | default('/var/lib') }}/etcd-before-{{ now(utc=true, fmt='%Y%m%dT%H%M%SZ') }}.db"
+      when: pair_is_fresh
+      changed_when: true
+
+    - name: Exchange the two members
+      ansible.builtin.import_tasks: exchange.yml
+  always:
+    - name: Delete the JoinConfiguration
+      ansible.builtin.file:
+        path: "{{ pair_config_file }}"
+        state: absent
+      delegate_to: "{{ successor }}"
+
+    # The token expires by itself if this fails.
+    - name: Delete the token
+      ansible.builtin.command: kubeadm token delete {{ pair_secrets.stdout | regex_search('(?<=--token )[a-z0-9]{6}') }}
+      delegate_to: "{{ pair_admin_host }}"
+      when: pair_secrets.rc | default(1) == 0
+      changed_when: true
+      failed_when: false
+
+- name: Wait for the successor's API server
+  vars:
+    pair_host: "{{ '[' ~ pair_new_address ~ ']' if ':' in pair_new_address else pair_new_address }}"
+    pair_port: "{{ pair_given_config.controlPlane.localAPIEndpoint.bindPort | default(6443) }}"
+  ansible.builtin.command: kubectl get --raw=/readyz --request-timeout=5s --server=https://{{ pair_host }}:{{ pair_port }}
+  register: pair_readiness
+  delegate_to: "{{ successor }}"
+  until: pair_readiness.rc == 0
+  retries: 120
+  delay: 2
+  changed_when: false
+
+- name: Add the successor to the load balancer
+  ansible.builtin.include_tasks: "{{ pair_load_balancer_tasks }}"
+  vars:
+    node: "{{ successor }}"
+    node_state: present
+  when: runner_load_balancer_tasks != ''
+
+# One task, so that no option of Ansible can run the reset without runner's consent.
+- name: Stop the old node's etcd for good, and reset the node
+  ansible.builtin.shell: >-
+    {{ pair_runner | quote }} leave --after-removal
+    && kubeadm reset --force --skip-phases=remove-etcd-member {{ runner_reset_arguments | default('') }}
+  changed_when: true
+
+- name: Delete the old Node
+  ansible.builtin.command: kubectl delete node {{ pair_old_name | quote }} --ignore-not-found
+  delegate_to: "{{ successor }}"
+  changed_when: true
+
+# Exit status 4 means warnings, such as a certificate that an old node has not renewed.
+- name: Check the cluster
+  ansible.builtin.command:
+    argv: ["{{ pair_runner }}", status, --check, --output=json]
+  register: pair_health
+  delegate_to: "{{ successor }}"
+  changed_when: false
+  failed_when: false
+
+- name: Show the cluster's health
+  vars:
+    pair_status: "{{ pair_health.stdout | default('{}', true) | from_json }}"
+  ansible.builtin.debug:
+    msg: >-
+      {{ [pair_status.error | default(pair_status.healthyVoters | default(0) ~ ' healthy voters')]
+         + pair_status.problems | default([]) | rejectattr('severity', '==', 'info') | map(attribute='message') | list }}
+  failed_when: pair_health.rc not in [0, 4] or pair_status.healthyVoters != pair_status.voters
