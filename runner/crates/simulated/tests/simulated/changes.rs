@@ -100,7 +100,7 @@ fn label_that_contradicts_the_node_is_refused() {
 
     assert_eq!(conclusion.outcome, Outcome::CheckRefused);
     assert!(
-        conclusion.message.starts_with("--label rack=2 contradicts the Node newcomer, which has rack=1"),
+        conclusion.message.starts_with("the label rack=2 contradicts the Node newcomer, which has rack=1"),
         "{conclusion:?}"
     );
     assert!(world.simulation.at_baseline());
