@@ -61,6 +61,14 @@
   check_mode: false
   changed_when: false
 
+# The inventory's name may be an alias, so its absence from the voters proves nothing.
+- name: Stop if nothing names the old node's member
+  ansible.builtin.fail:
+    msg: >-
+      {{ successor }} already votes, but neither the cluster's history nor runner on {{ inventory_hostname }} names the member that it replaces.
+      If this pair is finished, take {{ inventory_hostname }} out of old_nodes.
+  when: pair_new_name in pair_voters and not pair_predecessors and not pair_old_status.localMembers | default([])
+
 - name: List the control plane's Nodes
   ansible.builtin.command: kubectl get nodes --selector=node-role.kubernetes.io/control-plane --output=jsonpath={.items[*].metadata.name}
   register: pair_nodes_answer
