@@ -19,7 +19,7 @@ mod stage;
 mod summary;
 mod writer;
 
-/// The demo's plugins, one for each role, by file name.
+/// The demo's plugins, by file name.
 const PLUGINS: [&str; 2] = ["version-window", "steady-sync"];
 
 /// Arguments of `runner demo`.
