@@ -14,6 +14,7 @@ use runner_config::document::{Format, MAX_SIZE};
 use runner_core::{Problem, user_file};
 
 mod arguments;
+mod mounts;
 mod strategic;
 
 /// How a file's content is applied.
@@ -146,12 +147,7 @@ fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (String, &'static st
     if old.image != new.image {
         return Err(("change etcd's image".to_owned(), "use `etcd.local.imageRepository` and `imageTag`, or --image"));
     }
-    // What runner mounts must be at its place, with the same content.
-    let volumes = |pod: &Pod| pod.spec.as_ref().and_then(|spec| spec.volumes.clone()).unwrap_or_default();
-    let (now, mounted) = (volumes(after), new.volume_mounts.unwrap_or_default());
-    if !volumes(before).iter().all(|volume| now.contains(volume))
-        || !old.volume_mounts.iter().flatten().all(|mount| mounted.contains(mount))
-    {
+    if !mounts::are_kept((before, &old), (after, &new)) {
         return Err((
             "change the volume of etcd's data or certificates".to_owned(),
             "use `etcd.local.dataDir` and `certificatesDir` in kubeadm's documents",

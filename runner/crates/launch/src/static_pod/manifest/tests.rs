@@ -353,6 +353,36 @@ fn a_patch_leaves_the_member_to_runner() {
     insta::assert_snapshot!(refused("etcd.yaml", "spec: {containers: [{name: etcd, ports: 7}]}"), @"the patches in DIR leave no valid pod: invalid type: integer `7`, expected a sequence");
 }
 
+fn patch_with(container: &str, volume: &str) -> Option<String> {
+    let text = format!("spec: {{containers: [{{name: etcd, {container}}}], volumes: [{{{volume}}}]}}");
+    let config = StaticPodConfig { patches: vec![PodPatch { file: "p/etcd.yaml".into(), text }], ..config("3.6.5") };
+    written(&config, "3.6.5", true).ok()
+}
+
+#[test]
+fn a_patch_of_the_volumes_is_refused_only_if_etcd_gets_other_files() {
+    for (mount, volume, is_followed) in [
+        ("/var/lib/etcd", "name: etcd-data, hostPath: {type: Directory}", true),
+        ("/etc/kubernetes/pki/etcd, readOnly: true", "name: etcd-certs", true),
+        ("/var/lib/etcd/backups, name: more", "name: more, hostPath: {path: /backups}", true),
+        ("/var/lib/etcd, readOnly: true", "name: etcd-data", false),
+        ("/var/lib/etcd, subPath: a", "name: etcd-data", false),
+        ("/var/lib/etcd", "name: etcd-data, $retainKeys: [name, emptyDir], emptyDir: {}", false),
+        ("/var/lib/etcd/member, name: more", "name: more, emptyDir: {}", false),
+        ("/var/lib/etcd/member/wal, name: more", "name: more, hostPath: {path: /fast}", false),
+    ] {
+        let patched = patch_with(&format!("volumeMounts: [{{mountPath: {mount}}}]"), volume);
+        assert_eq!(patched.is_some(), is_followed, "{mount}; {volume}");
+    }
+}
+
+#[test]
+fn a_patch_may_order_a_list() {
+    let container = "env: [{name: LATE}, {name: EARLY}], $setElementOrder/env: [{name: EARLY}, {name: LATE}]";
+    let patched = patch_with(container, "name: etcd-data, $retainKeys: [name, hostPath]").unwrap();
+    assert!(patched.find("EARLY").unwrap() < patched.find("LATE").unwrap());
+}
+
 #[test]
 fn it_is_what_real_kubeadm_writes_but_for_the_comment_and_the_startup_probe() {
     let comment = "+ # Written by runner for the etcd member cp-1; removed when its join is undone.";

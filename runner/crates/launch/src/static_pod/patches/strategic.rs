@@ -24,6 +24,9 @@ const MERGED: [(&str, &str); 13] = [
 /// The key by which a patch says that something is deleted or replaced.
 const DIRECTIVE: &str = "$patch";
 
+/// What comes before a list's name in the key that orders the list. kubectl writes such keys.
+const ORDER_PREFIX: &str = "$setElementOrder/";
+
 /// Merges a patch into a pod.
 ///
 /// # Errors
@@ -44,6 +47,10 @@ fn merged(mut old: Map<String, Value>, mut patch: Map<String, Value>) -> Result<
         Some(Directive::Delete) => return Ok(Map::new()),
         None => {}
     }
+    if let Some(Value::Array(kept)) = patch.remove("$retainKeys") {
+        old.retain(|key, _| kept.iter().any(|name| name == key));
+    }
+    let (orders, patch): (Map<_, _>, Map<_, _>) = patch.into_iter().partition(|(key, _)| key.starts_with(ORDER_PREFIX));
     if let Some(key) = patch.keys().find(|key| key.starts_with('$')) {
         return Err(format!("runner does not know `{key}`: write the values themselves"));
     }
@@ -59,7 +66,24 @@ fn merged(mut old: Map<String, Value>, mut patch: Map<String, Value>) -> Result<
         };
         old.extend(new.map(|new| (key, new)));
     }
+    for (list, by) in MERGED {
+        if let (Some(Value::Array(items)), Some(Value::Array(order))) =
+            (old.get_mut(list), orders.get(&format!("{ORDER_PREFIX}{list}")))
+        {
+            sort_items(items, order, by);
+        }
+    }
     Ok(old)
+}
+
+/// Puts the items that `order` names into that order. Other items keep their places.
+fn sort_items(items: &mut [Value], order: &[Value], by: &str) {
+    let find_rank = |item: &Value| order.iter().position(|named| named.get(by) == item.get(by));
+    let mut named: Vec<Value> = items.iter().filter(|item| find_rank(item).is_some()).cloned().collect();
+    named.sort_by_key(find_rank);
+    for (place, item) in items.iter_mut().filter(|item| find_rank(item).is_some()).zip(named) {
+        *place = item;
+    }
 }
 
 /// Merges two lists by this key. New items come before those that follow the items of the patch.
