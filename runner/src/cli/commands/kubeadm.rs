@@ -47,8 +47,11 @@ pub(crate) fn run(called: &Path, arguments: &[OsString], program: &str) -> Resul
     // This ends a kubeadm that was only asked a question.
     drop(runtime);
 
+    let pass_on =
+        |words: &[OsString]| Command::new(&kubeadm.path).args(words).env(real::TRIED_VARIABLE, &kubeadm.tried).exec();
     let error = match route {
-        Route::Kubeadm => Command::new(&kubeadm.path).args(arguments).env(real::TRIED_VARIABLE, &kubeadm.tried).exec(),
+        Route::Kubeadm => pass_on(arguments),
+        Route::KubeadmWith(arguments) => pass_on(&arguments),
         Route::Join(arguments) => {
             let mut own = Command::new(std::env::current_exe().map_err(cannot_run)?);
             own.arg0(program)

@@ -63,6 +63,10 @@ impl Line {
         self.values(flag).next_back().filter(|value| !value.is_empty())
     }
 
+    pub(super) fn has_value(&self, flag: &'static str) -> bool {
+        self.values(flag).any(|value| !value.is_empty())
+    }
+
     pub(super) fn is_on(&self, flag: &'static str) -> bool {
         // The spellings that Go accepts.
         matches!(self.values(flag).next_back(), Some("1" | "t" | "T" | "true" | "True" | "TRUE"))

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::{Output, Stdio};
 
+use runner_config::kubeadm::{NodeFile, NodeKind};
 use runner_core::pipeline::Failure;
 use runner_core::user_file;
 use runner_launch::kubeadm::{Known, Program};
@@ -31,6 +32,8 @@ const WORKER_SIGN: &str = "This node has joined the cluster:";
 #[derive(Debug, PartialEq, Eq)]
 pub enum Route {
     Kubeadm,
+    /// The real kubeadm, with these arguments. A flag in them repeats why the document adds no member, in case kubeadm reads it differently.
+    KubeadmWith(Vec<OsString>),
     /// `runner kubeadm-join`, with these arguments.
     Join(Vec<OsString>),
     /// Nobody: kubeadm has refused the arguments, or cannot reach the cluster. Nothing was changed.
@@ -55,10 +58,25 @@ pub async fn choose_route(kubeadm: &Path, arguments: &[OsString]) -> Result<Rout
         return Ok(Route::Kubeadm);
     }
     let mut own = arguments.to_vec();
+    if let Some(flag) = find_harmless_flag(&line, known) {
+        own.insert(position + 1, flag.into());
+        return Ok(Route::KubeadmWith(own));
+    }
     own.remove(position);
     let route = probe(kubeadm, &own, known).await;
     let route = route.map_err(|error| Failure::bad_input(format!("cannot run {}: {error}", kubeadm.display())))?;
     Ok(route.unwrap_or(Route::Join(own)))
+}
+
+/// Returns the flag for a setting in the document with which kubeadm adds no member. A given flag replaces such a setting.
+fn find_harmless_flag(line: &Line, known: Known) -> Option<String> {
+    let node = NodeFile::read(Path::new(line.value("config")?), NodeKind::Join, true).ok()?.documents.node?;
+    if node.dry_run.is_some() && !line.has_value("dry-run") {
+        return Some("--dry-run".to_owned());
+    }
+    let flag = format!("--skip-phases={}", node.skip_phases.join(","));
+    let of_document = Line::parse(&[flag.clone().into()]);
+    (!line.has_value("skip-phases") && known.etcd_phases().iter().all(|phase| of_document.skips(phase))).then_some(flag)
 }
 
 /// Lets most workers pass without a question to kubeadm, so that they join with a version that runner does not know, too.
@@ -162,6 +180,23 @@ mod tests {
         assert!(choose(20, "exit 1", "join --control-plane").await.is_err());
         assert!(choose(20, "exit 1", "join --config WORKER --rootfs /elsewhere").await.is_err());
         assert!(choose(37, "exit 1", "join --config /dev/null").await.is_err());
+    }
+
+    #[tokio::test]
+    async fn a_document_that_adds_no_member_is_kubeadms_unless_a_flag_overrides_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let config = format!("--config={}", file.path().display());
+        for (setting, flag, overriding) in [
+            ("dryRun: true", "--dry-run", "--dry-run=false"),
+            ("skipPhases: [preflight, etcd-join]", "--skip-phases=preflight,etcd-join", "--skip-phases=preflight"),
+        ] {
+            let text =
+                format!("apiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\ncontrolPlane: {{}}\n{setting}\n");
+            std::fs::write(&file, text).unwrap();
+            let expected = Route::KubeadmWith(["join", flag, &config].map(OsString::from).into());
+            assert_eq!(choose(37, "true", &format!("join {config}")).await.unwrap(), expected);
+            assert!(matches!(choose(37, "true", &format!("join {config} {overriding}")).await.unwrap(), Route::Join(_)));
+        }
     }
 
     #[tokio::test]
