@@ -16,21 +16,22 @@ const DATABASE_PATHS: [&str; 2] = ["member/snap/db", "snap/db"];
 pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
     let is_restore = recovery.request.snapshot.is_some();
     let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
+    let data = if is_restore { "the restored data" } else { "the survivor's data" };
     let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
     let restored = keys.list_stored_ids();
     let mut warnings = vec![match keys.read_requirement() {
         Ok(Some(Requirement { later_key: Some(key), .. })) => format!("before a node joins, note that {key}"),
         Ok(Some(requirement)) => format!(
-            "the restored data requires {requirement}, so the nodes that join need that policy; if the cluster has \
+            "{data} requires {requirement}, so the nodes that join need that policy; if the cluster has \
              required another version {since}, repeat {require} before a node joins"
         ),
         Ok(None) if restored.is_empty() => format!(
-            "the restored data requires no policy, and stores none; if the cluster has got one {since}, repeat {apply} or {require}"
+            "{data} requires no policy, and stores none; if the cluster has got one {since}, repeat {apply} or {require}"
         ),
         Ok(None) => {
-            format!("the restored data requires no policy file; if the cluster has required one {since}, repeat {require}")
+            format!("{data} requires no policy file; if the cluster has required one {since}, repeat {require}")
         }
-        Err(refusal) => format!("cannot read whether the restored data requires a policy: {}", refusal.message),
+        Err(refusal) => format!("cannot read whether {data} requires a policy: {}", refusal.message),
     }];
 
     let before = is_restore.then(|| read_old_ids(recovery)).flatten();
@@ -38,9 +39,7 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
         Some(before) if !before.contains(policy) => {
             format!("the restore has brought back the policy {policy}, which this node's old data does not have")
         }
-        _ => format!(
-            "the restored data stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"
-        ),
+        _ => format!("{data} stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"),
     }));
     if is_restore && keys.has_policy() && before.is_none() {
         warnings.push(format!(

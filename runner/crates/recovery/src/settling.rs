@@ -33,8 +33,10 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
 
     match cluster.read_policy_keys(endpoint).await {
         Ok(keys) => restored_policies::describe(&keys, recovery).iter().for_each(|text| host.warn(text)),
-        Err(error) => host
-            .warn(&format!("cannot read which policies the restored data has: {error}; {} shows that", runner!("status"))),
+        Err(error) => host.warn(&format!(
+            "cannot read which policies the recovered cluster has: {error}; {} shows that",
+            runner!("status")
+        )),
     }
 
     // This write also raises NOSPACE again if the database is still above the quota.

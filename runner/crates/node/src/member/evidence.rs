@@ -223,12 +223,17 @@ impl Evidence {
 
     /// Names what was not understood, in a failure to find a member or its starter.
     pub(crate) fn explain(&self, mut failure: Failure) -> Failure {
-        failure.hints.splice(..0, self.warnings.iter().chain(&self.doubts).cloned());
+        failure.hints.splice(..0, self.list_doubts().cloned());
         failure
     }
 
+    /// Returns a sentence for each starter that was passed over.
+    pub(crate) fn list_doubts(&self) -> impl Iterator<Item = &String> {
+        self.warnings.iter().chain(&self.doubts)
+    }
+
     pub(crate) fn has_doubts(&self) -> bool {
-        !self.warnings.is_empty() || !self.doubts.is_empty()
+        self.list_doubts().next().is_some()
     }
 }
 

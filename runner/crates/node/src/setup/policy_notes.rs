@@ -17,9 +17,12 @@ impl RunConfig {
     pub fn list_policy_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
         let mut notes = vec![match &self.policy {
             Some(policy) => make_note(Severity::Info, "policy", format!("using the policy {policy}"), None),
-            None if self.plugins.is_empty() => {
-                make_note(Severity::Info, "no-policy", "no policy file applies".to_owned(), None)
-            }
+            None if self.plugins.is_empty() => make_note(
+                Severity::Info,
+                "no-policy",
+                "no policy file applies; policies that the cluster stores still do".to_owned(),
+                None,
+            ),
             None => make_note(Severity::Info, "no-policy", "no policy file applies, only single plugins".to_owned(), None),
         }];
         if let Some(profile) = &self.profile {

@@ -95,7 +95,9 @@ impl Leaving {
                 return Err(other);
             }
             evidence.stranger.iter().for_each(|other| host.warn(&format!("{}; {}", other.message, other.hints.join("; "))));
-            return check_has_left(folder, name).map(|()| None).map_err(|failure| evidence.explain(failure));
+            check_has_left(folder, name).map_err(|failure| evidence.explain(failure))?;
+            evidence.list_doubts().for_each(|doubt| host.warn(doubt));
+            return Ok(None);
         };
         member.check_can(Action::Leave)?;
         let Some(identity) = member.identity else {

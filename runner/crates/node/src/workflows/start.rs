@@ -151,13 +151,14 @@ async fn start(journal: &Journal, folder: &StateDir, order: &StartOrder<'_>, hos
             host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
         Err(failure) if is_refused => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
-        Err(failure) => {
-            return Err(failure
-                .hint(format!(
-                    "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
-                    runner!("leave")
-                ))
-                .into());
+        Err(mut failure) => {
+            let way_on = format!(
+                "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
+                runner!("leave")
+            );
+            // The other hints are lines of etcd's log.
+            failure.hints.insert(0, way_on);
+            return Err(failure.into());
         }
     }
     if restart.has_rival(&order.ignored_members).await {

@@ -14,7 +14,7 @@ async fn an_unreadable_requirement_is_reported_and_still_refuses_a_join() {
     kill(&b).await;
 
     let recovered = recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0).stderr;
-    assert!(recovered.contains("cannot read whether the restored data requires a policy"), "{recovered}");
+    assert!(recovered.contains("cannot read whether the survivor's data requires a policy"), "{recovered}");
 
     let newcomer = Node::plan(&scratch, "c", &newest(), Tls::Off);
     let refused = run(newcomer.join(&[a.client_url()]), &[]).await.expect_code(10).stdout;
@@ -30,7 +30,7 @@ async fn a_survivors_data_without_a_requirement_is_reported() {
     kill(&b).await;
 
     let recovered = recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0).stderr;
-    assert!(recovered.contains("the restored data requires no policy"), "{recovered}");
+    assert!(recovered.contains("the survivor's data requires no policy"), "{recovered}");
 }
 
 #[tokio::test]
