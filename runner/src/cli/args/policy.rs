@@ -65,6 +65,11 @@ pub(crate) fn find_own_source(store: &StoreArgs, defaults: &Defaults) -> PolicyS
     args.choose_source(&[], store, defaults, &mut Vec::new())
 }
 
+/// Returns the flag that says the same as the variable with labels, if that is set.
+pub(crate) fn spell_labels_variable() -> Option<String> {
+    std::env::var(LABELS_VARIABLE).ok().filter(|list| !list.is_empty()).map(|list| format!("--label={list}"))
+}
+
 impl PolicyArgs {
     /// Returns the run's policy files: those of `--policy` and among `--plugins`, else that of the variable, else the node's.
     /// Adds a sentence to `overrides` if others take the place of the node's.
@@ -105,23 +110,22 @@ impl PolicyArgs {
         Self { policy: Vec::new(), ..self.clone() }
     }
 
-    /// Returns the run's labels: those of kubeadm's document, of the variable and of the flags. Fails if a key has two values.
+    /// Returns the run's labels: those of the variable and the flags, which must agree, over those of kubeadm's document.
     pub(crate) fn collect_labels(&self, defaults: &Defaults) -> Result<Labels, Failure> {
         let list = std::env::var_os(LABELS_VARIABLE).filter(|list| !list.is_empty());
         let of_variable = list.map(|list| parse_labels(&list.to_string_lossy())).transpose();
         let of_variable = of_variable.map_err(|why| Failure::bad_input(format!("{LABELS_VARIABLE}: {why}")))?;
 
-        let mut labels = defaults.node.labels.clone();
+        let mut labels = Labels::default();
         for (source, lists) in [(LABELS_VARIABLE, of_variable.as_slice()), ("--label", &self.label)] {
             for (key, value) in lists.iter().flatten() {
                 if labels.insert(key.clone(), value.clone()).is_some_and(|earlier| earlier != *value) {
-                    return Err(Failure::bad_input(format!("{source}: {key} has two values")).hint(format!(
-                        "give each key once; {LABELS_VARIABLE} and the `node-labels` in --config count, too"
-                    )));
+                    return Err(Failure::bad_input(format!("{source}: {key} has two values"))
+                        .hint(format!("give each key once; {LABELS_VARIABLE} counts, too")));
                 }
             }
         }
-        Ok(labels)
+        Ok(defaults.node.labels.clone().into_iter().chain(labels).collect())
     }
 }
 

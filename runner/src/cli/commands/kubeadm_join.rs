@@ -76,7 +76,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     defaults.launcher = LauncherKind::StaticPod;
     defaults.node.advertise_address = Some(Ipv4Addr::UNSPECIFIED.into());
     let member = args.join.member.resolve(&layered(&defaults, &documents), args.join.cluster.trust.plain())?;
-    let mut own = args.line.remove_from(own_arguments(typed_words()));
+    let mut own = args.line.remove_from(own_arguments(typed_words(context)));
     if let Some(chosen) = &member.chosen_address {
         context.printer.say(&chosen.to_finding().message);
         if !own.iter().any(|word| word.starts_with("--advertise-address")) {
@@ -114,7 +114,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     }
     // Unreadable patches are refused before kubeadm has written anything.
     defaults.node.patches.clone_from(&args.join.kubeadm.patches);
-    defaults.node.read_patches()?;
+    layered(&defaults, &documents).node.read_patches()?;
     signals::begin();
     warn_insecure(&args.join, context);
     let state = args.join.state.resolve(&defaults)?.member(&member.planned.name);
@@ -126,7 +126,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         program: program.clone(),
         input,
         kubeadm_arguments: &arguments,
-        typed: given(typed_words()).collect(),
+        typed: given(typed_words(&context)).collect(),
         state,
         has_endpoints: !args.join.cluster.endpoints.is_empty(),
         needs_image: !named_image && context.defaults.node.image.is_none(),

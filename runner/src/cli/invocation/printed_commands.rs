@@ -152,6 +152,14 @@ impl PrintedCommands {
         commands
     }
 
+    /// Returns the flags for the policy and the state that these words lack, because a variable has given them.
+    pub(crate) fn list_untyped(&self, words: &[String]) -> Vec<String> {
+        let is_typed = |name: &str| words.iter().any(|word| word.split('=').next() == Some(&format!("--{name}")));
+        let wanted = self.flags.iter().filter(|(name, _)| name == "policy" || NODE_FLAGS.contains(&name.as_str()));
+        let untyped = wanted.filter(|(name, _)| !is_typed(name));
+        untyped.filter_map(|(name, value)| Some(format!("--{name}={}", value.as_ref()?))).collect()
+    }
+
     /// Returns the commands for one cluster of a list.
     pub(crate) fn for_entry(&self, entry: &ClusterEntry) -> Self {
         let mut flags = self.flags.clone();

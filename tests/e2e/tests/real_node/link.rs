@@ -167,6 +167,42 @@ async fn a_document_and_a_patch_that_kubeadm_accepts_are_followed() {
     std::net::TcpStream::connect((node.address(), 2381)).expect("etcd serves its metrics at the node's address");
 }
 
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
+    let plane = begun(NEWEST, 3).await;
+    let (first, node, other) = (&plane.nodes[0], &plane.nodes[1], &plane.nodes[2]);
+    let (config, address) = (plane.init_config(), other.address().to_string());
+    let endpoint = config.lines().find_map(|line| line.strip_prefix("controlPlaneEndpoint: ")).unwrap();
+    let point_to_other =
+        |text: String| text.replace(&first.address().to_string(), &address).replace(endpoint, &format!("{address}:6443"));
+    other.write("/etc/kubeadm.yaml", &point_to_other(plane.init_config()).replace("name: n1", "name: n3"));
+    other.kubeadm(&["init", "--config=/etc/kubeadm.yaml", "--upload-certs"]).await.expect_code(0);
+    let printed = other.kubeadm(&["token", "create", "--print-join-command"]).await.expect_code(0).stdout;
+    let line = format!(
+        "{} --control-plane --certificate-key={} --apiserver-advertise-address={} {}",
+        printed.trim().trim_start_matches("kubeadm "),
+        plane.filled("@KEY@", 1),
+        node.address(),
+        ControlPlane::preflight_flag()
+    );
+
+    make_link(node).await;
+    plane.runner_join(1, &["--prepare-only"]).await;
+    node.write("/etc/other.yaml", &point_to_other(node.read("/etc/join.yaml")));
+    for (line, code) in [(line.as_str(), 2), ("join --config=/etc/other.yaml", 16)] {
+        call(node, line).await.expect_code(code);
+        plane.assert_voters(&[0]).await;
+    }
+
+    call(node, "reset --force").await.expect_code(0);
+    for _ in 0..2 {
+        call(node, &line).await.expect_code(0);
+    }
+    plane.assert_voters(&[0]).await;
+    assert_eq!(plane.members(2).await.len(), 2);
+}
+
 /// Cluster API adds a machine before it removes one.
 #[tokio::test]
 #[ignore = "cargo xtask node"]

@@ -83,6 +83,33 @@ async fn a_new_node_takes_the_place_of_one_that_runs() {
     plane.assert_voters(&[0, 2]).await;
 }
 
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_continued_replacement_keeps_the_node_behind_the_endpoint() {
+    let plane = begun(NEWEST, 3).await;
+    plane.runner_join(1, &[]).await;
+    plane.write_join_config(2);
+    let new = &plane.nodes[2];
+    let line = ["kubeadm-join", "--config=/etc/join.yaml", "--replace=n2", "--yes", "--output=json"];
+    let mut run = new.start_runner(&line);
+    run.event("step-finished", "add-learner", SOON).await;
+    run.kill();
+
+    let file = "/etc/kubernetes/admin.conf";
+    let kubeconfig = new.read(file);
+    let server = kubeconfig.split_whitespace().find(|word| word.starts_with("https://")).unwrap();
+    new.write(file, &kubeconfig.replace(server, &plane.nodes[1].peer_url().replace(":2380", ":6443")));
+    new.runner(&line).await.expect_refusal(Code::ApiEndpointWouldStop);
+    assert!(plane.members(0).await.contains(&(plane.nodes[1].peer_url(), false)));
+    // The playbook shows the lines that have these words.
+    let prepared = new.runner(&[line.as_slice(), &["--prepare-only"]].concat()).await.expect_code(0);
+    assert!(prepared.stderr.contains("not checked:"));
+
+    new.write(file, &kubeconfig);
+    new.runner(&line).await.expect_code(0);
+    plane.assert_voters(&[0, 2]).await;
+}
+
 /// runner has set up neither node.
 #[tokio::test]
 #[ignore = "cargo xtask node"]

@@ -26,10 +26,11 @@ join) ;;
     ;;
 esac
 
-config=/dev/null skip='' verbose=''
+config=/dev/null skip='' verbose='' ignored=''
 for word in "$@"; do
     case $word in
     --help) exec printf 'The phases:\n```\n%s\n```\n' "$(cat "$here/said/join-phases.txt")" ;;
+    --ignore-preflight-errors=*) ignored=$ignored$word ;;
     --v=*) verbose=yes ;;
     --config=*) config=${word#--config=} ;;
     --skip-phases=*) skip=${word#--skip-phases=} ;;
@@ -70,6 +71,7 @@ run() {
     case $1 in
     preflight)
         for file in manifests/kube-apiserver.yaml kubelet.conf; do
+            case $ignored in *"FileAvailable-$(echo $kubernetes/$file | tr / -)"*) continue ;; esac
             [ ! -e $kubernetes/$file ] || failed preflight "$file already exists"
         done
         ;;

@@ -1,5 +1,6 @@
 //! The parts of a join, and which of them are done, by the files that kubeadm leaves and by runner's own record.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -47,6 +48,9 @@ pub struct Done {
 struct Record {
     /// The names of the parts that have finished successfully.
     done: Vec<String>,
+    /// The digest of kubeadm's input, by the name of the part that has finished with that input.
+    #[serde(default)]
+    inputs: BTreeMap<String, String>,
 }
 
 impl Folder {
@@ -87,7 +91,30 @@ impl Folder {
         if !record.done.contains(&name) {
             record.done.push(name);
         }
-        let text = serde_json::to_vec(&record)?;
+        self.write(&record)
+    }
+
+    /// Whether the part's files were written from the input with this digest.
+    pub fn has_input(&self, part: Part, digest: &str) -> bool {
+        self.read().inputs.get(name_of(part)).is_some_and(|recorded| recorded == digest)
+    }
+
+    /// Records from which input the part's files were written, or `None` if that is not known.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the record cannot be written.
+    pub fn record_input(&self, part: Part, digest: Option<&str>) -> std::io::Result<()> {
+        let mut record = self.read();
+        if record.inputs.remove(name_of(part)).as_deref() == digest {
+            return Ok(());
+        }
+        record.inputs.extend(digest.map(|digest| (name_of(part).to_owned(), digest.to_owned())));
+        self.write(&record)
+    }
+
+    fn write(&self, record: &Record) -> std::io::Result<()> {
+        let text = serde_json::to_vec(record)?;
         let folder = self.record.parent().unwrap_or(Path::new("/"));
         std::fs::create_dir_all(folder)?;
         let mut file = tempfile::NamedTempFile::new_in(folder)?;

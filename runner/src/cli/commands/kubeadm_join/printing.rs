@@ -1,6 +1,7 @@
 //! The commands that `runner kubeadm-join` prints: the three of `--print`, and itself.
 
 use crate::cli::args::kubeadm_line::respell_verbosity;
+use crate::cli::args::policy::spell_labels_variable;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::kubeadm::{Plan, Secrets, shell};
@@ -28,9 +29,13 @@ fn text(plan: &Plan, standby: bool) -> String {
     commands.map(|(i, (line, what))| format!("# {}. {what}\n{}", i + 1, shell(&line.words))).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns this process's command line.
-pub(super) fn typed_words() -> impl Iterator<Item = String> {
-    respell_verbosity(std::env::args_os()).into_iter().map(|word| word.to_string_lossy().into_owned())
+/// Returns this process's command line, with flags for its variables. The shell in which the line is pasted may lack those.
+pub(super) fn typed_words(context: &Context) -> impl Iterator<Item = String> {
+    let words = respell_verbosity(std::env::args_os()).into_iter().map(|word| word.to_string_lossy().into_owned());
+    let words: Vec<String> = words.skip_while(|word| word != "kubeadm-join").collect();
+    let untyped = context.commands.list_untyped(&words);
+    let labels = spell_labels_variable().filter(|flag| !words.contains(flag));
+    words.into_iter().chain(untyped).chain(labels)
 }
 
 /// Returns the arguments after the subcommand.

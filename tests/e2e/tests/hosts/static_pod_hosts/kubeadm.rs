@@ -238,6 +238,37 @@ async fn whatever_fails_the_same_command_goes_on() {
 }
 
 #[tokio::test]
+async fn kubeadm_prepares_the_node_again_only_for_new_input() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    for (name, preparations) in [("first", 1), ("first", 1), ("second", 2)] {
+        scene.run(scene.command(), &["--prepare-only", &format!("--cri-socket=unix:///{name}.sock")]).await.expect_code(0);
+        assert_eq!(scene.kubeadm.ran().iter().filter(|phase| *phase == WHOLE[1]).count(), preparations);
+    }
+}
+
+#[tokio::test]
+async fn the_printed_line_keeps_the_policy_of_a_variable() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    let text = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: rules}\nspec: {plugins: [{source: 'builtin:cel-rules', \
+                settings: {checks: [{expression: '!has(change.labels.frozen)'}]}}]}";
+    let mut command = scene.command();
+    command.env("RUNNER_POLICY", scene.site.scratch.write("rules.yaml", text)).env("RUNNER_LABELS", "frozen=yes");
+    scene.kubeadm.let_fail("preflight");
+    let failed = scene.run(command, &["--prepare-only"]).await.expect_code(10).stderr;
+    scene.kubeadm.mend("preflight");
+
+    let line = failed.split('`').find_map(|text| text.strip_prefix("runner kubeadm-join")).unwrap();
+    let pasted = format!("{} kubeadm-join{line}", runner_bin().display());
+    scene.run(Command::new("sh"), &["-c", &pasted]).await.expect_code(11);
+}
+
+#[tokio::test]
 #[ignore = "cargo xtask test --full"]
 async fn the_three_commands_that_it_prints_do_the_same() {
     if !in_a_network_of_its_own() {

@@ -66,10 +66,10 @@ async fn a_fourth_voter_may_share_a_zone_only_beside_three_zones() {
         put_node(&api, name, zone);
     }
     expect_refusal(ask(&["check"]).await, "zone-taken");
+    ask(&["check", &format!("--label={ZONE_KEY}=d")]).await.expect_code(0);
 
     put_node(&api, "m3", "c");
     ask(&["check"]).await.expect_code(0);
-    ask(&["check", &format!("--label={ZONE_KEY}=d")]).await.expect_code(2);
 
     // The machine that asks for another node has its own member at these ports.
     let _taken = std::net::TcpListener::bind((stage.node.address, stage.node.peer_port)).unwrap();

@@ -119,5 +119,12 @@ async fn the_playbook_goes_on_after_refusals_and_a_kill() {
     let repeated = ansible::run(&scene, &[]).await.expect_code(0).stdout;
     assert!(repeated.contains("Replace n1 with n4"));
     assert_eq!((repeated.matches(": done").count(), repeated.matches("changed=0").count()), (3, 3));
+
+    // Without the history, nothing says whom the first successor has replaced.
+    new.write(
+        PROGRAM,
+        &new.read(PROGRAM).replace("exec ", "[ \"$1\" = history ] && echo '{\"entries\": []}' && exit\nexec "),
+    );
+    assert!(ansible::run(&scene, &[]).await.expect_code(FAILED).stdout.contains("already votes, but neither"));
     assert_eq!(scene.finish("the playbook, with refusals and a kill").await, ONE_HANDOVER);
 }

@@ -1,7 +1,6 @@
 //! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
 
-use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
@@ -28,6 +27,7 @@ use crate::state::MemberState;
 pub mod arguments;
 mod endpoint;
 mod hidden_phases;
+mod input;
 mod preflight;
 pub mod purpose;
 
@@ -64,6 +64,8 @@ struct NodeJoin<'a> {
     program: Program,
     folder: Folder,
     state: MemberState,
+    /// The digest of kubeadm's input.
+    digest: String,
     /// Whether kubeadm's files existed when the command began.
     prepared_before: bool,
     /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
@@ -98,12 +100,24 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     let mut done = folder.done();
     let has = |file: &str| folder.kubernetes.join(file).exists();
     let finds = has_endpoints || has("admin.conf");
-    // The kubelet's bootstrap token may have expired since, and the configuration may have a new one.
-    done.kubelet_started &=
-        folder.is_kubelet_bootstrapped() || !is_newer(&documents.path, &folder.kubernetes.join("bootstrap-kubelet.conf"));
+    let prepared_before = done.prepared;
+    let has_same_ca = input::check_same_ca(kubeadm_arguments, &folder.kubernetes)?;
+
+    // kubeadm's files may be for another cluster or address, or have an expired token. Only kubeadm can tell, so a part runs again if its
+    // input is new. A member's certificates are never touched.
+    let settings = layered(&defaults, &documents);
+    let arguments = [kubeadm_arguments, input.skipped_by_file].concat();
+    let digest = input::compute_digest(&arguments, &documents.path, settings.node.patches.as_deref());
+    let has_member = has("manifests/etcd.yaml") || join.data_dir(&settings).join("member").is_dir();
+    done.prepared &= has_member || folder.has_input(Part::Prepare, &digest);
+    done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
+    if done.prepared && !has_same_ca && !folder.has_input(Part::Prepare, &digest) {
+        host.warn("not checked: whether these arguments are for the cluster of this node's etcd member, which stays in its cluster");
+    }
+
     let api_port = api_port.or_else(|| documents.node.as_ref()?.bind_port).unwrap_or(DEFAULT_API_PORT);
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
-    let trusted = join.trust(&layered(&defaults, &documents)).lost().is_none();
+    let trusted = join.trust(&settings).lost().is_none();
     let can_check = trusted && has("manifests") && finds;
     let mut plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
     plan.lines.retain(|line| !purpose.prepares_only || line.part <= Part::Check);
@@ -115,7 +129,8 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         program,
         folder,
         state,
-        prepared_before: done.prepared,
+        digest,
+        prepared_before,
         needs_image,
         api_port,
         has_config_map: false,
@@ -154,6 +169,8 @@ impl NodeJoin<'_> {
         for (i, line) in plan.lines.iter().enumerate() {
             self.host.check_interrupt()?;
             self.host.say(&format!("[{}/{all}] {}", i + 1, line.part.title()));
+            // A part that fails may leave the files of two inputs.
+            self.warn_if_unrecorded(self.folder.record_input(line.part, None));
             match line.part {
                 Part::Prepare | Part::Kubelet if self.program.is_untested() => {
                     let is_checked = plan.lines[..i].iter().any(|earlier| earlier.part == Part::Check);
@@ -176,12 +193,8 @@ impl NodeJoin<'_> {
                     }
                 },
             }
-            if let Err(error) = self.folder.finished(line.part) {
-                let path = self.folder.record.display();
-                self.host.warn(&format!(
-                    "{path} cannot be written ({error}): the next run can tell only from kubeadm's files what is done"
-                ));
-            }
+            let recorded = self.folder.record_input(line.part, Some(&self.digest));
+            self.warn_if_unrecorded(recorded.and_then(|()| self.folder.finished(line.part)));
         }
         if self.purpose.prepares_only {
             return Ok(Outcome::Accepted);
@@ -189,6 +202,15 @@ impl NodeJoin<'_> {
         self.folder.forget();
         self.host.say("the node has joined the control plane, and its etcd member is a voter");
         Ok(Outcome::Joined)
+    }
+
+    fn warn_if_unrecorded(&self, recorded: std::io::Result<()>) {
+        if let Err(error) = recorded {
+            let path = self.folder.record.display();
+            self.host.warn(&format!(
+                "{path} cannot be written ({error}): the next run can tell only from kubeadm's files what is done"
+            ));
+        }
     }
 
     /// Runs one of kubeadm's parts.
@@ -215,16 +237,20 @@ impl NodeJoin<'_> {
             self.undo_what_was_reset().await?;
         }
         self.state.peek()?.map_or(Ok(()), |seen| self.purpose.continues(&seen.state))?;
-        if self.state.peek()?.is_some_and(|seen| self.has_changed_members(&seen.state)) {
+        if let Some(earlier) = self.state.peek()?.map(|seen| seen.state).filter(|state| self.has_changed_members(state)) {
+            let may_remove = earlier.unfinished() && !earlier.undo_intended && !earlier.replace_given_up;
+            if let Some((plan, _)) = earlier.begun.filter(|_| may_remove) {
+                self.check_endpoint_outlasts(&plan).await?;
+            }
             self.host.say("an earlier run has already changed the members: the member's own run makes the checks");
+            if self.purpose.prepares_only {
+                self.host.warn("not checked: the cluster and the policy, because this node's join has already begun");
+            }
             return Ok(Outcome::Accepted);
         }
         let mut prepared = self.join.prepare(false, &self.defaults).await?;
         self.choose_purpose(&mut prepared).await?;
-        // The endpoint is moved between the preparation and the join.
-        if let Some(old) = prepared.plan.replaces.as_ref().filter(|old| !old.first && !self.purpose.prepares_only) {
-            self.check_endpoint_outlasts(&old.member).await?;
-        }
+        self.check_endpoint_outlasts(&prepared.plan).await?;
         let checked = self.join.check(prepared).await;
         self.host.end_run();
         Ok(checked?)
@@ -381,12 +407,6 @@ pub async fn image(program: &Program, cluster: Option<&ClusterDocument>) -> Resu
     let version = numbered.map_or(&program.version.text, |version| &version.text);
     let repository = cluster.and_then(|c| c.etcd_image_repository.as_deref().or(c.image_repository.as_deref()));
     program.etcd_image(version, repository.unwrap_or(IMAGE_REPOSITORY)).await.map(Some)
-}
-
-/// Whether the first file was written or moved after the second.
-fn is_newer(file: &Path, other: &Path) -> bool {
-    let read_time = |path: &Path| path.metadata().ok().map(|metadata| (metadata.ctime(), metadata.ctime_nsec()));
-    read_time(file).zip(read_time(other)).is_some_and(|(time, other)| time > other)
 }
 
 /// Waits for the first interrupt, prints that, and cancels the token.
