@@ -3,13 +3,20 @@
 use crate::flags::{self, METRICS, WAL_DIR};
 use crate::url::{Listen, listen};
 
+/// Arguments that only spell out what runner expects. Hardening guides ask for the first two.
+const HARMLESS: [&str; 3] = ["--auto-tls=false", "--peer-auto-tls=false", "--logger=zap"];
+
 /// Returns the patched command line with what runner needs of its own, or what the patches do wrong.
 pub(super) fn settle(ours: &[String], mut patched: Vec<String>) -> Result<Vec<String>, String> {
     let describe_loss = |argument: &str| format!("change or remove etcd's argument {argument}");
     if let Some(program) = ours.first().filter(|program| !patched.contains(program)) {
         return Err(describe_loss(program));
     }
-    let mut allowed = ours.to_vec();
+    let mut allowed = [ours, &HARMLESS.map(str::to_owned)].concat();
+    // A member that joins takes its ids from the cluster, whatever its token is.
+    if flags::last(ours, "initial-cluster-state") == Some("existing") {
+        allowed.extend(patched.iter().filter(|argument| argument.starts_with("--initial-cluster-token=")).cloned());
+    }
     for argument in ours {
         let Some((name, Some(own))) = flags::split(argument) else { continue };
         let given: Vec<_> = flags::values(&patched, name).collect();
@@ -67,6 +74,18 @@ mod tests {
 
     fn split(line: &str) -> Vec<String> {
         line.split(' ').map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_patch_may_add_what_has_no_effect() {
+        for (state, argument, is_followed) in [
+            ("existing", "--auto-tls=false --peer-auto-tls=false --logger=zap --initial-cluster-token=a", true),
+            ("existing", "--logger=capnslog", false),
+            ("new", "--initial-cluster-token=a", false),
+        ] {
+            let ours = format!("{OURS} --initial-cluster-state={state}");
+            assert_eq!(settle(&split(&ours), split(&format!("{ours} {argument}"))).is_ok(), is_followed, "{argument}");
+        }
     }
 
     #[test]
