@@ -48,11 +48,7 @@ impl KubeadmArgs {
 
     /// Reads the documents of `--config`, if given. Refuses a document that is for another command: `kind` says whether
     /// this node begins a cluster or joins one.
-    pub(crate) fn documents(&self, kind: NodeKind) -> Result<Option<Documents>, Failure> {
-        Ok(self.read_file(kind)?.map(|file| file.documents))
-    }
-
-    fn read_file(&self, kind: NodeKind) -> Result<Option<NodeFile>, Failure> {
+    pub(crate) fn read_file(&self, kind: NodeKind) -> Result<Option<NodeFile>, Failure> {
         let Some(file) = &self.config else { return Ok(None) };
         let read = NodeFile::read(&absolute(file.clone()), kind, self.lenient_config).map_err(|diagnostic| {
             let mut failure = Failure::bad_input(diagnostic);

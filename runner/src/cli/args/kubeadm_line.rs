@@ -7,6 +7,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
+use runner_config::kubeadm::Discovery;
 
 use super::join::JoinArgs;
 use crate::kubeadm::Secrets;
@@ -202,6 +203,15 @@ impl JoinLine {
         words.extend(node.map(|name| format!("--node-name={name}")));
         words.extend(join.kubeadm.patches.iter().map(|folder| format!("--patches={}", folder.display())));
         words
+    }
+
+    pub(crate) fn read_discovery(&self) -> Discovery {
+        let hashes = self.values("discovery-token-ca-cert-hash").flat_map(|list| list.split(','));
+        let mut discovery = Discovery::default();
+        discovery.endpoint = self.operands.first().cloned();
+        discovery.ca_hashes = hashes.filter(|hash| !hash.is_empty()).map(str::to_owned).collect();
+        discovery.kubeconfig = self.last_value("discovery-file").map(str::to_owned);
+        discovery
     }
 
     pub(crate) fn read_api_port(&self) -> Option<u16> {

@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use async_trait::async_trait;
+use runner_config::kubeadm::{Discovery, NodeFile};
 use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
@@ -62,7 +63,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     args.join.cluster.trust.check_user()?;
-    let documents = read_documents(&args.join)?;
+    let (documents, discovery) = read_documents(args)?;
     let program = Program::ask(&args.kubeadm).await?;
     if program.is_untested() {
         context.print_warning(&format!(
@@ -123,6 +124,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         purpose: args.purpose.resolve(),
         secrets,
         documents,
+        discovery,
         program: program.clone(),
         input,
         kubeadm_arguments: &arguments,
@@ -140,13 +142,15 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
 }
 
 /// Reads the documents of `--config`, which must describe a joining node.
-fn read_documents(join: &JoinArgs) -> Result<Documents, Failure> {
-    let Some(documents) = join.kubeadm.documents(NodeKind::Join)? else { return Ok(no_documents()) };
+fn read_documents(args: &Args) -> Result<(Documents, Discovery), Failure> {
+    let Some(NodeFile { documents, discovery, .. }) = args.join.kubeadm.read_file(NodeKind::Join)? else {
+        return Ok((no_documents(), args.line.read_discovery()));
+    };
     if documents.node.is_none() {
         return Err(Failure::bad_input(format!("{} has no JoinConfiguration", documents.path.display()))
             .hint("add one with a section `controlPlane`: `kubeadm join` needs it"));
     }
-    Ok(documents)
+    Ok((documents, discovery))
 }
 
 /// The arguments of the member's join.

@@ -188,19 +188,41 @@ async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
     );
 
     make_link(node).await;
-    plane.runner_join(1, &["--prepare-only"]).await;
-    node.write("/etc/other.yaml", &point_to_other(node.read("/etc/join.yaml")));
-    for (line, code) in [(line.as_str(), 2), ("join --config=/etc/other.yaml", 16)] {
-        call(node, line).await.expect_code(code);
-        plane.assert_voters(&[0]).await;
+    let hash = printed.split_whitespace().last().unwrap();
+    let unpinned = line.replace(&format!("ca-cert-hash {hash}"), "unsafe-skip-ca-verification");
+    for purpose in ["--prepare-only", "--standby"] {
+        plane.runner_join(1, &[purpose]).await;
+        node.write("/etc/other.yaml", &point_to_other(node.read("/etc/join.yaml")));
+        let before = (plane.members(0).await, node.read("/etc/kubernetes/pki/ca.key"));
+        for line in [&line, &unpinned, "join --config=/etc/other.yaml"] {
+            call(node, line).await.expect_code(2);
+        }
+        assert_eq!((plane.members(0).await, node.read("/etc/kubernetes/pki/ca.key")), before);
     }
 
+    node.runner(&["leave", "--yes"]).await.expect_code(0);
     call(node, "reset --force").await.expect_code(0);
     for _ in 0..2 {
         call(node, &line).await.expect_code(0);
     }
     plane.assert_voters(&[0]).await;
     assert_eq!(plane.members(2).await.len(), 2);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_corrected_document_is_followed_after_the_uploaded_certificates_have_expired() {
+    let plane = begun(NEWEST, 2).await;
+    let node = &plane.nodes[1];
+    make_link(node).await;
+    plane.runner_join(1, &["--prepare-only"]).await;
+    plane.nodes[0].kubectl(&["-n=kube-system", "delete", "secret", "kubeadm-certs"]).await;
+
+    node.write("/etc/patches/kube-apiserver.yaml", "metadata: {annotations: {state: corrected}}");
+    edit_join_config(&plane, 1, "discovery: {", "patches: {directory: /etc/patches}\ndiscovery: {");
+    call(node, JOIN_LINE).await.expect_code(0);
+    plane.assert_voters(&[0, 1]).await;
+    assert!(node.read("/etc/kubernetes/manifests/kube-apiserver.yaml").contains("corrected"));
 }
 
 /// Cluster API adds a machine before it removes one.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::cluster::ClusterDocument;
 use super::node::{NodeDocument, NodeKind};
-use super::node_file::{NodeFile, read_labels};
+use super::node_file::{Discovery, NodeFile, read_labels};
 use super::reader::{Notice, Reader};
 use super::version::{DocumentVersion, is_v1};
 use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
@@ -102,6 +102,7 @@ impl Reader<'_> {
         let whose = whose.into_iter().map(|whose| whose.or_else(excuse)).collect::<Result<Vec<_>, _>>()?;
         let mut first: Vec<(String, u64)> = Vec::new();
         let (mut node, mut cluster, mut labels) = (None, None, Default::default());
+        let mut discovery = Discovery::default();
         for ((document, repeated), whose) in documents.iter().zip(whose) {
             let kind = document.get("kind").and_then(Node::text).unwrap_or_default().to_owned();
             self.once(&first, &kind, document)?;
@@ -116,6 +117,7 @@ impl Reader<'_> {
                     self.repeated(repeated)?;
                     node = Some(NodeDocument::read(&mut self, document, kind, version)?);
                     labels = read_labels(document);
+                    discovery = Discovery::read(document);
                 }
                 Whose::Cluster(version) => {
                     self.repeated(repeated)?;
@@ -141,7 +143,11 @@ impl Reader<'_> {
             };
             return Err(Diagnostic::of_file(self.file, what).hint(HOW_TO_BEGIN));
         }
-        Ok(NodeFile { documents: Documents { path: self.file.to_owned(), node, cluster, notices: self.notices }, labels })
+        Ok(NodeFile {
+            documents: Documents { path: self.file.to_owned(), node, cluster, notices: self.notices },
+            labels,
+            discovery,
+        })
     }
 
     /// Adds a notice about a whole document.

@@ -12,7 +12,7 @@ pub use cluster::ClusterDocument;
 pub use documents::Documents;
 pub use merged_args::MergedUrls;
 pub use node::{NodeDocument, NodeKind};
-pub use node_file::NodeFile;
+pub use node_file::{Discovery, NodeFile};
 pub use quantities::{GoDuration, San};
 pub use reader::Notice;
 pub use version::{DocumentVersion, KubernetesVersion};

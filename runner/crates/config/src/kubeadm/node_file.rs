@@ -18,6 +18,36 @@ pub struct NodeFile {
     pub documents: Documents,
     /// The labels in `nodeRegistration.kubeletExtraArgs`.
     pub labels: BTreeMap<String, String>,
+    /// How a joining node finds its cluster.
+    pub discovery: Discovery,
+}
+
+/// What names the cluster that a node joins. Has no token.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Discovery {
+    /// An API server's `HOST:PORT`.
+    pub endpoint: Option<String>,
+    /// The hashes, of which the cluster's CA must have one.
+    pub ca_hashes: Vec<String>,
+    /// The path or the URL of a kubeconfig that takes the endpoint's place.
+    pub kubeconfig: Option<String>,
+}
+
+impl Discovery {
+    pub(super) fn read(document: &Node) -> Self {
+        let find = |section, key| document.under(&["discovery", section, key]);
+        let read_text = |node: &Node| node.text().map(str::to_owned);
+        let ca_hashes = match find("bootstrapToken", "caCertHashes").map(|list| &list.content) {
+            Some(Content::List(items)) => items.iter().filter_map(read_text).collect(),
+            _ => Vec::new(),
+        };
+        Self {
+            endpoint: find("bootstrapToken", "apiServerEndpoint").and_then(read_text),
+            ca_hashes,
+            kubeconfig: find("file", "kubeConfigPath").and_then(read_text),
+        }
+    }
 }
 
 impl NodeFile {
@@ -69,6 +99,13 @@ mod tests {
                 read(version, &format!("nodeRegistration: {{kubeletExtraArgs: {arguments}}}"), false).unwrap().labels;
             assert_eq!(labels, [("spare".into(), String::new()), ("zone".into(), "b".into())].into());
         }
+    }
+
+    #[test]
+    fn the_discovery_is_read() {
+        let rest = "discovery: {bootstrapToken: {apiServerEndpoint: 'a:1', caCertHashes: [b]}, file: {kubeConfigPath: c}}";
+        let Discovery { endpoint, ca_hashes, kubeconfig } = read("v1beta4", rest, false).unwrap().discovery;
+        assert_eq!([endpoint.unwrap(), ca_hashes.concat(), kubeconfig.unwrap()], ["a:1", "b", "c"]);
     }
 
     #[test]

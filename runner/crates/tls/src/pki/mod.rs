@@ -24,6 +24,7 @@ pub use error::PkiError;
 pub use given::GivenFiles;
 use issue::{Authority, Usage};
 pub use layout::Layout;
+pub use served::is_server_of_ca;
 
 #[doc(hidden)]
 pub mod due;

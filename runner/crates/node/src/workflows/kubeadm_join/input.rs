@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::document::MAX_SIZE;
-use runner_core::pipeline::Failure;
+use runner_config::kubeadm::Discovery;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::{runner, user_file};
+use runner_kubernetes::Api;
+use runner_tls::pki::is_server_of_ca;
 use sha2::{Digest as _, Sha256};
 use x509_parser::pem::Pem;
-
-const HASH_FLAG: &str = "--discovery-token-ca-cert-hash";
 
 /// Returns a digest of kubeadm's arguments, its configuration file and the patches. The secrets in them cannot be read from the digest.
 pub(super) fn compute_digest(arguments: &[String], config: &Path, patches: Option<&Path>) -> String {
@@ -21,29 +22,47 @@ pub(super) fn compute_digest(arguments: &[String], config: &Path, patches: Optio
     hash(serde_json::json!([arguments, texts]).to_string().as_bytes())
 }
 
-/// Fails if the arguments pin another CA than the node has. Returns whether the two could be compared.
+/// Fails if the discovery leads to a cluster with another CA than `ca`. Returns whether there was anything to compare.
 ///
 /// kubeadm would not notice: with `--control-plane`, it takes an existing `admin.conf` in place of the discovery (`newJoinData` in `join.go`).
-pub(super) fn check_same_ca(arguments: &[String], kubernetes: &Path) -> Result<bool, Failure> {
-    let lists = arguments.iter().filter_map(|word| word.strip_prefix(HASH_FLAG)?.strip_prefix('='));
-    let pins: Vec<_> = lists.flat_map(|list| list.split(',')).filter(|pin| !pin.is_empty()).map(str::to_lowercase).collect();
-    let file = kubernetes.join("pki/ca.crt");
-    let text = user_file::read_text(&file, MAX_SIZE).unwrap_or_default();
+pub(super) async fn check_same_cluster(discovery: &Discovery, ca: &Path) -> Result<bool, Failure> {
+    let text = user_file::read_text(ca, MAX_SIZE).unwrap_or_default();
     let blocks = Pem::iter_from_buffer(text.as_bytes()).map_while(Result::ok);
     let own: Vec<_> = blocks.filter_map(|block| Some(hash(block.parse_x509().ok()?.public_key().raw))).collect();
-    if pins.is_empty() || own.is_empty() || !kubernetes.join("admin.conf").exists() {
-        return Ok(false);
-    }
-    if own.iter().any(|hash| pins.contains(hash)) {
+    let Some(endpoint) = find_endpoint(discovery).await.filter(|_| !own.is_empty()) else { return Ok(false) };
+    let is_same = match discovery.ca_hashes.as_slice() {
+        [] => is_served_with(ca, &endpoint).await?,
+        hashes => hashes.iter().any(|hash| own.contains(&hash.to_lowercase())),
+    };
+    if is_same {
         return Ok(true);
     }
 
-    Err(Failure::bad_input(format!("this node has another cluster's files: {HASH_FLAG} does not match {}", file.display()))
-        .hint("nothing was changed; check that this is the right node and the right line")
+    let text = format!("this node has another cluster's files: {} is not the CA for the join at {endpoint}", ca.display());
+    Err(Failure::bad_input(text)
+        .hint("nothing was changed; check that this is the right node, and check the endpoint and the CA's hash")
         .hint(format!(
             "to move the node, take its etcd member away with {} if it has one, and only then reset the node",
             runner!("leave").mentioned()
         )))
+}
+
+async fn find_endpoint(discovery: &Discovery) -> Option<String> {
+    let Some(kubeconfig) = &discovery.kubeconfig else { return discovery.endpoint.clone() };
+    let (host, port) = Api::new(Some(kubeconfig.into())).read_server().await?;
+    Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+}
+
+async fn is_served_with(ca: &Path, endpoint: &str) -> Result<bool, Failure> {
+    let (ca, address) = (ca.to_owned(), endpoint.to_owned());
+    let answer = tokio::task::spawn_blocking(move || is_server_of_ca(&ca, &address)).await;
+    answer.unwrap_or_else(|error| Err(error.into())).map_err(|error| {
+        Failure::new(
+            Outcome::Unreachable,
+            format!("cannot tell whether this node's files are for the cluster at {endpoint}: {error}"),
+        )
+        .hint("nothing was changed; repeat the command once that API server answers, or give the CA's hash")
+    })
 }
 
 fn hash(bytes: &[u8]) -> String {

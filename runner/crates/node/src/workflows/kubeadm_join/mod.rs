@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_config::kubeadm::{ClusterDocument, Documents, IMAGE_REPOSITORY};
+use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use runner_core::refusal::CommandError;
 use runner_core::runner;
@@ -34,6 +34,8 @@ pub mod purpose;
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
 
+const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
+
 const DEFAULT_API_PORT: u16 = 6443;
 
 /// What the operator asks for.
@@ -41,6 +43,7 @@ pub struct NodeOrder<'a> {
     pub purpose: NodePurpose,
     pub secrets: &'a Secrets,
     pub documents: Documents,
+    pub discovery: Discovery,
     pub program: Program,
     pub input: PlanInput<'a>,
     /// The arguments of each of kubeadm's parts.
@@ -86,6 +89,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         purpose,
         secrets,
         documents,
+        discovery,
         program,
         input,
         kubeadm_arguments,
@@ -101,19 +105,28 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     let has = |file: &str| folder.kubernetes.join(file).exists();
     let finds = has_endpoints || has("admin.conf");
     let prepared_before = done.prepared;
-    let has_same_ca = input::check_same_ca(kubeadm_arguments, &folder.kubernetes)?;
 
-    // kubeadm's files may be for another cluster or address, or have an expired token. Only kubeadm can tell, so a part runs again if its
+    // kubeadm's files may be for another address, or have an expired token. Only kubeadm can tell, so a part runs again if its
     // input is new. A member's certificates are never touched.
     let settings = layered(&defaults, &documents);
     let arguments = [kubeadm_arguments, input.skipped_by_file].concat();
     let digest = input::compute_digest(&arguments, &documents.path, settings.node.patches.as_deref());
     let has_member = has("manifests/etcd.yaml") || join.data_dir(&settings).join("member").is_dir();
-    done.prepared &= has_member || folder.has_input(Part::Prepare, &digest);
+    let is_same_input = folder.has_input(Part::Prepare, &digest);
+    done.prepared &= has_member || is_same_input;
     done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
-    if done.prepared && !has_same_ca && !folder.has_input(Part::Prepare, &digest) {
-        host.warn("not checked: whether these arguments are for the cluster of this node's etcd member, which stays in its cluster");
+
+    let mut skipped = input.skipped_by_file.to_vec();
+    if has("admin.conf") {
+        match input::check_same_cluster(&discovery, &folder.kubernetes.join("pki/ca.crt")).await {
+            // The node has the certificates, and their upload expires after two hours.
+            Ok(true) => skipped.extend((prepared_before && !done.prepared).then(|| DOWNLOAD_PHASE.to_owned())),
+            Ok(false) | Err(Failure { outcome: Outcome::Unreachable, .. }) if is_same_input => {}
+            Ok(false) => host.warn("not checked: whether this node's admin.conf is for the cluster that you have named"),
+            Err(failure) => return Err(failure.into()),
+        }
     }
+    let input = PlanInput { skipped_by_file: &skipped, ..input };
 
     let api_port = api_port.or_else(|| documents.node.as_ref()?.bind_port).unwrap_or(DEFAULT_API_PORT);
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
