@@ -153,7 +153,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     }
     // With a fence, etcd itself ends the old members that reach the recovered one.
     let recovered = crate::lost_quorum::survivors::recover_without_fence(&c).await;
-    assert!(recovered.stderr.contains("the survivor's data requires no policy"));
+    assert!(recovered.stderr.contains("the restored data requires no policy"));
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
 
     // Started without a quorum, etcd answers only at its peer port.
