@@ -1,6 +1,6 @@
 //! The runner itself, as a process.
 
-use std::io::Read;
+use std::io::{Read, Write as _};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
@@ -138,6 +138,10 @@ impl Spawned {
 
 impl Drop for Spawned {
     fn drop(&mut self) {
+        // A test that has waited in vain for an effect says nothing about the cause.
+        if std::thread::panicking() {
+            let _ = writeln!(std::io::stderr(), "--- stderr of a runner that the test had started\n{}", self.stderr.text());
+        }
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
