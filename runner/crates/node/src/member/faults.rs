@@ -13,6 +13,7 @@ use runner_tls::pki;
 
 use super::NodeMember;
 use super::node_member::StartedBy;
+use super::seal::RESTART_WARNING;
 use crate::defaults::Defaults;
 use crate::urls::host;
 
@@ -36,7 +37,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
                     Severity::Warning,
                     Code::OldStarterRemains.name(),
                     message,
-                    format!("if nothing needs it, run `{}`", rival.removal),
+                    format!("if nothing needs it, run `{}`; {RESTART_WARNING}", rival.removal),
                 );
             }
         }

@@ -13,6 +13,9 @@ use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::state::StateDir;
 
+/// The running etcd may be the second starter's, and a pod's id depends on its file's name.
+pub(super) const RESTART_WARNING: &str = "that step can stop this node's etcd for minutes, so take one node at a time";
+
 /// Returns a sentence for each sealed data directory that this node knows.
 pub fn describe_seals(folder: &StateDir, defaults: &Defaults) -> Vec<String> {
     let read_data_dir = |name: &String| {
@@ -50,7 +53,8 @@ pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> R
 pub(crate) async fn check_stays_stopped(member: &NodeMember, defaults: &Defaults) -> Result<(), CommandError> {
     let Some(installation) = member.installation() else { return Ok(()) };
     let rivals = find_rivals(&installation, &member.plan.peer_urls, &defaults.locate_kubelet()).await;
-    refuse_all(&rivals, "start this node's etcd again once runner has stopped it")?;
+    refuse_all(&rivals, "start this node's etcd again once runner has stopped it")
+        .map_err(|refusal| refusal.hint(RESTART_WARNING))?;
     Ok(installation.check_stoppable().await.map_err(Failure::bad_input)?)
 }
 
