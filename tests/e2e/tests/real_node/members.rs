@@ -145,12 +145,11 @@ async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
     std::fs::remove_file(node.path(COPY)).unwrap();
     let has_left =
         async || Some(node.runner(&["leave", "--yes"]).await).filter(|left| left.code() == Some(0)).ok_or("not yet");
-    // While its API server is down, the kubelet takes more than a minute to start a pod.
-    eventually("the member to leave", 3 * SOON, has_left).await;
+    eventually("the member to leave", SOON, has_left).await;
     node.write(COPY, &manifest);
     let has_exited =
         async || Some(node.read_etcd_logs()).filter(|logs| logs.contains("not a directory")).ok_or("no such line");
-    eventually("the copy's etcd to exit on the seal", 3 * SOON, has_exited).await;
+    eventually("the copy's etcd to exit on the seal", SOON, has_exited).await;
     assert!(node.path("/var/lib/etcd/member").is_file());
 }
 
