@@ -247,6 +247,10 @@ async fn kubeadm_prepares_the_node_again_only_for_new_input() {
         scene.run(scene.command(), &["--prepare-only", &format!("--cri-socket=unix:///{name}.sock")]).await.expect_code(0);
         assert_eq!(scene.kubeadm.ran().iter().filter(|phase| *phase == WHOLE[1]).count(), preparations);
     }
+
+    // The stand-in writes no CA of Kubernetes, so there is nothing to compare.
+    let repeated = scene.run(scene.command(), &["--prepare-only", "--cri-socket=unix:///second.sock"]).await;
+    assert_says(&repeated.expect_code(0), "not checked: whether this node's admin.conf");
 }
 
 #[tokio::test]

@@ -7,8 +7,8 @@ use runner_config::kubeadm::Discovery;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::{runner, user_file};
 use runner_kubernetes::Api;
+use runner_supply::Digest;
 use runner_tls::pki::is_server_of_ca;
-use sha2::{Digest as _, Sha256};
 use x509_parser::pem::Pem;
 
 /// Returns a digest of kubeadm's arguments, its configuration file and the patches. The secrets in them cannot be read from the digest.
@@ -19,7 +19,7 @@ pub(super) fn compute_digest(arguments: &[String], config: &Path, patches: Optio
     files.sort();
 
     let texts: Vec<_> = files.iter().map(|file| user_file::read_text(file, MAX_SIZE).ok()).collect();
-    hash(serde_json::json!([arguments, texts]).to_string().as_bytes())
+    Digest::of(serde_json::json!([arguments, texts]).to_string().as_bytes()).to_string()
 }
 
 /// Fails if the discovery leads to a cluster with another CA than `ca`. Returns whether there was anything to compare.
@@ -28,7 +28,8 @@ pub(super) fn compute_digest(arguments: &[String], config: &Path, patches: Optio
 pub(super) async fn check_same_cluster(discovery: &Discovery, ca: &Path) -> Result<bool, Failure> {
     let text = user_file::read_text(ca, MAX_SIZE).unwrap_or_default();
     let blocks = Pem::iter_from_buffer(text.as_bytes()).map_while(Result::ok);
-    let own: Vec<_> = blocks.filter_map(|block| Some(hash(block.parse_x509().ok()?.public_key().raw))).collect();
+    let own: Vec<_> =
+        blocks.filter_map(|block| Some(Digest::of(block.parse_x509().ok()?.public_key().raw).to_string())).collect();
     let Some(endpoint) = find_endpoint(discovery).await.filter(|_| !own.is_empty()) else { return Ok(false) };
     let is_same = match discovery.ca_hashes.as_slice() {
         [] => is_served_with(ca, &endpoint).await?,
@@ -63,11 +64,6 @@ async fn is_served_with(ca: &Path, endpoint: &str) -> Result<bool, Failure> {
         )
         .hint("nothing was changed; repeat the command once that API server answers, or give the CA's hash")
     })
-}
-
-fn hash(bytes: &[u8]) -> String {
-    let digits: Vec<_> = Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("sha256:{}", digits.concat())
 }
 
 #[cfg(test)]

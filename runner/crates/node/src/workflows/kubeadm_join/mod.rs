@@ -121,9 +121,10 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         match input::check_same_cluster(&discovery, &folder.kubernetes.join("pki/ca.crt")).await {
             // The node has the certificates, and their upload expires after two hours.
             Ok(true) => skipped.extend((prepared_before && !done.prepared).then(|| DOWNLOAD_PHASE.to_owned())),
-            Ok(false) | Err(Failure { outcome: Outcome::Unreachable, .. }) if is_same_input => {}
-            Ok(false) => host.warn("not checked: whether this node's admin.conf is for the cluster that you have named"),
-            Err(failure) => return Err(failure.into()),
+            Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure.into()),
+            Ok(false) | Err(_) => {
+                host.warn("not checked: whether this node's admin.conf is for the cluster that you have named")
+            }
         }
     }
     let input = PlanInput { skipped_by_file: &skipped, ..input };
