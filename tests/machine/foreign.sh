@@ -63,7 +63,11 @@ stage_foreign() {
     expect_voters 1 2 3
     run 3 'runner leave --yes'
     run 3 'systemctl is-enabled etcd' 1
-    run 3 'ls -d /var/lib/etcd/default.left-*/member; test ! -e /var/lib/etcd/default/member'
+    run 3 'ls -d /var/lib/etcd/default.left-*/member'
+    # The package's unit remains, and would found a cluster without the seal.
+    run 3 'systemctl start etcd' 1
+    run 3 'journalctl --sync; journalctl -o cat -u etcd | grep -m 1 "not a directory"'
+    run 3 'test -f /var/lib/etcd/default/member'
     expect_voters 1 2
 
     destroy 2 3
