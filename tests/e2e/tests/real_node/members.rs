@@ -131,21 +131,25 @@ async fn kubeadms_own_member_leaves() {
 #[ignore = "cargo xtask node"]
 async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
     const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
-    let plane = begun(NEWEST, 2).await;
+    // The kubelet restarts etcd when the copy comes or goes. With three voters, the quorum does not wait for that.
+    let plane = begun(NEWEST, 3).await;
     plane.kubeadm_join(1).await;
+    plane.kubeadm_join(2).await;
     let node = &plane.nodes[0];
     let manifest = node.read("/etc/kubernetes/manifests/etcd.yaml");
     node.write(COPY, &manifest);
     assert!(node.runner(&["status"]).await.stdout.contains(COPY));
     node.runner(&["leave", "--yes"]).await.expect_refusal(Code::OldStarterRemains);
-    // The kubelet takes the copy for a new pod and restarts etcd, so only the other member is sure to answer.
-    assert_eq!(plane.members(1).await, [0, 1].map(|number| (plane.nodes[number].peer_url(), false)));
+    assert_eq!(plane.members(1).await, [0, 1, 2].map(|number| (plane.nodes[number].peer_url(), false)));
     assert!(node.path("/var/lib/etcd/member").is_dir() && node.read("/etc/kubernetes/manifests/etcd.yaml") == manifest);
 
     std::fs::remove_file(node.path(COPY)).unwrap();
-    let has_left =
-        async || Some(node.runner(&["leave", "--yes"]).await).filter(|left| left.code() == Some(0)).ok_or("not yet");
+    let has_left = async || match node.runner(&["leave", "--yes"]).await {
+        left if left.code() == Some(0) => Ok(()),
+        refused => Err(refused.stderr),
+    };
     eventually("the member to leave", SOON, has_left).await;
+    plane.assert_voters(&[1, 2]).await;
     node.write(COPY, &manifest);
     let has_exited =
         async || Some(node.read_etcd_logs()).filter(|logs| logs.contains("not a directory")).ok_or("no such line");
