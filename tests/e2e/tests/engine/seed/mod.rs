@@ -33,6 +33,10 @@ async fn copied(client: &mut Client) -> Vec<u8> {
 async fn cluster(etcd: &EtcdBinary) -> RealCluster {
     let cluster = RealCluster::start(3, etcd, Tls::Off).await;
     add_learner(&cluster).await;
+    // A follower's copy has only what the follower has applied, and a linearizable read waits for that.
+    for number in 0..3 {
+        cluster.client_of(number).await.get("any", None).await.expect("the member serves");
+    }
     cluster
 }
 
