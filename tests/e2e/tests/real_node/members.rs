@@ -132,7 +132,7 @@ async fn kubeadms_own_member_leaves() {
 async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
     const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
     // The kubelet restarts etcd when the copy comes or goes. With three voters, the quorum does not wait for that.
-    let plane = begun(NEWEST, 3).await;
+    let mut plane = begun(NEWEST, 3).await;
     plane.kubeadm_join(1).await;
     plane.kubeadm_join(2).await;
     let node = &plane.nodes[0];
@@ -150,7 +150,13 @@ async fn a_copy_of_the_first_nodes_manifest_founds_no_cluster() {
     };
     eventually("the member to leave", SOON, has_left).await;
     plane.assert_voters(&[1, 2]).await;
+    assert!(node.path("/var/lib/etcd/member").is_file());
+
+    // Before it starts a static pod, a running kubelet waits for the node's API server, which hangs without its etcd.
     node.write(COPY, &manifest);
+    plane.nodes[0].switch_off();
+    plane.switch_on(0);
+    let node = &plane.nodes[0];
     let has_exited =
         async || Some(node.read_etcd_logs()).filter(|logs| logs.contains("not a directory")).ok_or("no such line");
     eventually("the copy's etcd to exit on the seal", SOON, has_exited).await;
