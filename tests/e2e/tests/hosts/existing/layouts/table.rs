@@ -106,6 +106,8 @@ async fn cross(layout: Layout, vary: fn(&mut Server), refusals: Refusals) {
         } else {
             first.run(&format!("remove {} --yes", server.node.name)).await.expect_code(0);
         }
+        // Its starter would restart this etcd for ever, and `recover` refuses if it meets one that is half started.
+        server.stop().await;
     }
 
     let (etcd, etcdutl) = (first.node.binary.path.display(), find_etcdutl());
