@@ -1,7 +1,7 @@
 //! A web service on loopback whose answers a test chooses, and which keeps the requests.
 
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -13,7 +13,7 @@ use tokio_rustls::TlsAcceptor;
 use crate::tls::create_acceptor;
 use crate::{Request, SOON, eventually};
 
-/// An HTTPS server on 127.0.0.1 that runs until it is dropped.
+/// An HTTPS server that runs until it is dropped.
 pub struct MockServer {
     /// Its port.
     pub port: u16,
@@ -36,10 +36,15 @@ struct State {
 }
 
 impl MockServer {
-    /// Starts a server that gives this answer. Its CA is `ca.crt` in `folder`.
+    /// Starts a server on 127.0.0.1 that gives this answer. Its CA is `ca.crt` in `folder`.
     pub async fn start(folder: &Path, usual: Reply) -> Self {
-        let acceptor = create_acceptor(folder, "mock", Ipv4Addr::LOCALHOST.into());
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port on loopback");
+        Self::start_at(folder, Ipv4Addr::LOCALHOST.into(), usual).await
+    }
+
+    /// Starts such a server at an address of the calling thread's network namespace.
+    pub async fn start_at(folder: &Path, address: IpAddr, usual: Reply) -> Self {
+        let acceptor = create_acceptor(folder, "mock", address);
+        let listener = TcpListener::bind((address, 0)).await.expect("a port of the address");
         let port = listener.local_addr().expect("it is bound").port();
         let state = Arc::new(Mutex::new(State { next: None, usual, answered: Vec::new() }));
 

@@ -9,7 +9,7 @@ use super::proxy;
 use runner_core::{invisible, user_file};
 
 /// The largest kubeconfig, or file that one names, in bytes: enough for two thousand clusters.
-const MAX_FILE_SIZE: u64 = 16 << 20;
+pub(super) const MAX_FILE_SIZE: u64 = 16 << 20;
 
 /// Merges these kubeconfigs, and returns the client's settings for their current context.
 pub(super) fn load(paths: &[PathBuf]) -> Result<Config, String> {
@@ -58,12 +58,12 @@ fn configure(cluster: Cluster, mut user: AuthInfo) -> Result<Config, String> {
     Ok(config)
 }
 
-fn parse_certificates(text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+pub(super) fn parse_certificates(text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
     let sections = pem::parse_many(text).map_err(|error| format!("its certificate authority is not PEM: {error}"))?;
     Ok(sections.into_iter().filter(|section| section.tag() == "CERTIFICATE").map(pem::Pem::into_contents).collect())
 }
 
-fn check_size(path: &Path) -> Result<(), String> {
+pub(super) fn check_size(path: &Path) -> Result<(), String> {
     user_file::check_size(path, MAX_FILE_SIZE).map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
@@ -74,7 +74,7 @@ fn find_invisible(path: &Path) -> Option<String> {
     Some(format!("in {}, {cause}", path.display()))
 }
 
-fn describe(error: KubeconfigError) -> String {
+pub(super) fn describe(error: KubeconfigError) -> String {
     match error {
         // kube's own message quotes the lines around the mistake, which may hold a token or a key.
         KubeconfigError::Parse(error) => format!("it is not a valid kubeconfig: {}", error.without_snippet()),

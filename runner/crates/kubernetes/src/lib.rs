@@ -6,6 +6,7 @@
 //! member's settings from kubeadm's ConfigMap.
 
 pub use api::{Api, Change, Kind};
+pub use cluster_info::ClusterInfo;
 pub use discovery::{ADVERTISE_CLIENT_URLS, EtcdPods, discover};
 pub use error::ApiError;
 pub use joins::{Joins, joins};
@@ -24,6 +25,7 @@ pub mod lease;
 pub mod rbac;
 
 mod api;
+mod cluster_info;
 mod credential_program;
 mod discovery;
 mod error;

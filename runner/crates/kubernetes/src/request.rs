@@ -75,7 +75,7 @@ pub fn status_message(status: u16, body: &[u8]) -> String {
 }
 
 /// Returns the innermost cause: the outer errors only say where it came from.
-fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
+pub(super) fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
     let innermost = std::iter::successors(Some(error), |e| e.source()).last().unwrap_or(error);
     innermost.to_string().chars().take(SHOWN).collect()
 }

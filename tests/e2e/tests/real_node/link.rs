@@ -190,11 +190,16 @@ async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
     make_link(node).await;
     let hash = printed.split_whitespace().last().unwrap();
     let unpinned = line.replace(&format!("ca-cert-hash {hash}"), "unsafe-skip-ca-verification");
+    let read_info = ["-n=kube-public", "get", "cm", "cluster-info", "-o=jsonpath={.data.kubeconfig}"];
+    node.write("/etc/cluster-info", &other.kubectl(&read_info).await);
+    let by_file = line
+        .replace(&format!("{address}:6443 --token"), "--tls-bootstrap-token")
+        .replace(&format!("token-ca-cert-hash {hash}"), "file /etc/cluster-info");
     for purpose in ["--prepare-only", "--standby"] {
         plane.runner_join(1, &[purpose]).await;
         node.write("/etc/other.yaml", &point_to_other(node.read("/etc/join.yaml")));
         let before = (plane.members(0).await, node.read("/etc/kubernetes/pki/ca.key"));
-        for line in [&line, &unpinned, "join --config=/etc/other.yaml"] {
+        for line in [&line, &unpinned, &by_file, "join --config=/etc/other.yaml"] {
             call(node, line).await.expect_code(2);
         }
         assert_eq!((plane.members(0).await, node.read("/etc/kubernetes/pki/ca.key")), before);
@@ -202,8 +207,8 @@ async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
 
     node.runner(&["leave", "--yes"]).await.expect_code(0);
     call(node, "reset --force").await.expect_code(0);
-    for _ in 0..2 {
-        call(node, &line).await.expect_code(0);
+    for line in [&line, &line, &unpinned, &by_file] {
+        call(node, line).await.expect_code(0);
     }
     plane.assert_voters(&[0]).await;
     assert_eq!(plane.members(2).await.len(), 2);

@@ -113,6 +113,12 @@ impl KubeApi {
         api
     }
 
+    /// Returns the public key of the server's CA, as a certificate has it.
+    pub fn read_ca_public_key(&self) -> Vec<u8> {
+        let key = std::fs::read_to_string(self.folder.join("ca.key")).expect("it was written");
+        rcgen::PublicKeyData::subject_public_key_info(&rcgen::KeyPair::from_pem(&key).expect("a key"))
+    }
+
     /// Writes a kubeconfig for this server with a token that the server does not know.
     pub fn strangers_kubeconfig(&self) -> PathBuf {
         self.write_kubeconfig("stranger", "another-token")

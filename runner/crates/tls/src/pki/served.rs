@@ -1,12 +1,12 @@
-//! Finds out whether a port serves the certificate that is in a file, or one from the CA in a file.
+//! Finds out whether a port serves the certificate that is in a file, or one from a given CA.
 
 use std::io;
 use std::net::{TcpStream, ToSocketAddrs as _};
-use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_rustls::rustls::{CertificateError, ClientConnection, Error};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
+use tokio_rustls::rustls::{CertificateError, ClientConfig, ClientConnection, Error, RootCertStore};
 
 use super::renew::NodeCertificate;
 use crate::ClientTls;
@@ -22,22 +22,27 @@ pub(super) fn is_served_at(certificate: &NodeCertificate, url: &str) -> io::Resu
     // With the certificate in the place of the CA, the handshake accepts no other.
     let path = Some(certificate.path.clone());
     let files = ClientTls { ca: path.clone(), cert: path, key: Some(certificate.key.clone()), server_name: None };
-    is_accepted(&files, url.trim_start_matches("https://").trim_end_matches('/'))
+    is_accepted(files.load().map_err(io::Error::other)?.config, url.trim_start_matches("https://").trim_end_matches('/'))
 }
 
-/// Whether the certificate at `HOST:PORT` is from one of the CAs in this file. Makes only a handshake. Blocks.
+/// Whether the certificate at `HOST:PORT` is from one of these CAs, which are in DER. Makes only a handshake. Blocks.
 ///
 /// # Errors
 /// Fails if no certificate was seen, or if the certificate has another fault.
-pub fn is_server_of_ca(ca: &Path, address: &str) -> io::Result<bool> {
-    is_accepted(&ClientTls { ca: Some(ca.to_owned()), cert: None, key: None, server_name: None }, address)
+pub fn is_server_of_ca(cas: Vec<Vec<u8>>, address: &str) -> io::Result<bool> {
+    let mut roots = RootCertStore::empty();
+    for ca in cas {
+        roots.add(CertificateDer::from(ca)).map_err(io::Error::other)?;
+    }
+    let builder = ClientConfig::builder_with_provider(Arc::new(crate::crypto_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?;
+    is_accepted(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()), address)
 }
 
-fn is_accepted(files: &ClientTls, address: &str) -> io::Result<bool> {
+fn is_accepted(config: Arc<ClientConfig>, address: &str) -> io::Result<bool> {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-    let mut connection =
-        ClientConnection::new(files.load().map_err(io::Error::other)?.config, name).map_err(io::Error::other)?;
+    let mut connection = ClientConnection::new(config, name).map_err(io::Error::other)?;
 
     let mut stream = connect(address)?;
     stream.set_read_timeout(Some(IO_TIMEOUT))?;
@@ -66,7 +71,10 @@ fn is_other_certificate(error: &io::Error) -> bool {
     matches!(
         cause,
         Some(Error::InvalidCertificate(
-            CertificateError::UnknownIssuer | CertificateError::BadSignature | CertificateError::Other(_)
+            CertificateError::UnknownIssuer
+                | CertificateError::BadSignature
+                | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. }
+                | CertificateError::Other(_)
         ))
     )
 }

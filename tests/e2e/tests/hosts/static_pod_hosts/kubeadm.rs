@@ -5,14 +5,16 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use runner_harness::{
-    Family, Finished, Kubeadm, SOON, Spawned, eventually, in_a_network_of_its_own, newest, processes_of, runner_bin,
+    Family, Finished, KubeApi, Kubeadm, SOON, Spawned, eventually, in_a_network_of_its_own, newest, processes_of, runner_bin,
 };
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use super::site::{Site, done};
 
 mod addresses;
 mod later_versions;
+mod other_cluster;
 mod printed_line;
 mod settings;
 
@@ -55,10 +57,12 @@ impl Scene {
         let text = format!(
             "apiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\n\
              nodeRegistration: {{name: {}}}\n\
-             discovery: {{bootstrapToken: {{token: abcdef.0123456789abcdef, apiServerEndpoint: '10.0.0.1:6443', \
+             discovery: {{bootstrapToken: {{token: abcdef.0123456789abcdef, apiServerEndpoint: '{}', \
              unsafeSkipCAVerification: true}}}}\n\
              controlPlane: {{localAPIEndpoint: {{advertiseAddress: {}}}}}\n",
-            machine.host.name, machine.node.address
+            machine.host.name,
+            get_endpoint(&site.api),
+            machine.node.address
         );
         let config = site.scratch.write(format!("{}/join.yaml", machine.host.name), text);
         Self { site, joiner, kubeadm, config, local_mode: minor >= 35 }
@@ -148,6 +152,15 @@ impl Scene {
         assert!(!machine.files().contains(&"etcd.yaml".to_owned()), "{:?}", machine.files());
         self.site.assert_nobody_joins();
     }
+}
+
+fn get_endpoint(api: &KubeApi) -> &str {
+    api.url.trim_start_matches("https://")
+}
+
+/// Returns the CA's hash, as kubeadm's join line has it.
+fn hash_ca(api: &KubeApi) -> String {
+    Sha256::digest(api.read_ca_public_key()).iter().fold("sha256:".to_owned(), |text, byte| format!("{text}{byte:02x}"))
 }
 
 #[track_caller]
@@ -247,10 +260,6 @@ async fn kubeadm_prepares_the_node_again_only_for_new_input() {
         scene.run(scene.command(), &["--prepare-only", &format!("--cri-socket=unix:///{name}.sock")]).await.expect_code(0);
         assert_eq!(scene.kubeadm.ran().iter().filter(|phase| *phase == WHOLE[1]).count(), preparations);
     }
-
-    // The stand-in writes no CA of Kubernetes, so there is nothing to compare.
-    let repeated = scene.run(scene.command(), &["--prepare-only", "--cri-socket=unix:///second.sock"]).await;
-    assert_says(&repeated.expect_code(0), "not checked: whether this node's admin.conf");
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
@@ -30,6 +30,7 @@ mod hidden_phases;
 mod input;
 mod preflight;
 pub mod purpose;
+mod same_cluster;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
@@ -110,21 +111,21 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     // input is new. A member's certificates are never touched.
     let settings = layered(&defaults, &documents);
     let arguments = [kubeadm_arguments, input.skipped_by_file].concat();
-    let digest = input::compute_digest(&arguments, &documents.path, settings.node.patches.as_deref());
+    let files: Vec<_> = discovery.kubeconfig.iter().map(Path::new).chain([documents.path.as_path()]).collect();
+    let digest = input::compute_digest(&arguments, &files, settings.node.patches.as_deref());
     let has_member = has("manifests/etcd.yaml") || join.data_dir(&settings).join("member").is_dir();
     let is_same_input = folder.has_input(Part::Prepare, &digest);
     done.prepared &= has_member || is_same_input;
     done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
 
     let mut skipped = input.skipped_by_file.to_vec();
-    if has("admin.conf") {
-        match input::check_same_cluster(&discovery, &folder.kubernetes.join("pki/ca.crt")).await {
+    if let Some(kubeconfig) = same_cluster::find_kubeconfig(&folder.kubernetes) {
+        match same_cluster::check(&discovery, &kubeconfig).await {
             // The node has the certificates, and their upload expires after two hours.
-            Ok(true) => skipped.extend((prepared_before && !done.prepared).then(|| DOWNLOAD_PHASE.to_owned())),
+            Ok(()) if prepared_before && !done.prepared && has("pki/ca.crt") => skipped.push(DOWNLOAD_PHASE.to_owned()),
+            Ok(()) => {}
             Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure.into()),
-            Ok(false) | Err(_) => {
-                host.warn("not checked: whether this node's admin.conf is for the cluster that you have named")
-            }
+            Err(_) => host.warn("not checked: whether this node's admin.conf is for the cluster that you have named"),
         }
     }
     let input = PlanInput { skipped_by_file: &skipped, ..input };

@@ -37,11 +37,13 @@ async fn the_line_joins_and_no_failure_shows_its_secrets() {
     }
     let scene = Scene::set(36).await;
     let line = format!("{} -v=5 -o json --endpoints {}", join_line(), scene.site.machines[0].node.client_url());
+    let endpoint = get_endpoint(&scene.site.api);
+    let line = line.replace("10.77.0.11:6443", endpoint).replace("sha256:00", &hash_ca(&scene.site.api));
 
     scene.kubeadm.let_fail("kubelet-start");
     let failed = start(&scene, &line).finish(SOON).await.expect_code(16);
-    assert_says(&failed, " 10.77.0.11:6443 --token ${KUBEADM_TOKEN:?} ");
-    assert_says(&failed, "kubeadm: arguments: join 10.77.0.11:6443");
+    assert_says(&failed, &format!(" {endpoint} --token ${{KUBEADM_TOKEN:?}} "));
+    assert_says(&failed, &format!("kubeadm: arguments: join {endpoint}"));
     assert_no_secret(&scene, &failed);
     scene.kubeadm.mend("kubelet-start");
 

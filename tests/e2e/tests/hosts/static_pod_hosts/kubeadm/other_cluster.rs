@@ -1,0 +1,104 @@
+//! A node that has one cluster's files, and each way to name a cluster.
+
+use runner_harness::{MockServer, Reply};
+
+use super::*;
+
+const UNPINNED: &str = "--discovery-token-unsafe-skip-ca-verification";
+/// Nothing listens there in the host's own network.
+const CLOSED_ENDPOINT: &str = "127.0.0.1:1";
+
+async fn prepare(scene: &Scene, discovery: &str) -> Finished {
+    let mut command = scene.site.machines[scene.joiner].node.command("kubeadm-join");
+    command.args(discovery.split(' ')).arg("--kubeadm").arg(scene.kubeadm.program());
+    command.args(["--control-plane", "--node-name=cp-2", "--apiserver-advertise-address=10.77.0.12"]);
+    command.env("SSL_CERT_FILE", scene.site.scratch.join("web/ca.crt"));
+    scene.run(scene.own(command), &["--prepare-only"]).await
+}
+
+fn name_endpoint(endpoint: &str, pinned: &[&KubeApi]) -> String {
+    let hashes: Vec<_> = pinned.iter().map(|api| hash_ca(api)).collect();
+    let pin =
+        if hashes.is_empty() { UNPINNED.into() } else { format!("--discovery-token-ca-cert-hash={}", hashes.join(",")) };
+    format!("{endpoint} --token=abcdef.0123456789abcdef {pin}")
+}
+
+fn name_file(place: impl std::fmt::Display) -> String {
+    format!("--discovery-file={place} --tls-bootstrap-token=abcdef.0123456789abcdef")
+}
+
+/// Returns a kubeconfig as the ConfigMap `cluster-info` has it: with an unnamed cluster, and without a context.
+fn make_cluster_info(endpoint: &str, ca_of: &KubeApi) -> String {
+    let kubeconfig: Value = serde_json::from_slice(&std::fs::read(&ca_of.kubeconfig).unwrap()).unwrap();
+    let ca = &kubeconfig["clusters"][0]["cluster"]["certificate-authority-data"];
+    format!(
+        "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: {ca}\n    server: https://{endpoint}\n  \
+         name: \"\"\ncontexts: null\ncurrent-context: \"\"\nkind: Config\nusers: null\n"
+    )
+}
+
+#[tokio::test]
+async fn a_changed_command_runs_only_if_it_is_known_to_name_the_nodes_cluster() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    let (scratch, address) = (&scene.site.scratch, scene.site.network.address());
+    let (own, other) = (&*scene.site.api, &KubeApi::start_at(scratch, address).await);
+    let (here, there) = (get_endpoint(own), get_endpoint(other));
+    let write = |name: &str, text: String| name_file(scratch.write(name, text).display());
+    let web = MockServer::start_at(&scratch.join("web"), address, Reply::new(200, make_cluster_info(here, own))).await;
+    web.reply_once(Reply::new(200, make_cluster_info(there, other)));
+    let url = name_file(format!("https://{address}:{}/cluster-info", web.port));
+    prepare(&scene, &name_endpoint(here, &[own])).await.expect_code(0);
+
+    let mut wrong = Vec::new();
+    for (discovery, code) in [
+        (name_endpoint(there, &[other]), 2),
+        (name_endpoint(there, &[]), 2),
+        (name_endpoint(there, &[own]), 2),
+        (name_endpoint(there, &[own, other]), 2),
+        (name_endpoint(here, &[other]), 2),
+        (name_file(other.kubeconfig.display()), 2),
+        (write("other", make_cluster_info(there, other)), 2),
+        (write("rebuilt", make_cluster_info(here, other)), 2),
+        (write("edited", make_cluster_info(there, own)), 2),
+        (write("empty", String::new()), 2),
+        (url.clone(), 2),
+        (name_endpoint(CLOSED_ENDPOINT, &[]), 13),
+        (name_endpoint(CLOSED_ENDPOINT, &[own]), 13),
+        (name_file(format!("https://{CLOSED_ENDPOINT}/")), 13),
+        (name_endpoint(here, &[]), 0),
+        (name_endpoint(here, &[other, own]), 0),
+        (name_file(own.kubeconfig.display()), 0),
+        (write("own", make_cluster_info(here, own)), 0),
+        (url, 0),
+    ] {
+        let before = scene.kubeadm.ran();
+        let ended = prepare(&scene, &discovery).await;
+        if ended.code() != Some(code) || (scene.kubeadm.ran() != before) != (code == 0) {
+            wrong.push((discovery, ended.code(), ended.stderr.lines().next().map(str::to_owned)));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+
+    // New content under the same name is a changed command.
+    prepare(&scene, &write("own", make_cluster_info(here, own))).await.expect_code(0);
+    prepare(&scene, &write("own", make_cluster_info(CLOSED_ENDPOINT, own))).await.expect_code(13);
+
+    // kubeadm would replace the node's CAs before it noticed the remaining files.
+    scene.run(Command::new("mv"), &["/etc/kubernetes/admin.conf", "/etc/kubernetes/scheduler.conf"]).await.expect_code(0);
+    prepare(&scene, &name_endpoint(there, &[other])).await.expect_code(2);
+}
+
+#[tokio::test]
+async fn the_same_command_goes_on_with_a_warning_if_its_endpoint_is_down() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    let discovery = name_endpoint(CLOSED_ENDPOINT, &[]);
+    // The stand-in does not ask the endpoint.
+    prepare(&scene, &discovery).await.expect_code(0);
+    assert_says(&prepare(&scene, &discovery).await.expect_code(0), "not checked: whether this node's admin.conf");
+}
