@@ -205,6 +205,15 @@ async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
         assert_eq!((plane.members(0).await, node.read("/etc/kubernetes/pki/ca.key")), before);
     }
 
+    // Neither missing kubeconfigs nor the other cluster's admin.conf let kubeadm replace the member's CA.
+    let ca = node.read("/etc/kubernetes/pki/etcd/ca.crt");
+    node.run("sh", &["-c", "mkdir /run/kept && mv /etc/kubernetes/*.conf /run/kept"]).await.expect_code(0);
+    call(node, &line).await.expect_code(2);
+    node.write("/etc/kubernetes/admin.conf", &other.read("/etc/kubernetes/admin.conf"));
+    call(node, &line).await.expect_code(2);
+    assert_eq!(node.read("/etc/kubernetes/pki/etcd/ca.crt"), ca);
+    node.run("sh", &["-c", "mv /run/kept/* /etc/kubernetes"]).await.expect_code(0);
+
     node.runner(&["leave", "--yes"]).await.expect_code(0);
     call(node, "reset --force").await.expect_code(0);
     for line in [&line, &line, &unpinned, &by_file] {

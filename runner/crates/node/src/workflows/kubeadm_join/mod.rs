@@ -12,6 +12,7 @@ use runner_launch::kubeadm::{
 use tokio_util::sync::CancellationToken;
 
 use self::arguments::JoinArguments;
+use self::own_cluster::OwnCluster;
 use self::purpose::NodePurpose;
 use super::join::{Prepared, execute_run};
 use super::reset;
@@ -28,6 +29,7 @@ pub mod arguments;
 mod endpoint;
 mod hidden_phases;
 mod input;
+mod own_cluster;
 mod preflight;
 pub mod purpose;
 mod same_cluster;
@@ -119,8 +121,8 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
 
     let mut skipped = input.skipped_by_file.to_vec();
-    if let Some(kubeconfig) = same_cluster::find_kubeconfig(&folder.kubernetes) {
-        match same_cluster::check(&discovery, &kubeconfig).await {
+    if let Some(own) = OwnCluster::read(&folder.kubernetes, has_member)? {
+        match same_cluster::check(&discovery, &own).await {
             // The node has the certificates, and their upload expires after two hours.
             Ok(()) if prepared_before && !done.prepared && has("pki/ca.crt") => skipped.push(DOWNLOAD_PHASE.to_owned()),
             Ok(()) => {}

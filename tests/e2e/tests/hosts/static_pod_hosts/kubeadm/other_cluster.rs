@@ -85,10 +85,43 @@ async fn a_changed_command_runs_only_if_it_is_known_to_name_the_nodes_cluster() 
     // New content under the same name is a changed command.
     prepare(&scene, &write("own", make_cluster_info(here, own))).await.expect_code(0);
     prepare(&scene, &write("own", make_cluster_info(CLOSED_ENDPOINT, own))).await.expect_code(13);
+}
 
-    // kubeadm would replace the node's CAs before it noticed the remaining files.
-    scene.run(Command::new("mv"), &["/etc/kubernetes/admin.conf", "/etc/kubernetes/scheduler.conf"]).await.expect_code(0);
-    prepare(&scene, &name_endpoint(there, &[other])).await.expect_code(2);
+/// kubeadm would download the other cluster's CAs over the member's.
+#[tokio::test]
+async fn a_deleted_or_copied_file_does_not_hide_the_nodes_cluster() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    let (own, other) = (&*scene.site.api, &KubeApi::start_at(&scene.site.scratch, scene.site.network.address()).await);
+    // Exit status 10 then shows that runner has called kubeadm.
+    scene.kubeadm.let_fail("preflight");
+    let member = "touch manifests/etcd.yaml pki/etcd/ca.crt";
+
+    let mut wrong = Vec::new();
+    for (files, expected) in [
+        ("cp $OWN/ca.crt pki".to_owned(), [10, 10]),
+        ("cp $OWN/kubeconfig scheduler.conf".to_owned(), [10, 2]),
+        ("cp $OWN/kubeconfig scheduler.conf; cp $OTHER/kubeconfig admin.conf".to_owned(), [2, 2]),
+        ("cp $OWN/ca.crt pki; cp $OTHER/kubeconfig admin.conf".to_owned(), [2, 2]),
+        ("cat $OTHER/ca.crt $OWN/ca.crt >pki/ca.crt; cp $OWN/kubeconfig admin.conf".to_owned(), [10, 2]),
+        (format!("{member}; cp $OWN/ca.crt pki"), [10, 2]),
+        (format!("{member}; cp $OTHER/kubeconfig admin.conf"), [2, 2]),
+        (member.to_owned(), [2, 2]),
+    ] {
+        let mut shell = Command::new("sh");
+        shell.env("OWN", own.kubeconfig.parent().unwrap()).env("OTHER", other.kubeconfig.parent().unwrap());
+        let script = format!("cd /etc/kubernetes; rm -rf *.conf pki manifests/*; mkdir -p pki/etcd manifests; {files}");
+        scene.run(shell, &["-ec", &script]).await.expect_code(0);
+        for (api, code) in [own, other].into_iter().zip(expected) {
+            let ended = prepare(&scene, &name_endpoint(get_endpoint(api), &[api])).await;
+            if ended.code() != Some(code) {
+                wrong.push(format!("{files}: {:?}, not {code}: {:?}", ended.code(), ended.stderr.lines().last()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 #[tokio::test]
