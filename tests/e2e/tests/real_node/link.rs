@@ -212,6 +212,16 @@ async fn a_node_with_one_clusters_files_refuses_another_clusters_line() {
     node.write("/etc/kubernetes/admin.conf", &other.read("/etc/kubernetes/admin.conf"));
     call(node, &line).await.expect_code(2);
     assert_eq!(node.read("/etc/kubernetes/pki/etcd/ca.crt"), ca);
+
+    // The other cluster's ca.crt gets past the comparison, and so does a node without certificates.
+    node.run("sh", &["-c", "cd /etc/kubernetes && rm admin.conf && cp -a pki /run/pki"]).await.expect_code(0);
+    node.write("/etc/kubernetes/pki/ca.crt", &other.read("/etc/kubernetes/pki/ca.crt"));
+    call(node, &line).await.expect_code(16);
+    let compare = "cd /etc/kubernetes && cp /run/pki/ca.crt pki && diff -rq /run/pki pki && mv pki kept-pki";
+    node.run("sh", &["-c", compare]).await.expect_code(0);
+    call(node, &line).await.expect_code(10);
+    assert!(!node.has("/etc/kubernetes/pki/ca.crt"));
+    node.run("mv", &["-T", "/etc/kubernetes/kept-pki", "/etc/kubernetes/pki"]).await.expect_code(0);
     node.run("sh", &["-c", "mv /run/kept/* /etc/kubernetes"]).await.expect_code(0);
 
     node.runner(&["leave", "--yes"]).await.expect_code(0);

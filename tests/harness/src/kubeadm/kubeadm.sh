@@ -39,6 +39,8 @@ done
 [ -z "$verbose" ] || echo "arguments: $*" >&2
 [ -r "$config" ] || { echo "unable to read config from \"$config\"" >&2; exit 1; }
 for phase in $(echo "$skip" | tr , ' '); do
+    # Only the help names the phases within control-plane-prepare.
+    case $phase in control-plane-prepare/*) grep -q "^ */${phase#*/} " "$here/said/join-phases.txt" && continue ;; esac
     grep -qx -- "$phase" "$here/said/skippable.txt" || { echo "invalid phase name: $phase" >&2; exit 1; }
 done
 

@@ -116,7 +116,9 @@ impl Scene {
         }
         self.site.register(self.joiner);
         let kubelet_conf = machine.kubelet.manifests.with_file_name("kubelet.conf");
-        std::fs::write(kubelet_conf, "{}").expect("kubeadm has made its folder");
+        if !kubelet_conf.exists() {
+            std::fs::copy(&self.site.api.kubeconfig, kubelet_conf).expect("kubeadm has made its folder");
+        }
         std::future::pending().await
     }
 

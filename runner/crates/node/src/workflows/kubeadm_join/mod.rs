@@ -33,11 +33,11 @@ mod own_cluster;
 mod preflight;
 pub mod purpose;
 mod same_cluster;
+mod same_etcd;
+mod shared_certificates;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
-
-const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
 
 const DEFAULT_API_PORT: u16 = 6443;
 
@@ -120,15 +120,21 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     done.prepared &= has_member || is_same_input;
     done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
 
-    let mut skipped = input.skipped_by_file.to_vec();
+    let mut keeps_cas = has_member;
     if let Some(own) = OwnCluster::read(&folder.kubernetes, has_member)? {
         match same_cluster::check(&discovery, &own).await {
             // The node has the certificates, and their upload expires after two hours.
-            Ok(()) if prepared_before && !done.prepared && has("pki/ca.crt") => skipped.push(DOWNLOAD_PHASE.to_owned()),
-            Ok(()) => {}
+            Ok(()) => keeps_cas |= prepared_before && has("pki/ca.crt"),
             Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure.into()),
             Err(_) => host.warn("not checked: whether this node's admin.conf is for the cluster that you have named"),
         }
+    }
+    if has_member && !done.prepared {
+        shared_certificates::check_complete(&folder.kubernetes)?;
+    }
+    let mut skipped = input.skipped_by_file.to_vec();
+    if keeps_cas && !done.prepared {
+        skipped.push(shared_certificates::DOWNLOAD_PHASE.to_owned());
     }
     let input = PlanInput { skipped_by_file: &skipped, ..input };
 
@@ -249,6 +255,10 @@ impl NodeJoin<'_> {
     async fn check(&mut self) -> Result<Outcome, CommandError> {
         self.load_cluster_settings().await?;
         self.host.check_interrupt()?;
+        // A run without a member list has changed no cluster, so it can be undone with any cluster's certificates.
+        if let Some(seen) = self.state.peek()?.filter(|seen| seen.state.unfinished() && seen.state.members.is_some()) {
+            same_etcd::check(&self.join.prepare(false, &self.defaults).await?, &seen.state).await?;
+        }
         // Never removes a voter. If one has lost its data, the check says what to do.
         if self.state.peek()?.is_some_and(|seen| !seen.state.promoted) {
             self.undo_what_was_reset().await?;
@@ -300,6 +310,7 @@ impl NodeJoin<'_> {
         let journal = prepared.state.journal()?;
         self.purpose.continues(journal.state())?;
         if journal.state().unfinished() {
+            same_etcd::check(&prepared, journal.state()).await?;
             self.host.say("an earlier join of this member is unfinished: resuming it");
             let (plan, mut run_config) = RunConfig::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
             let given = GivenPolicy {

@@ -3,11 +3,14 @@
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
+use runner_core::runner;
 use runner_kubernetes::ClusterInfo;
 use runner_supply::Digest;
 use x509_parser::parse_x509_certificate;
 
-const KUBECONFIGS: [&str; 3] = ["admin.conf", "controller-manager.conf", "scheduler.conf"];
+/// A message blames the first file that differs, so the file that people copy comes last.
+const KUBECONFIGS: [&str; 5] =
+    ["kubelet.conf", "bootstrap-kubelet.conf", "controller-manager.conf", "scheduler.conf", "admin.conf"];
 
 /// The cluster on which all of the node's files agree.
 #[derive(Default)]
@@ -21,7 +24,7 @@ pub(super) struct OwnCluster {
 }
 
 impl OwnCluster {
-    /// Returns `None` if the node has neither a kubeconfig nor a member's CA, which kubeadm's download would overwrite.
+    /// Returns `None` if the node has neither a kubeconfig nor a member's CA.
     pub(super) fn read(folder: &Path, has_member: bool) -> Result<Option<Self>, Failure> {
         let mut own = Self::default();
         for path in KUBECONFIGS.iter().map(|name| folder.join(name)).filter(|path| path.exists()) {
@@ -70,4 +73,12 @@ fn refuse(reason: &str) -> Failure {
     Failure::bad_input(format!("cannot tell to which cluster this node belongs: {reason}"))
         .hint("nothing was changed; put this node's own file back, and repeat the command")
         .hint("admin.conf and pki/ca.crt may be copied from the cluster that this node was set up for, but from no other")
+        .hint(advise_new_start())
+}
+
+pub(super) fn advise_new_start() -> String {
+    format!(
+        "to start over on this node, do not delete files: run {} if the node has an etcd member, and only then `kubeadm reset`",
+        runner!("leave")
+    )
 }

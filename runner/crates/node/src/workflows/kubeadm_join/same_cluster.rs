@@ -6,11 +6,10 @@ use std::path::Path;
 
 use runner_config::kubeadm::Discovery;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
 use runner_kubernetes::ClusterInfo;
 use runner_tls::pki::is_server_of_ca;
 
-use super::own_cluster::{OwnCluster, hash_ca};
+use super::own_cluster::{OwnCluster, advise_new_start, hash_ca};
 
 /// Succeeds only if the discovery is known to lead to the node's own cluster.
 pub(super) async fn check(discovery: &Discovery, own: &OwnCluster) -> Result<(), Failure> {
@@ -26,10 +25,7 @@ pub(super) async fn check(discovery: &Discovery, own: &OwnCluster) -> Result<(),
     };
     Err(Failure::bad_input(format!("this node has another cluster's files: {difference} than they have"))
         .hint("nothing was changed; check that this is the right node, and check the endpoint and the CA's hash, or the discovery file")
-        .hint(format!(
-            "to move the node, take its etcd member away with {} if it has one, and only then reset the node",
-            runner!("leave").mentioned()
-        )))
+        .hint(advise_new_start()))
 }
 
 /// Returns the endpoint and the CAs' hashes, in whichever form the command names them.

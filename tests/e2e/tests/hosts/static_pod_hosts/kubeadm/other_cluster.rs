@@ -97,12 +97,14 @@ async fn a_deleted_or_copied_file_does_not_hide_the_nodes_cluster() {
     let (own, other) = (&*scene.site.api, &KubeApi::start_at(&scene.site.scratch, scene.site.network.address()).await);
     // Exit status 10 then shows that runner has called kubeadm.
     scene.kubeadm.let_fail("preflight");
-    let member = "touch manifests/etcd.yaml pki/etcd/ca.crt";
+    let member = "touch manifests/etcd.yaml pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key";
 
     let mut wrong = Vec::new();
     for (files, expected) in [
         ("cp $OWN/ca.crt pki".to_owned(), [10, 10]),
         ("cp $OWN/kubeconfig scheduler.conf".to_owned(), [10, 2]),
+        ("cp $OWN/kubeconfig kubelet.conf".to_owned(), [10, 2]),
+        ("cp $OWN/kubeconfig bootstrap-kubelet.conf".to_owned(), [10, 2]),
         ("cp $OWN/kubeconfig scheduler.conf; cp $OTHER/kubeconfig admin.conf".to_owned(), [2, 2]),
         ("cp $OWN/ca.crt pki; cp $OTHER/kubeconfig admin.conf".to_owned(), [2, 2]),
         ("cat $OTHER/ca.crt $OWN/ca.crt >pki/ca.crt; cp $OWN/kubeconfig admin.conf".to_owned(), [10, 2]),
@@ -122,6 +124,66 @@ async fn a_deleted_or_copied_file_does_not_hide_the_nodes_cluster() {
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[tokio::test]
+async fn kubeadm_neither_downloads_nor_creates_a_ca_beside_a_member() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    let (ca, data) = (scene.site.api.kubeconfig.with_file_name("ca.crt"), &scene.site.machines[scene.joiner].node.data_dir);
+    scene.kubeadm.let_fail("preflight");
+
+    for member in ["touch manifests/etcd.yaml", "mkdir -p $DATA/member"] {
+        for deleted in ["pki", "pki/etcd", "pki/front-proxy-ca.crt", "pki/sa.key", ""] {
+            let mut shell = Command::new("sh");
+            shell.env("CA", &ca).env("DATA", data);
+            let script = format!(
+                "cd /etc/kubernetes; rm -rf manifests; mkdir -p pki/etcd manifests; {member}; cp $CA pki; \
+                 touch pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key; rm -rf {deleted}"
+            );
+            scene.run(shell, &["-ec", &script]).await.expect_code(0);
+
+            let before = scene.kubeadm.calls().len();
+            scene.run(scene.command(), &[]).await.expect_code(10);
+            let mut parts = scene.kubeadm.calls().split_off(before);
+            parts.retain(|call| call.contains(&*scene.config.to_string_lossy()));
+            assert_eq!(parts.is_empty(), !deleted.is_empty(), "{script}: {parts:?}");
+            assert!(parts.iter().all(|call| call.contains("control-plane-prepare/download-certs")), "{parts:?}");
+        }
+    }
+}
+
+/// The two clusters share their CAs, so no file tells them apart.
+#[tokio::test]
+async fn an_unfinished_join_goes_on_only_in_the_etcd_that_the_command_leads_to() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let mut scene = Scene::set(37).await;
+    let (second, other) = (scene.site.machine(), scene.site.machine());
+    let name_etcd = |number: usize| format!("--endpoints={}", scene.site.machines[number].node.client_url());
+    done(scene.site.join(second)).await.expect_code(0);
+
+    // The kubelet stays down, so the learner cannot start.
+    let mut killed = scene.start();
+    killed.event("step-started", "start-member", SOON).await;
+    killed.kill();
+    let founder = &scene.site.machines[other];
+    done(founder.launching(founder.node.init())).await.expect_code(0);
+
+    let start = |number| {
+        let mut command = scene.command();
+        command.arg(name_etcd(number));
+        Spawned::start(scene.site.machines[scene.joiner].host.command(&command))
+    };
+    let before = (scene.site.list().await, scene.kubeadm.ran());
+    scene.end(start(other)).await.expect_code(16);
+    assert_eq!((scene.site.list().await, scene.kubeadm.ran()), before);
+
+    scene.end(start(second)).await.expect_code(0);
+    scene.assert_joined().await;
 }
 
 #[tokio::test]
