@@ -74,6 +74,8 @@ struct NodeJoin<'a> {
     digest: String,
     /// Whether kubeadm's files existed when the command began.
     prepared_before: bool,
+    /// Whether the node's files showed its cluster when the command began.
+    is_cluster_known: bool,
     /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
     needs_image: bool,
     api_port: u16,
@@ -121,8 +123,9 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
 
     let mut keeps_cas = has_member;
-    if let Some(own) = OwnCluster::read(&folder.kubernetes, has_member)? {
-        match same_cluster::check(&discovery, &own).await {
+    let own = OwnCluster::read(&folder.kubernetes, has_member)?;
+    if let Some(own) = &own {
+        match same_cluster::check(&discovery, own).await {
             // The node has the certificates, and their upload expires after two hours.
             Ok(()) => keeps_cas |= prepared_before && has("pki/ca.crt"),
             Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure.into()),
@@ -154,6 +157,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         state,
         digest,
         prepared_before,
+        is_cluster_known: own.is_some(),
         needs_image,
         api_port,
         has_config_map: false,

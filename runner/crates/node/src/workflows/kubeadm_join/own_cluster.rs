@@ -27,7 +27,9 @@ impl OwnCluster {
     /// Returns `None` if the node has neither a kubeconfig nor a member's CA.
     pub(super) fn read(folder: &Path, has_member: bool) -> Result<Option<Self>, Failure> {
         let mut own = Self::default();
-        for path in KUBECONFIGS.iter().map(|name| folder.join(name)).filter(|path| path.exists()) {
+        // The kubelet creates an empty file where a pod mounts a missing kubeconfig.
+        let has_content = |path: &Path| path.metadata().is_ok_and(|file| file.len() > 0);
+        for path in KUBECONFIGS.iter().map(|name| folder.join(name)).filter(|path| has_content(path)) {
             let info = ClusterInfo::read(&path).map_err(|reason| refuse(&format!("{}: {reason}", path.display())))?;
             own.endpoints.push(info.endpoint);
             own.add_file(&path, info.cas)?;
@@ -79,6 +81,6 @@ fn refuse(reason: &str) -> Failure {
 pub(super) fn advise_new_start() -> String {
     format!(
         "to start over on this node, do not delete files: run {} if the node has an etcd member, and only then `kubeadm reset`",
-        runner!("leave")
+        runner!("leave").mentioned()
     )
 }

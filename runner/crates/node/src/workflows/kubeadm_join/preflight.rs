@@ -21,7 +21,8 @@ impl NodeJoin<'_> {
     pub(super) fn excuse_leftovers(&self, line: &CommandLine, error: &KubeadmError) -> Option<CommandLine> {
         let is_preflight = matches!(error, KubeadmError::Failed { phase: Some(phase), .. } if phase == "preflight");
         let (folder, data_dir) = (&self.folder.kubernetes, layered(&self.defaults, &self.documents).data_dir);
-        let has_begun = MANIFESTS.iter().any(|file| folder.join(file).exists());
+        // The kubelet of an unknown cluster would keep its certificate, and never register the node.
+        let has_begun = self.is_cluster_known && MANIFESTS.iter().any(|file| folder.join(file).exists());
         if !is_preflight || !(has_begun || runner_launch::is_sealed(&data_dir)) {
             return None;
         }

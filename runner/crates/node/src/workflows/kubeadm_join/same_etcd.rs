@@ -37,11 +37,12 @@ pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), 
     let (known, named) = (known.join(", "), named.join(", "));
     let text =
         format!("this node has an unfinished run in the etcd at {known}, but this command leads to {named}, {reason}");
-    let removal = run.member().map(|id| format!("{} on another node of that cluster, and then ", runner!("remove {id}")));
+    let removal =
+        run.member().map(|id| format!("{} on another node of that cluster, and then ", runner!("remove {id}").elsewhere()));
     Err(Failure::new(Outcome::Stuck, text)
         .hint(format!(
             "if this node still has the certificates of that run's cluster, repeat that run's command, or undo the run with {}",
-            runner!("rollback")
+            runner!("rollback").without_endpoints()
         ))
-        .hint(format!("if this node was reset since, run {}{} here", removal.unwrap_or_default(), runner!("rollback --abandon"))))
+        .hint(format!("if this node was reset since, run {}{} here", removal.unwrap_or_default(), runner!("rollback --abandon").without_endpoints())))
 }

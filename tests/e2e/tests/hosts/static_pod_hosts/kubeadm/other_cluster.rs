@@ -97,12 +97,13 @@ async fn a_deleted_or_copied_file_does_not_hide_the_nodes_cluster() {
     let (own, other) = (&*scene.site.api, &KubeApi::start_at(&scene.site.scratch, scene.site.network.address()).await);
     // Exit status 10 then shows that runner has called kubeadm.
     scene.kubeadm.let_fail("preflight");
-    let member = "touch manifests/etcd.yaml pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key";
+    let member = "touch manifests/etcd.yaml pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key pki/sa.pub pki/ca.key";
 
     let mut wrong = Vec::new();
     for (files, expected) in [
         ("cp $OWN/ca.crt pki".to_owned(), [10, 10]),
         ("cp $OWN/kubeconfig scheduler.conf".to_owned(), [10, 2]),
+        ("cp $OWN/kubeconfig admin.conf; touch bootstrap-kubelet.conf".to_owned(), [10, 2]),
         ("cp $OWN/kubeconfig kubelet.conf".to_owned(), [10, 2]),
         ("cp $OWN/kubeconfig bootstrap-kubelet.conf".to_owned(), [10, 2]),
         ("cp $OWN/kubeconfig scheduler.conf; cp $OTHER/kubeconfig admin.conf".to_owned(), [2, 2]),
@@ -136,12 +137,12 @@ async fn kubeadm_neither_downloads_nor_creates_a_ca_beside_a_member() {
     scene.kubeadm.let_fail("preflight");
 
     for member in ["touch manifests/etcd.yaml", "mkdir -p $DATA/member"] {
-        for deleted in ["pki", "pki/etcd", "pki/front-proxy-ca.crt", "pki/sa.key", ""] {
+        for deleted in ["pki", "pki/etcd", "pki/front-proxy-ca.crt", "pki/sa.key", "pki/sa.pub", "pki/ca.key", ""] {
             let mut shell = Command::new("sh");
             shell.env("CA", &ca).env("DATA", data);
             let script = format!(
                 "cd /etc/kubernetes; rm -rf manifests; mkdir -p pki/etcd manifests; {member}; cp $CA pki; \
-                 touch pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key; rm -rf {deleted}"
+                 touch pki/etcd/ca.crt pki/front-proxy-ca.crt pki/sa.key pki/sa.pub pki/ca.key; rm -rf {deleted}"
             );
             scene.run(shell, &["-ec", &script]).await.expect_code(0);
 
@@ -153,6 +154,19 @@ async fn kubeadm_neither_downloads_nor_creates_a_ca_beside_a_member() {
             assert!(parts.iter().all(|call| call.contains("control-plane-prepare/download-certs")), "{parts:?}");
         }
     }
+}
+
+/// The node's kubelet may still have another cluster's certificate.
+#[tokio::test]
+async fn leftovers_of_an_unknown_cluster_are_not_excused() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set(37).await;
+    scene.run(scene.command(), &["--prepare-only"]).await.expect_code(0);
+    scene.run(Command::new("rm"), &["/etc/kubernetes/admin.conf"]).await.expect_code(0);
+    scene.run(scene.command(), &["--prepare-only"]).await.expect_code(10);
+    assert_eq!(scene.kubeadm.ran()[2..], ["preflight"]);
 }
 
 /// The two clusters share their CAs, so no file tells them apart.
