@@ -81,6 +81,7 @@ codes! {
     OldStarterRemains = "old-starter-remains",
     DataDirSealed = "data-dir-sealed",
     ApiEndpointWouldStop = "api-endpoint-would-stop",
+    SharedCertificatesMissing = "shared-certificates-missing",
 
     // Refusals of any change
     EndpointsOfTwoClusters = "endpoints-of-two-clusters",

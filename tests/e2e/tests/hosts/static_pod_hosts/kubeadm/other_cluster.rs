@@ -1,5 +1,6 @@
 //! A node that has one cluster's files, and each way to name a cluster.
 
+use runner_core::refusal::Code;
 use runner_harness::{MockServer, Reply};
 
 use super::*;
@@ -147,7 +148,10 @@ async fn kubeadm_neither_downloads_nor_creates_a_ca_beside_a_member() {
             scene.run(shell, &["-ec", &script]).await.expect_code(0);
 
             let before = scene.kubeadm.calls().len();
-            scene.run(scene.command(), &[]).await.expect_code(10);
+            let ended = scene.run(scene.command(), &[]).await.expect_code(10);
+            if !deleted.is_empty() {
+                ended.expect_refusal(Code::SharedCertificatesMissing);
+            }
             let mut parts = scene.kubeadm.calls().split_off(before);
             parts.retain(|call| call.contains(&*scene.config.to_string_lossy()));
             assert_eq!(parts.is_empty(), !deleted.is_empty(), "{script}: {parts:?}");
