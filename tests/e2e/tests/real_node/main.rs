@@ -4,6 +4,7 @@
 //! They need root and the programs that `cargo xtask node` builds, which then runs them all. `cargo xtask test --full` runs
 //! two of them if the programs are already built.
 
+mod copied_files;
 mod deployment;
 mod documents;
 mod faults;

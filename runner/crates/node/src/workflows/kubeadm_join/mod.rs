@@ -6,6 +6,7 @@ use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSI
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use runner_core::refusal::CommandError;
 use runner_core::runner;
+use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{
     CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
 };
@@ -76,6 +77,8 @@ struct NodeJoin<'a> {
     prepared_before: bool,
     /// Whether the node's files showed its cluster when the command began.
     is_cluster_known: bool,
+    /// Whether the node had an etcd member's manifest or data when the command began.
+    has_member: bool,
     /// Whether kubeadm chooses etcd's image: neither the command line nor the profile names one.
     needs_image: bool,
     api_port: u16,
@@ -120,7 +123,10 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     let has_member = has("manifests/etcd.yaml") || join.data_dir(&settings).join("member").is_dir();
     let is_same_input = folder.has_input(Part::Prepare, &digest);
     done.prepared &= has_member || is_same_input;
-    done.kubelet_started &= folder.is_kubelet_bootstrapped() || folder.has_input(Part::Kubelet, &digest);
+    // With an external CA, the operator brings a finished kubelet.conf before kubeadm has configured the kubelet.
+    let is_kubelet_configured = has_member || Path::new(KUBELET_CONFIG).exists();
+    done.kubelet_started &=
+        (is_kubelet_configured && folder.is_kubelet_bootstrapped()) || folder.has_input(Part::Kubelet, &digest);
 
     let mut keeps_cas = has_member;
     let own = OwnCluster::read(&folder.kubernetes, has_member)?;
@@ -158,6 +164,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         digest,
         prepared_before,
         is_cluster_known: own.is_some(),
+        has_member,
         needs_image,
         api_port,
         has_config_map: false,

@@ -22,7 +22,8 @@ impl NodeJoin<'_> {
         let is_preflight = matches!(error, KubeadmError::Failed { phase: Some(phase), .. } if phase == "preflight");
         let (folder, data_dir) = (&self.folder.kubernetes, layered(&self.defaults, &self.documents).data_dir);
         // The kubelet of an unknown cluster would keep its certificate, and never register the node.
-        let has_begun = self.is_cluster_known && MANIFESTS.iter().any(|file| folder.join(file).exists());
+        let has_begun =
+            self.is_cluster_known && (self.has_member || MANIFESTS.iter().any(|file| folder.join(file).exists()));
         if !is_preflight || !(has_begun || runner_launch::is_sealed(&data_dir)) {
             return None;
         }

@@ -1,0 +1,57 @@
+//! Tests of joins on real nodes to which the operator has copied certificates.
+
+use runner_core::refusal::Code;
+use runner_harness::ControlPlane;
+
+use crate::{NEWEST, begun};
+
+const JOIN: [&str; 2] = ["kubeadm-join", "--config=/etc/join.yaml"];
+
+/// Copies the files that kubeadm's manual lists for a distribution by hand.
+async fn copy_shared_files(plane: &ControlPlane, number: usize) {
+    plane.nodes[number].run("mkdir", &["-p", "/etc/kubernetes/pki/etcd"]).await.expect_code(0);
+    for file in
+        ["ca.crt", "ca.key", "sa.key", "sa.pub", "front-proxy-ca.crt", "front-proxy-ca.key", "etcd/ca.crt", "etcd/ca.key"]
+    {
+        let path = format!("/etc/kubernetes/pki/{file}");
+        plane.nodes[number].write(&path, &plane.nodes[0].read(&path));
+    }
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_node_with_an_external_cas_files_joins_after_its_preparation() {
+    let plane = begun(NEWEST, 2).await;
+    let (first, node) = (&plane.nodes[0], &plane.nodes[1]);
+    copy_shared_files(&plane, 1).await;
+    let own_config = plane.init_config().replace(&first.address().to_string(), &node.address().to_string());
+    node.write("/etc/kubeadm.yaml", &own_config.replace("name: n1", "name: n2"));
+    for phase in ["certs", "kubeconfig"] {
+        node.kubeadm(&["init", "phase", phase, "all", "--config=/etc/kubeadm.yaml"]).await.expect_code(0);
+    }
+    node.run("rm", &["/etc/kubernetes/pki/ca.key"]).await.expect_code(0);
+
+    let flags = [
+        "--ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf",
+        "--skip-phases=control-plane-prepare/download-certs",
+    ];
+    plane.runner_join(1, &[&flags[..], &["--prepare-only"]].concat()).await;
+    plane.runner_join(1, &flags).await;
+    plane.assert_voters(&[0, 1]).await;
+    assert!(!node.has("/etc/kubernetes/pki/ca.key"));
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_voter_without_kubeadms_folder_is_repaired_as_the_refusal_says() {
+    let plane = begun(NEWEST, 3).await;
+    plane.kubeadm_join(1).await;
+    plane.runner_join(2, &[]).await;
+    let node = &plane.nodes[2];
+
+    node.run("sh", &["-c", "rm -r /etc/kubernetes/*"]).await.expect_code(0);
+    node.runner(&JOIN).await.expect_refusal(Code::SharedCertificatesMissing);
+    copy_shared_files(&plane, 2).await;
+    node.runner(&JOIN).await.expect_code(0);
+    plane.assert_voters(&[0, 1, 2]).await;
+}
