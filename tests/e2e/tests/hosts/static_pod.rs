@@ -222,6 +222,35 @@ async fn a_runner_that_was_killed_goes_on_with_the_pod_that_it_started() {
 }
 
 #[tokio::test]
+async fn a_join_writes_the_lost_manifest_of_a_pod_that_still_runs() {
+    let (stage, pods) = stage(&newest()).await;
+    done(pods.launching(stage.command()), 0).await;
+    pods.kubelet.go_down();
+    std::fs::remove_file(pods.kubelet.manifests.join("etcd.yaml")).unwrap();
+
+    done(pods.launching(stage.command()), 0).await;
+    assert_eq!(pods.files(), ["etcd.yaml"]);
+
+    // As at a boot, only the manifest brings the voter back.
+    drop(pods);
+    let _pods = Pods::of(&stage.cluster.scratch, &stage.node);
+    eventually("the voter to serve", SOON, async || stage.node.client().await.get("any", None).await).await;
+    stage.assert_joined().await;
+}
+
+#[tokio::test]
+async fn a_join_writes_no_manifest_for_a_running_member_that_is_no_pod() {
+    let (stage, pods) = stage(&newest()).await;
+    let earlier_pod = pods.kubelet.pod_logs.join("kube-system_etcd-n2_abc/etcd");
+    std::fs::create_dir_all(&earlier_pod).unwrap();
+    std::fs::File::create(earlier_pod.join("0.log")).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    done(stage.command(), 0).await;
+
+    done(pods.launching(stage.command()), 0).await;
+    assert_eq!(pods.files(), Vec::<String>::new());
+}
+
+#[tokio::test]
 async fn a_kubelet_that_is_down_stops_neither_the_message_nor_the_undo() {
     let (stage, pods) = stage(&newest()).await;
     pods.kubelet.go_down();

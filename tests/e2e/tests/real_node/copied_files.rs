@@ -1,7 +1,7 @@
 //! Tests of joins on real nodes to which the operator has copied certificates.
 
 use runner_core::refusal::Code;
-use runner_harness::{ControlPlane, SOON, eventually};
+use runner_harness::ControlPlane;
 
 use crate::{NEWEST, begun};
 
@@ -50,10 +50,9 @@ async fn a_voter_without_kubeadms_folder_is_repaired_as_the_refusal_says() {
     let node = &plane.nodes[2];
 
     node.run("sh", &["-c", "rm -r /etc/kubernetes/*"]).await.expect_code(0);
-    let has_ended = async || node.processes("etcd").is_empty().then_some(()).ok_or_else(|| "etcd runs".to_owned());
-    eventually("the kubelet to stop the etcd without a manifest", SOON, has_ended).await;
     node.runner(&JOIN).await.expect_refusal(Code::SharedCertificatesMissing);
     copy_shared_files(&plane, 2).await;
     node.runner(&JOIN).await.expect_code(0);
+    assert!(node.has("/etc/kubernetes/manifests/etcd.yaml"));
     plane.assert_voters(&[0, 1, 2]).await;
 }

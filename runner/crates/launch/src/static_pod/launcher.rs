@@ -306,7 +306,8 @@ impl Launcher for StaticPodLauncher {
 
     async fn start(&self, spec: &MemberSpec) -> Result<Started, Problem> {
         let _one_at_a_time = self.one_at_a_time.lock().await;
-        if self.runs().await {
+        let runs = self.runs().await;
+        if runs && !self.has_pod_lost_manifest(spec).await? {
             return Ok(Started::Already);
         }
         self.check()?;
@@ -324,8 +325,11 @@ impl Launcher for StaticPodLauncher {
             }
             Found::Nothing | Found::Ours { .. } => {}
         }
-        let (member, advertised) = (self.listening(spec), spec.clone());
-        blocking(move || preflight::its_addresses(&member, &advertised)).await?;
+        // A pod that is about to end still has the ports.
+        if !runs {
+            let (member, advertised) = (self.listening(spec), spec.clone());
+            blocking(move || preflight::its_addresses(&member, &advertised)).await?;
+        }
         // If the kubelet still holds an old pod, the new one would never start. A member with data may be a voter, so
         // its manifest is replaced and never removed.
         if let Some(whose) = spec.identity.filter(|_| !on_its_data) {
