@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use runner_harness::running::running_on;
 use runner_harness::{
     EtcdBinary, Finished, Kubelet, KubeletOptions, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Stage, Tls,
-    at_once, eventually, minors_of_tier, newest, of_minor, processes_of, versions_of_tier,
+    at_once, eventually, in_a_network_of_its_own, minors_of_tier, newest, of_minor, processes_of, versions_of_tier,
 };
 use rustix::process::Signal;
 
@@ -235,6 +236,31 @@ async fn a_join_writes_the_lost_manifest_of_a_pod_that_still_runs() {
     drop(pods);
     let _pods = Pods::of(&stage.cluster.scratch, &stage.node);
     eventually("the voter to serve", SOON, async || stage.node.client().await.get("any", None).await).await;
+    stage.assert_joined().await;
+}
+
+/// A container keeps the folder that it has mounted, even if the node has deleted that folder and made a new one.
+#[tokio::test]
+async fn a_join_says_how_to_restart_a_pod_that_has_lost_its_certificates() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let stage = Stage::set(2, &newest(), Tls::On).await;
+    let with_own_mounts = |kubelet: &mut KubeletOptions| kubelet.prefix = vec!["unshare".into(), "--mount".into()];
+    let pods = Pods::with(&stage.cluster.scratch, &stage.node, with_own_mounts);
+    done(pods.launching(stage.command()), 0).await;
+    let (pid, _) = running_on(&stage.node.data_dir).remove(0);
+    let mut hide = Command::new("nsenter");
+    hide.args(["--mount", &format!("--target={pid}"), "mount", "-t", "tmpfs", "none"]).arg(&stage.node.pki_dir);
+    done(hide, 0).await;
+
+    let failed = done(pods.launching(stage.node.join_for_people(&stage.cluster.endpoints())), 16).await;
+    let line = format!("kill {pid}");
+    assert!(failed.stderr.split('`').any(|quoted| quoted == line), "{failed:?}");
+    assert_eq!(running_on(&stage.node.data_dir)[0].0, pid);
+
+    assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
+    stage.node.resume().finish(SOON).await.expect_code(0);
     stage.assert_joined().await;
 }
 

@@ -52,7 +52,13 @@ async fn a_voter_without_kubeadms_folder_is_repaired_as_the_refusal_says() {
     node.run("sh", &["-c", "rm -r /etc/kubernetes/*"]).await.expect_code(0);
     node.runner(&JOIN).await.expect_refusal(Code::SharedCertificatesMissing);
     copy_shared_files(&plane, 2).await;
-    node.runner(&JOIN).await.expect_code(0);
+    let mut repeated = node.runner(&JOIN).await;
+    // A kubelet that has not reached its API server yet keeps the old pod.
+    if let Some(line) = repeated.stderr.split('`').find(|quoted| quoted.starts_with("kill ")) {
+        node.run("sh", &["-c", line]).await.expect_code(0);
+        repeated = node.runner(&JOIN).await;
+    }
+    repeated.expect_code(0);
     assert!(node.has("/etc/kubernetes/manifests/etcd.yaml"));
     plane.assert_voters(&[0, 1, 2]).await;
 }

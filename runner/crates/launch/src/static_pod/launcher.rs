@@ -12,7 +12,7 @@ use super::folder::{Folder, Found};
 use super::image;
 use super::kubelet::Kubelet;
 use super::log_dir;
-use super::manifest::{self, manifest, mounts};
+use super::manifest::{self, mounts};
 use super::pod_log::Starts;
 use super::pod_removal::{KUBELET, Pods};
 use super::probes::Probes;
@@ -28,6 +28,7 @@ use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 
 mod installed;
+mod start;
 mod suspension;
 
 /// How many of the member's last log lines are reported.
@@ -306,49 +307,10 @@ impl Launcher for StaticPodLauncher {
 
     async fn start(&self, spec: &MemberSpec) -> Result<Started, Problem> {
         let _one_at_a_time = self.one_at_a_time.lock().await;
-        let runs = self.runs().await;
-        if runs && !self.has_pod_lost_manifest(spec).await? {
-            return Ok(Started::Already);
-        }
-        self.check()?;
-        let text = self.choose_manifest(spec, manifest(spec, &self.config, &self.etcd()?)?).await?;
-        let folder = self.folder()?;
-        let on_its_data = spec.started && self.has_data_of(spec).await?;
-        match folder.found()? {
-            // Another program manages the manifest now (`kubeadm upgrade` rewrites it, for example): the kubelet starts
-            // our member from it.
-            Found::Foreign { .. } if on_its_data => return Ok(Started::Already),
-            Found::Foreign { what } => return Err(self.refuse_foreign(&folder, what)),
-            // The kubelet already has this manifest, and would read it again for nothing if it were written again.
-            Found::Ours { text: there, .. } if there == text => {
-                return Ok(Started::Already);
-            }
-            Found::Nothing | Found::Ours { .. } => {}
-        }
-        // A pod that is about to end still has the ports.
-        if !runs {
-            let (member, advertised) = (self.listening(spec), spec.clone());
-            blocking(move || preflight::its_addresses(&member, &advertised)).await?;
-        }
-        // If the kubelet still holds an old pod, the new one would never start. A member with data may be a voter, so
-        // its manifest is replaced and never removed.
-        if let Some(whose) = spec.identity.filter(|_| !on_its_data) {
-            folder.remove()?;
-            let pods = self.pods()?;
-            if pods.held() {
-                self.let_go(&whose, &pods).await?;
-            }
-        }
-        let directories = self.config.member.directories();
-        // Created by runner with mode 0700, because the kubelet would make it readable for everyone.
-        let made = data_dir::ensure_all(&directories)?;
-        let written = folder.write(&text).inspect_err(|_| {
-            if made {
-                data_dir::remove_made(&directories);
-            }
-        });
-        self.earlier_restarts.store(0, Ordering::Relaxed);
-        written.map(|()| Started::Now)
+        let started = self.hand_over(spec).await?;
+        // Only now, because the way on ends etcd, and nothing but the manifest starts etcd again.
+        self.check_pod_sees_certificate().await?;
+        Ok(started)
     }
 
     /// Ends etcd; the kubelet then starts its container again, with the same manifest. It does so at once only the first

@@ -386,7 +386,8 @@ impl Watch {
             .hint("look at the member's log, the network between it and the leader, and its disk");
         failure.hints.extend(run.services.launcher.where_to_look().await);
         let state = run.journal.state();
-        let had_started = |id| state.before.as_ref().is_some_and(|(list, _)| list.get(id).is_some_and(Member::started));
+        let is_started_learner = |member: &Member| member.learner && member.started();
+        let had_started = |id| state.before.as_ref().is_some_and(|(list, _)| list.get(id).is_some_and(is_started_learner));
         if let Some(id) = state.adopted.filter(|id| had_started(*id)) {
             failure = failure.hint(anew(id));
         }

@@ -1,7 +1,5 @@
 //! A manifest that an earlier command has written: keeps it, corrects it or removes it.
 
-use std::time::SystemTime;
-
 use super::StaticPodLauncher;
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
 use crate::installation::{OwnFile, warn_kept};
@@ -9,7 +7,6 @@ use crate::process_table;
 use crate::static_pod::edit::set_option;
 use crate::static_pod::folder::Found;
 use crate::static_pod::manifest::same_but_for_others;
-use crate::static_pod::pod_log::Starts;
 use runner_core::Problem;
 use runner_core::pipeline::{Identity, MemberSpec};
 
@@ -44,17 +41,6 @@ impl StaticPodLauncher {
     pub(crate) async fn runs_bootstrapping_pod(&self) -> bool {
         let processes = self.processes.all().await;
         processes.into_iter().any(|pid| process_table::option_of(pid, CLUSTER_STATE).as_deref() != Some(EXISTING))
-    }
-
-    /// Whether the member's etcd was started as a pod whose manifest is gone now. The kubelet ends such a pod for good.
-    pub(super) async fn has_pod_lost_manifest(&self, spec: &MemberSpec) -> Result<bool, Problem> {
-        if self.has_manifest()? || !spec.started || !self.has_data_of(spec).await? {
-            return Ok(false);
-        }
-        // An etcd that has ended just now needs the manifest, too.
-        let Some(age) = self.processes.age().await else { return Ok(!self.runs().await) };
-        // The etcd of a unit writes to no pod's log, and a manifest would start a second one.
-        Ok(Starts::since(&self.kubelet()?.pod_logs(), SystemTime::now() - age).newest.is_some())
     }
 
     /// Removes the manifest and waits for the pod's end, whatever the state of its data.

@@ -41,7 +41,7 @@ impl Unpromoted<'_> {
                     }
                     return self.leave(end).await;
                 }
-                Ok(Claim::Voter(_)) => {
+                Ok(Claim::Voter(id)) => {
                     // Recorded so that a later process of this run knows that the member is a voter, and only verifies
                     // it.
                     if let Err(stuck) = self.run.record(Record::Promoted) {
@@ -55,10 +55,7 @@ impl Unpromoted<'_> {
                             Err(stuck) => JoinEnd::Left(Failure { outcome: Outcome::Stuck, ..stuck }),
                         };
                     }
-                    let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-                    let stuck = Failure::new(outcome, "the member is a voter: it was promoted before it could be removed")
-                        .hint(format!("run {} to verify it; runner does not remove a voter", runner!("resume")));
-                    return JoinEnd::Left(stuck);
+                    return JoinEnd::Left(self.explain_kept_voter(id, failure));
                 }
                 Err(unread) => {
                     let stuck = self.explain_unknown_vote(unread);
@@ -94,6 +91,21 @@ impl Unpromoted<'_> {
             Some(stuck) => JoinEnd::Left(stuck),
             None => JoinEnd::Undone(failure),
         }
+    }
+
+    /// Returns the failure of a run that cannot be undone because its member votes.
+    fn explain_kept_voter(&self, id: MemberId, failure: Failure) -> Failure {
+        let before = self.run.journal.state().before.as_ref();
+        let was_voter = before.and_then(|(list, _)| list.get(id)).is_some_and(|member| member.voter());
+        let is_interrupted = failure.outcome == Outcome::Interrupted;
+        let problem = if was_voter && !is_interrupted && failure.outcome != Outcome::RolledBackOnRequest {
+            Problem { message: format!("the member is a voter already: {}", failure.message), hints: failure.problem.hints }
+        } else {
+            Problem::new("the member is a voter: it was promoted before it could be removed")
+        };
+        problem
+            .hint(format!("run {} to verify it; runner does not remove a voter", runner!("resume")))
+            .ends(if is_interrupted { Outcome::Interrupted } else { Outcome::Stuck })
     }
 
     /// Calls off the removal of the member that this one has replaced, unless it is gone already.
