@@ -28,6 +28,12 @@ pub(crate) const QUICK: [&str; 2] = [
     "orders::an_old_run_does_not_harm_a_node_that_kubeadm_has_joined",
 ];
 
+/// How many tests run at once, unless `RUST_TEST_THREADS` gives their number. A test mostly waits for its kubelets.
+const TESTS_AT_ONCE: usize = 3;
+
+/// These tests count elections and failed requests, which the load of other tests could cause.
+const SOLITARY_MODULE: &str = "rolling::";
+
 /// Sets up, builds the parts, and runs the tests; the test program gets `arguments`, for example the name of a test.
 pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     if let Some(why) = unable() {
@@ -37,17 +43,31 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     parts(context, &kubernetes::MINORS)?;
     guests::everything(context)?;
     linters::ansible::install(context)?;
-    let mut listing = context.cargo(&["test"]);
-    listing.args(PROGRAM.split(' ')).args(["--", "--ignored", "--list"]).args(arguments);
-    if !process::output(&mut listing)?.lines().any(|line| line.ends_with(": test")) {
+    let prepare = || {
+        let mut cargo = context.cargo(&["test"]);
+        cargo.args(PROGRAM.split(' ')).args(["--", "--ignored"]).args(arguments.iter().filter(|word| *word != "--list"));
+        cargo
+    };
+    let listing = process::output(prepare().arg("--list"))?;
+    let names: Vec<_> = listing.lines().filter_map(|line| line.strip_suffix(": test")).collect();
+    if names.is_empty() {
         bail!("no test on real nodes has a name with {}", arguments.join(" "));
     }
+    if arguments.iter().any(|word| word == "--list") {
+        say::plain(&listing);
+        return Ok(());
+    }
+
     let times = context.logs().join("node-times.txt");
     let _ = fs::remove_file(&times);
-    let mut cargo = context.cargo(&["test"]);
-    cargo.args(PROGRAM.split(' ')).args(["--", "--ignored", "--test-threads=1"]).args(arguments);
-    cargo.env("RUNNER_NODE_TIMES", &times);
-    let ended = say::timed("real nodes", || process::stream(&mut cargo));
+    let run_without = |skipped: &[&str], at_once: &str| {
+        let mut cargo = prepare();
+        cargo.args(skipped.iter().flat_map(|name| ["--skip", name])).args(["--test-threads", at_once]);
+        process::stream(cargo.env("RUNNER_NODE_TIMES", &times))
+    };
+    let (solitary, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name.starts_with(SOLITARY_MODULE));
+    let at_once = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| TESTS_AT_ONCE.to_string());
+    let ended = say::timed("real nodes", || run_without(&solitary, &at_once).and(run_without(&others, "1")));
     let said = fs::read_to_string(&times).unwrap_or_default();
     if !said.is_empty() {
         say::plain(&format!("times:\n{}", said.lines().map(|line| format!("  {line}\n")).collect::<String>()));
