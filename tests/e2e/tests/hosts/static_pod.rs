@@ -222,21 +222,38 @@ async fn a_runner_that_was_killed_goes_on_with_the_pod_that_it_started() {
     done(pods.launching(stage.command()), 0).await;
 }
 
-#[tokio::test]
-async fn a_join_writes_the_lost_manifest_of_a_pod_that_still_runs() {
+async fn write_lost_manifest(subcommand: &str) {
     let (stage, pods) = stage(&newest()).await;
-    done(pods.launching(stage.command()), 0).await;
+    let join = |flags: &[&str]| {
+        let mut command = pods.launching(stage.command());
+        command.args(flags);
+        command
+    };
+    if subcommand == "resume" {
+        // The killed run has found its member running.
+        done(join(&["--standby"]), 0).await;
+        let mut killed = Spawned::start(join(&["--stability", "5s"]));
+        killed.event("step-started", "sync", SOON).await;
+        killed.kill();
+    } else {
+        done(join(&[]), 0).await;
+    }
     pods.kubelet.go_down();
     std::fs::remove_file(pods.kubelet.manifests.join("etcd.yaml")).unwrap();
 
-    done(pods.launching(stage.command()), 0).await;
-    assert_eq!(pods.files(), ["etcd.yaml"]);
+    done(if subcommand == "join" { join(&[]) } else { stage.node.command(subcommand) }, 0).await;
+    assert_eq!(pods.files(), ["etcd.yaml"], "{subcommand}");
 
     // As at a boot, only the manifest brings the voter back.
     drop(pods);
     let _pods = Pods::of(&stage.cluster.scratch, &stage.node);
     eventually("the voter to serve", SOON, async || stage.node.client().await.get("any", None).await).await;
     stage.assert_joined().await;
+}
+
+#[test]
+fn a_pod_that_still_runs_gets_its_lost_manifest_back() {
+    at_once(["join", "resume", "start"], write_lost_manifest);
 }
 
 /// A container keeps the folder that it has mounted, even if the node has deleted that folder and made a new one.

@@ -50,7 +50,7 @@ pub async fn start_from_data(
     if !its {
         return Ok(FromData::Others(identity));
     }
-    if launcher.running().await == Running::Yes {
+    if !launcher.is_orphaned().await && launcher.running().await == Running::Yes {
         return Ok(FromData::Runs);
     }
     if let Some(other) = replaced(cluster, plan, state, identity).await {

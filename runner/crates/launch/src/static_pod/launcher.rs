@@ -380,6 +380,10 @@ impl Launcher for StaticPodLauncher {
         Running::No { log: words }
     }
 
+    async fn is_orphaned(&self) -> bool {
+        matches!(self.has_manifest(), Ok(false)) && self.runs_as_pod().await
+    }
+
     async fn where_to_look(&self) -> Vec<String> {
         let Ok(folder) = self.folder() else { return Vec::new() };
         let path = folder.manifest();

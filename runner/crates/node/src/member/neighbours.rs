@@ -21,7 +21,7 @@ pub(crate) struct Restart<'a> {
 impl Restart<'_> {
     /// Refuses a start beside another cluster, or returns warnings. The members in `ignored` are not asked.
     pub(crate) async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
-        if self.launcher.running().await == Running::Yes {
+        if !self.launcher.is_orphaned().await && self.launcher.running().await == Running::Yes {
             return Ok(Vec::new());
         }
         self.ask_neighbours(ignored).await.map_err(|mut refusal| {

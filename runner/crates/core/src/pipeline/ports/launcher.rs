@@ -205,6 +205,12 @@ pub trait Launcher: Send + Sync {
     /// Returns whether the member's etcd runs.
     async fn running(&self) -> Running;
 
+    /// Whether the member's etcd runs only until its supervisor notices that its file is gone, as a pod without a manifest does.
+    /// Such a member needs [`start`](Self::start) as much as a stopped one, but its data is still in use.
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
+
     /// Stops this member and waits until it has ended. Succeeds if there is nothing to stop. What belongs to another
     /// member keeps running: right before a process, a manifest or a unit is touched, its owner is determined from the
     /// data and from the process, manifest or unit itself.

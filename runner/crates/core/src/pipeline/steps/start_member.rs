@@ -45,7 +45,9 @@ impl Action for StartMember {
         let serves = tokio::spawn(serves(Arc::clone(&run.services.cluster), url));
         let mut serves = AbortOnDropHandle::new(serves).map(drop).fuse();
         // If the member ran before this run, whatever started it then must start it now.
-        let others_start = run.journal.state().was_running && run.services.launcher.running().await != Running::Unknown;
+        let others_start = run.journal.state().was_running
+            && !run.services.launcher.is_orphaned().await
+            && run.services.launcher.running().await != Running::Unknown;
         loop {
             run.check_interrupt()?;
             let list = match run.member_list().await {

@@ -9,14 +9,14 @@ use crate::static_pod::folder::Found;
 use crate::static_pod::manifest::manifest;
 use crate::static_pod::pod_log::Starts;
 use crate::{blocking, data_dir, preflight, process_table};
-use runner_core::pipeline::{MemberSpec, Started};
+use runner_core::pipeline::{Launcher as _, MemberSpec, Started};
 use runner_core::{Problem, runner};
 
 impl StaticPodLauncher {
     /// Writes the manifest, unless something starts the member already.
     pub(super) async fn hand_over(&self, spec: &MemberSpec) -> Result<Started, Problem> {
-        let runs = self.runs().await;
-        if runs && !self.has_pod_lost_manifest(spec).await? {
+        let is_orphaned = spec.started && self.is_orphaned().await && self.has_data_of(spec).await?;
+        if !is_orphaned && self.runs().await {
             return Ok(Started::Already);
         }
         self.check()?;
@@ -35,7 +35,7 @@ impl StaticPodLauncher {
             Found::Nothing | Found::Ours { .. } => {}
         }
         // A pod that is about to end still has the ports.
-        if !runs {
+        if !is_orphaned {
             let (member, advertised) = (self.listening(spec), spec.clone());
             blocking(move || preflight::its_addresses(&member, &advertised)).await?;
         }
@@ -60,15 +60,10 @@ impl StaticPodLauncher {
         written.map(|()| Started::Now)
     }
 
-    /// Whether the member's etcd was started as a pod whose manifest is gone now. The kubelet ends such a pod for good.
-    async fn has_pod_lost_manifest(&self, spec: &MemberSpec) -> Result<bool, Problem> {
-        if self.has_manifest()? || !spec.started || !self.has_data_of(spec).await? {
-            return Ok(false);
-        }
-        // An etcd that has ended just now needs the manifest, too.
-        let Some(age) = self.processes.age().await else { return Ok(!self.runs().await) };
-        // The etcd of a unit writes to no pod's log, and a manifest would start a second one.
-        Ok(Starts::since(&self.kubelet()?.pod_logs(), SystemTime::now() - age).newest.is_some())
+    /// Whether the running etcd is a pod. The etcd of a unit writes to no pod's log, and a manifest would start a second one.
+    pub(super) async fn runs_as_pod(&self) -> bool {
+        let (Some(age), Ok(kubelet)) = (self.processes.age().await, self.kubelet()) else { return false };
+        Starts::since(&kubelet.pod_logs(), SystemTime::now() - age).newest.is_some()
     }
 
     /// Fails if the pod has mounted a folder of certificates that was deleted since. etcd reads its certificate for each new
