@@ -279,13 +279,9 @@ async fn a_join_gives_no_manifest_back_beside_another_cluster() {
     assert_eq!(pods.files(), Vec::<String>::new());
 }
 
-/// A container keeps the folder that it has mounted, even if the node has deleted that folder and made a new one.
-#[tokio::test]
-async fn a_join_says_how_to_restart_a_pod_that_has_lost_its_certificates() {
-    if !in_a_network_of_its_own() {
-        return;
-    }
-    let stage = Stage::set(1, &newest(), Tls::On).await;
+/// Joins a pod that then sees no certificates, and returns its etcd's pid. A container keeps the folder that it has mounted, even if
+/// the node has deleted that folder and made a new one.
+async fn join_and_hide_certificates(stage: &Stage) -> (Pods, String) {
     let with_own_mounts = |kubelet: &mut KubeletOptions| kubelet.prefix = vec!["unshare".into(), "--mount".into()];
     let pods = Pods::with(&stage.cluster.scratch, &stage.node, with_own_mounts);
     done(pods.launching(stage.command()), 0).await;
@@ -293,13 +289,44 @@ async fn a_join_says_how_to_restart_a_pod_that_has_lost_its_certificates() {
     let mut hide = Command::new("nsenter");
     hide.args(["--mount", &format!("--target={pid}"), "mount", "-t", "tmpfs", "none"]).arg(&stage.node.pki_dir);
     done(hide, 0).await;
+    (pods, pid.to_string())
+}
+
+#[tokio::test]
+async fn a_voter_without_its_manifest_and_certificates_is_resumed_after_a_restart() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let stage = Stage::set(2, &newest(), Tls::On).await;
+    let (pods, pid) = join_and_hide_certificates(&stage).await;
+    pods.kubelet.go_down();
+    std::fs::remove_file(pods.kubelet.manifests.join("etcd.yaml")).unwrap();
+
+    let line = format!("kill {pid}");
+    let failed = done(pods.launching(stage.node.join_for_people(&stage.cluster.endpoints())), 16).await;
+    assert!(failed.stderr.split('`').any(|quoted| quoted == line), "{failed:?}");
+    assert_eq!(pods.files(), ["etcd.yaml"]);
+
+    assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
+    pods.kubelet.come_back();
+    stage.node.resume().finish(SOON).await.expect_code(0);
+    stage.assert_joined().await;
+}
+
+#[tokio::test]
+async fn a_join_says_how_to_restart_a_pod_that_has_lost_its_certificates() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let stage = Stage::set(1, &newest(), Tls::On).await;
+    let (pods, pid) = join_and_hide_certificates(&stage).await;
 
     let line = format!("kill {pid}");
     for command in [pods.launching(stage.node.join_for_people(&stage.cluster.endpoints())), stage.node.command("start")] {
         let failed = done(command, 2).await;
         assert!(failed.stderr.split('`').any(|quoted| quoted == line), "{failed:?}");
     }
-    assert_eq!(running_on(&stage.node.data_dir)[0].0, pid);
+    assert_eq!(running_on(&stage.node.data_dir)[0].0.to_string(), pid);
 
     assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
     eventually("the voter to serve", SOON, async || stage.node.client().await.get("any", None).await).await;
