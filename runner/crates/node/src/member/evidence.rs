@@ -11,6 +11,7 @@ use super::moved_data::follow_unit;
 use super::node_member::{NodeMember, StartedBy, list_labels};
 use super::supervisor::Supervisor;
 use crate::defaults::Defaults;
+use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
@@ -41,12 +42,7 @@ struct Sighting {
 
 impl Evidence {
     /// Finds the members that have this name, or all. Changes nothing, and takes no lock.
-    pub(crate) async fn collect(
-        folder: &StateDir,
-        name: Option<&str>,
-        connection: Connection<'_>,
-        defaults: &Defaults,
-    ) -> Self {
+    pub(crate) async fn collect(folder: &StateDir, name: Option<&str>, connection: Connection<'_>, host: &dyn Host) -> Self {
         let is_meant = |other: &String| name.is_none_or(|name| name == other);
         let mut evidence = Self::default();
         for name in folder.installed_members().into_iter().filter(is_meant) {
@@ -56,7 +52,7 @@ impl Evidence {
             }
         }
         for member in &mut evidence.members {
-            evidence.unreadable.extend(follow_unit(member).await.err());
+            evidence.unreadable.extend(follow_unit(member, host).await.err());
         }
         let is_proved = |member: &NodeMember| match &member.config.launcher {
             _ if member.started_by != StartedBy::Runner => false,
@@ -68,7 +64,7 @@ impl Evidence {
         }
 
         let has_broken_journal = !evidence.unreadable.is_empty();
-        let mut found = evidence.look(folder, connection, defaults).await;
+        let mut found = evidence.look(folder, connection, host.defaults()).await;
         let mut unmatched = Vec::new();
         for recorded in std::mem::take(&mut evidence.members) {
             let is_own = matches!(recorded.started_by, StartedBy::Runner | StartedBy::Operator);

@@ -67,7 +67,7 @@ impl Local {
         connection: Connection<'_>,
         host: &dyn Host,
     ) -> Result<Self, Failure> {
-        let mut evidence = Evidence::collect(folder, None, connection, host.defaults()).await;
+        let mut evidence = Evidence::collect(folder, None, connection, host).await;
         let members = std::mem::take(&mut evidence.members);
         // Any other kubeconfig may be that of another cluster, with members of the same names.
         let is_local = kubernetes.map(|settings| settings.kubeconfig.clone().unwrap_or_default()).is_none_or(|path| {

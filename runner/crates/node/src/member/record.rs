@@ -6,7 +6,6 @@ use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::Installation;
-use runner_launch::recovery::Staging;
 use runner_recovery::{EarlierCluster, LocalMember};
 use runner_tls::pki;
 
@@ -53,9 +52,8 @@ pub(crate) fn record_member(
     state.replace_journal(empty, |journal| record_founding(journal, plan.clone(), setup.clone(), members, identity))
 }
 
-/// Makes the data in the member's data directory that of this node's member, for `runner start --restored`. Returns whether that
-/// data is freshly restored: runner did not know it, and no client has written to it.
-pub(crate) async fn adopt_restored(member: &NodeMember, ignored: &[String], host: &dyn Host) -> Result<bool, CommandError> {
+/// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
+pub(crate) async fn adopt_restored(member: &NodeMember, ignored: &[String], host: &dyn Host) -> Result<(), CommandError> {
     let held = member.state.member_journal()?;
     if held.journal.state().unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
@@ -71,12 +69,12 @@ pub(crate) async fn adopt_restored(member: &NodeMember, ignored: &[String], host
     let (identity, members) =
         runner_recovery::adopt_restored(&installation, &plan, &earlier, |text| host.warn(text)).await?;
     if held.journal.state().identity() == Some(identity) {
-        return Ok(false);
+        return Ok(());
     }
 
     plan.endpoints
         .extend(held.journal.state().members.iter().flat_map(|list| &list.members).flat_map(|it| it.client_urls.clone()));
     drop(held);
     record_member(&member.state, &plan, &member.serialize_config()?, identity, members)?;
-    Ok(Staging::of(&installation).find_last_write() == 0)
+    Ok(())
 }

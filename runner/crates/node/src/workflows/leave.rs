@@ -88,7 +88,7 @@ impl Leaving {
         if let Some(other) = folder.find_unfinished_join(name.as_deref())? {
             return Err(refuse_unfinished(&other));
         }
-        let mut evidence = Evidence::collect(folder, name.as_deref(), connection, host.defaults()).await;
+        let mut evidence = Evidence::collect(folder, name.as_deref(), connection, host).await;
         let Some(member) = evidence.choose()? else {
             // The caller is about to reset the whole node.
             if let Some(other) = evidence.stranger.take_if(|_| parting == Parting::AfterRemoval) {

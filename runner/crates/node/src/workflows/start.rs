@@ -51,8 +51,8 @@ pub struct StartOrder<'a> {
 }
 
 /// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
-pub async fn run(folder: &StateDir, mut order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), CommandError> {
-    let mut evidence = Evidence::collect(folder, order.name.as_deref(), order.connection, host.defaults()).await;
+pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), CommandError> {
+    let mut evidence = Evidence::collect(folder, order.name.as_deref(), order.connection, host).await;
     let mut member = evidence.choose()?;
     let name = match (&member, evidence.stranger.take()) {
         (Some(member), _) => member.plan.name.clone(),
@@ -69,8 +69,8 @@ pub async fn run(folder: &StateDir, mut order: StartOrder<'_>, host: &dyn Host) 
         if matches!(member.started_by, StartedBy::Tool(_)) {
             return Ok((name, start_adopted(member, folder, &order, host).await?));
         }
-        if order.is_restored && adopt_restored(member, &order.ignored_members, host).await? {
-            order.current_data = member.data_dir();
+        if order.is_restored {
+            adopt_restored(member, &order.ignored_members, host).await?;
         }
     }
     let held = state.member_journal()?;

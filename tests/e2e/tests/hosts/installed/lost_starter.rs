@@ -228,9 +228,11 @@ async fn a_drop_in_decides_where_a_units_data_is() {
     let edited = fs::read_to_string(&unit).unwrap();
     let line = edited.lines().find(|line| line.starts_with("ExecStart=")).unwrap();
     fs::create_dir(unit.with_added_extension("d")).unwrap();
-    fs::write(unit.with_added_extension("d").join("data.conf"), format!("[Service]\nExecStart=\n{line}\n")).unwrap();
-    fs::write(unit, original).unwrap();
-    assert_refuses(first.command("start", &[]), Code::StarterHasOtherData).await;
+    fs::write(&unit, original).unwrap();
+    for line in ["ExecStart=/usr/bin/false --config-file=/etc/etcd.yaml", line] {
+        fs::write(unit.with_added_extension("d").join("data.conf"), format!("[Service]\nExecStart=\n{line}\n")).unwrap();
+        assert_refuses(first.command("start", &[]), Code::StarterHasOtherData).await;
+    }
     first.systemd.systemctl(&["daemon-reload"]);
 
     assert_refuses(first.command("start", &[&old_data]), Code::StarterHasOtherData).await;
@@ -238,36 +240,30 @@ async fn a_drop_in_decides_where_a_units_data_is() {
     first.assert_has_newer_key().await;
 }
 
-#[test]
-fn only_a_fresh_restore_needs_no_confirmation() {
-    at_once([true, false], async |is_fresh| {
-        let scratch = Scratch::new();
-        let first = Machine::found(&scratch, &newest(), Kind::Pod).await;
-        first.node.client().await.defragment().await.unwrap();
-        first.power_off().await;
-        let (old, url) = (first.folder.join("old"), first.node.peer_url());
-        fs::rename(&first.node.data_dir, &old).unwrap();
-        let mut restore = Command::new(find_etcdutl());
-        restore.args(["snapshot", "restore", "--skip-hash-check", "--name=first", "--initial-advertise-peer-urls", &url]);
-        restore.args([&format!("--initial-cluster=first={url}"), "--data-dir"]);
-        restore.args([&first.node.data_dir, &old.join("member/snap/db")]);
-        run(restore, 0).await;
-        if !is_fresh {
-            first.power_on();
-            first.write_key().await;
-        }
-        first.lose_starter(Kind::Pod).await;
+#[tokio::test]
+async fn of_two_restores_only_the_named_one_is_started() {
+    let scratch = Scratch::new();
+    let mut first = Machine::found(&scratch, &newest(), Kind::Pod).await;
+    first.node.client().await.defragment().await.unwrap();
+    first.power_off().await;
+    let (old, url) = (first.folder.join("old"), first.node.peer_url());
+    fs::rename(&first.node.data_dir, &old).unwrap();
+    let mut restore = Command::new(find_etcdutl());
+    restore.args(["snapshot", "restore", "--skip-hash-check", "--name=first", "--initial-advertise-peer-urls", &url]);
+    restore.args([&format!("--initial-cluster=first={url}"), "--data-dir"]);
+    restore.args([&first.node.data_dir, &old.join("member/snap/db")]);
+    run(restore, 0).await;
+    // The restore in the original folder stays unused.
+    first.move_data(Kind::Pod).await;
+    first.lose_starter(Kind::Pod).await;
 
-        let refused = run(first.command("start", &[]), 10).await.expect_refusal(Code::DataOfAnotherMember);
-        assert!(refused.suggests("start --restored --from-data"), "{refused:?}");
-        let mut start = first.command("start", &["--restored"]);
-        if !is_fresh {
-            assert_refuses(first.command("start", &["--restored"]), Code::DataNotConfirmed).await;
-            start.arg(first.name_data());
-        }
-        run(start, 0).await;
-        assert_serves(&first.node).await;
-    });
+    let refused = run(first.command("start", &[]), 10).await.expect_refusal(Code::DataOfAnotherMember);
+    assert!(refused.suggests("start --restored --from-data"), "{refused:?}");
+    for flags in [&["--restored"][..], &[]] {
+        assert_refuses(first.command("start", flags), Code::DataNotConfirmed).await;
+    }
+    run(first.command("start", &["--restored", &first.name_data()]), 0).await;
+    first.assert_has_newer_key().await;
 }
 
 #[tokio::test]
@@ -288,4 +284,17 @@ async fn a_unit_is_not_followed_to_an_older_copy() {
         assert_says(&run(command, 2).await, known.to_str().unwrap());
     }
     assert_eq!(first.pids(), [0; 0]);
+}
+
+#[tokio::test]
+async fn a_copy_that_cannot_be_compared_is_named() {
+    let scratch = Scratch::new();
+    let mut first = Machine::found(&scratch, &newest(), Kind::Unit).await;
+    let known = first.node.data_dir.clone();
+    first.move_data(Kind::Unit).await;
+    first.power_off().await;
+    fs::write(known.join("member/snap/db"), [1; 32 << 10]).unwrap();
+
+    assert_says(&run(first.command("start", &[]), 0).await, known.to_str().unwrap());
+    first.assert_has_newer_key().await;
 }

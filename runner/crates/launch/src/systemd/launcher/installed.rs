@@ -43,7 +43,8 @@ impl SystemdLauncher {
         // systemd cannot answer for files that it has not loaded, and a start would load them.
         let read = |path: PathBuf| Some(OwnFile { text: std::fs::read_to_string(&path).ok()?, path });
         let mut files: Vec<_> = drop_ins::list(&self.unit()).await.into_iter().filter_map(read).collect();
-        files.retain(|file| file.list_settings().any(|line| line.contains("-data-dir")));
+        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
+        files.retain(|file| file.list_settings().any(|line| sets_command(line) || line.contains("-data-dir")));
         if files.is_empty() {
             files.extend(unit);
         }

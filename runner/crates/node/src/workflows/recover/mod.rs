@@ -103,7 +103,7 @@ async fn find_member(
             .hint("recover on another survivor, if there is one")
             .hint(format!("if the quorum is lost for good, close that run with {}", runner!("rollback --abandon"))));
     }
-    let mut evidence = Evidence::collect(folder, name, connection, host.defaults()).await;
+    let mut evidence = Evidence::collect(folder, name, connection, host).await;
     if let Some(mut member) = evidence.choose()?.filter(|member| member.installation().is_some()) {
         member.check_can(Action::Recover).map_err(|failure| evidence.explain(failure))?;
         member.config.trust = connection(Some(&member.config.trust));
