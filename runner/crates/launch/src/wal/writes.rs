@@ -148,10 +148,12 @@ pub(crate) fn find_last_write(folder: &Path) -> io::Result<u64> {
 }
 
 fn has_only_zeros(mut reader: impl BufRead) -> io::Result<bool> {
+    // A segment ends with up to 64 MB of zeros. A comparison of slices is fast in an unoptimised build too.
+    const ZEROS: [u8; 4096] = [0; _];
     loop {
         let bytes = reader.fill_buf()?;
-        let length = bytes.len();
-        if length == 0 || bytes.iter().fold(0, |all, byte| all | byte) != 0 {
+        let length = bytes.len().min(ZEROS.len());
+        if length == 0 || bytes[..length] != ZEROS[..length] {
             return Ok(length == 0);
         }
         reader.consume(length);
@@ -221,6 +223,16 @@ mod tests {
             (wrap(wrap(delete("/other", ""))), 2),
         ] {
             assert_eq!(read(&encode(&[put("/first"), last])), Some(expected));
+        }
+    }
+
+    #[test]
+    fn a_single_byte_among_zeros_is_found() {
+        assert!(has_only_zeros(&[0; 9000][..]).unwrap());
+        for place in [0, 4095, 4096, 8999] {
+            let mut bytes = [0; 9000];
+            bytes[place] = 1;
+            assert!(!has_only_zeros(&bytes[..]).unwrap(), "at byte {place}");
         }
     }
 

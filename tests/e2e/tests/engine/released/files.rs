@@ -9,13 +9,13 @@ use runner::config::profile::ProfileFile;
 use runner_harness::{Finished, SOON, Scratch, Spawned, runner_bin};
 use serde_json::Value;
 
-use super::site::{copy_into, list, read, releases};
+use super::site::{choose_cache, copy_into, list, read, releases};
 
 /// Runs a command in this folder, with the plugin store `store` in it.
 pub(super) async fn run_in(folder: &Path, args: &[&str]) -> Finished {
     let mut command = Command::new(runner_bin());
     command.args(args).current_dir(folder).env_clear().env("HOME", folder);
-    command.env("RUNNER_PLUGIN_DIR", folder.join("store")).env("RUNNER_CACHE_DIR", folder.join("cache"));
+    command.env("RUNNER_PLUGIN_DIR", folder.join("store")).env("RUNNER_CACHE_DIR", choose_cache(folder.join("cache")));
     Spawned::start(command).finish(SOON).await.expect_code(0)
 }
 

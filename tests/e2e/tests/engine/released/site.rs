@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use etcd_client::MemberAddOptions;
-use runner_harness::{Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, of_minor, repository};
+use runner_harness::{
+    Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, compiled_cache, of_minor, repository,
+};
 
 /// The values that differ from one site to another, by what they mean.
 pub(super) type SiteValues = BTreeMap<String, String>;
@@ -53,6 +55,11 @@ pub(super) fn copy_into(file: &Path, folder: &Path) -> PathBuf {
     let copy = folder.join(file.file_name().unwrap());
     write_private(&copy, fs::read(file).unwrap());
     copy
+}
+
+/// Returns the cache that all tests share. A recording gets its `own`, because the fixtures would contain the shared one's path.
+pub(super) fn choose_cache(own: PathBuf) -> PathBuf {
+    if std::env::var_os("RECORD_INTO").is_some() { own } else { compiled_cache() }
 }
 
 impl Site {
@@ -121,7 +128,7 @@ impl Site {
         if ["promote", "remove"].contains(&subcommand) {
             command.args(["--endpoints", &endpoints[0]]).arg("--pki-dir").arg(&node.pki_dir);
         }
-        command.args(args).arg("--output=json").env("RUNNER_CACHE_DIR", self.path("cache"));
+        command.args(args).arg("--output=json").env("RUNNER_CACHE_DIR", choose_cache(self.path("cache")));
         command.env("RUNNER_PLUGIN_DIR", self.stage.cluster.scratch.join("store"));
         command.envs(Some(self.path("profile.toml")).filter(|file| file.exists()).map(|file| ("RUNNER_PROFILE", file)));
         self.systemd.serve(&mut command);
