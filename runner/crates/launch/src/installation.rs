@@ -203,7 +203,7 @@ impl OwnFile {
         let in_unit = plain.replace('%', "%%").replace('$', "$$");
         let in_quotes = plain.replace('\\', "\\\\").replace('"', "\\\"");
         let ends_word = |rest: &str| rest.chars().next().is_none_or(|c| c.is_whitespace() || "\"',]".contains(c));
-        [plain, in_unit, in_quotes]
+        [plain, in_unit.replacen('=', " ", 1), in_unit, in_quotes]
             .iter()
             .any(|flag| self.list_settings().any(|line| line.split(flag.as_str()).skip(1).any(ends_word)))
             || pods::read_manifest(&self.text).is_some_and(|(_, pod)| pod.member.data_dir == data_dir)
@@ -258,6 +258,7 @@ mod tests {
         let uses = |text: &str, dir: &str| OwnFile { path: PathBuf::new(), text: text.to_owned() }.uses(Path::new(dir));
         assert!(uses("ExecStart=/bin/etcd --data-dir=/d/50%% --a=b\n", "/d/50%"));
         assert!(uses("    - \"--data-dir=/d/my etcd\"\n", "/d/my etcd"));
+        assert!(uses("ExecStart=/bin/etcd --data-dir /d\n", "/d"));
         assert!(!uses("#ExecStart=/bin/etcd --data-dir=/d\n", "/d"));
         assert!(!uses("    - --data-dir=/d/etcd-events\n", "/d/etcd"));
     }

@@ -10,7 +10,9 @@ pub use members::Clues;
 pub use neighbours::Neighbourhood;
 pub use node::GivenPrograms;
 pub use proposal::Proposal;
-pub use restored::{EarlierCluster, FormerMember, adopt_restored, check_is_given_up, check_not_dropped, check_superseded};
+pub use restored::{
+    EarlierCluster, FormerMember, adopt_restored, check_is_given_up, check_not_dropped, check_restored, check_superseded,
+};
 pub use settling::settle;
 pub use snapshot::Snapshot;
 pub use workflow::{Host, abandon, roll_back, run};

@@ -44,6 +44,18 @@ pub async fn adopt_restored(
     earlier: &EarlierCluster<'_>,
     warn: impl Fn(&str),
 ) -> Result<(Identity, MemberList), CommandError> {
+    let (identity, list) = check_restored(installation, plan, earlier, warn).await?;
+    assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
+    Ok((identity, list))
+}
+
+/// Makes the checks of [`adopt_restored`], and changes nothing.
+pub async fn check_restored(
+    installation: &Installation,
+    plan: &JoinPlan,
+    earlier: &EarlierCluster<'_>,
+    warn: impl Fn(&str),
+) -> Result<(Identity, MemberList), CommandError> {
     let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
@@ -56,7 +68,6 @@ pub async fn adopt_restored(
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
         return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")).into());
     }
-    assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     warning.as_deref().into_iter().for_each(warn);
     Ok((identity, list))
 }

@@ -65,6 +65,11 @@ pub(crate) async fn read_next_options(name: &str) -> Option<Described> {
     reading.next?.ok().map(|(_, described)| described)
 }
 
+/// Whether the unit's files have changed since systemd has loaded them.
+pub(crate) async fn needs_reload(name: &str) -> bool {
+    UnitReading::take(name).await.is_ok_and(|reading| reading.has_changed_files())
+}
+
 /// Any user can name a control group, and the name becomes an argument of systemctl.
 fn is_service_name(name: &str) -> bool {
     let is_plain = name.chars().all(|sign| sign.is_ascii_alphanumeric() || ":-_.\\@".contains(sign));

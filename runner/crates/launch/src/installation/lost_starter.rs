@@ -21,7 +21,10 @@ impl Installation {
     #[doc(hidden)]
     pub async fn find_starter_of_other_data(&self) -> Option<PathBuf> {
         match self {
-            Self::Systemd(launcher) => launcher.find_file_of_other_data(self.own_file()).await,
+            Self::Systemd(launcher) => {
+                launcher.warn_if_data_dir_is_hidden().await;
+                launcher.find_file_of_other_data(self.own_file()).await
+            }
             _ => self.own_file().filter(|file| !file.uses(&self.member().data_dir)).map(|file| file.path),
         }
     }

@@ -40,6 +40,7 @@ pub(crate) async fn check_data_not_moved(member: &NodeMember, url: &str) -> Resu
 fn refuse_moved(name: &str, url: &str) -> Refusal {
     let text = format!("{name} answers at {url} on this machine, but not from the data directory that runner knows");
     Refusal::new(Code::MemberMayBeHere, text)
+        .hint("if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes")
         .hint("if its unit or manifest is missing, put your copy back")
         .hint(format!("or run {} with the folder that this etcd uses", runner!("start --from-data DIR")))
 }
@@ -148,6 +149,7 @@ mod tests {
     fn the_words_are_pinned() {
         insta::assert_snapshot!(refuse_moved("m1", "URL"), @r"
         m1 answers at URL on this machine, but not from the data directory that runner knows [member-may-be-here]
+        hint: if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes
         hint: if its unit or manifest is missing, put your copy back
         hint: or run `runner start --from-data DIR` with the folder that this etcd uses
         ");

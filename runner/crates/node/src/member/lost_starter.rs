@@ -120,7 +120,10 @@ impl NewStarter {
                 .hint(
                     "otherwise find out whether anybody has moved the data, or has restored a snapshot into another folder",
                 )
-                .hint(format!("then {}, where DIR is the folder that etcd has used last", add("--from-data DIR"))));
+                .hint(format!(
+                    "then {}, where DIR is the folder that etcd has used last, or that of a restore since then",
+                    add("--from-data DIR")
+                )));
         }
         if let Some((image, data)) = self.image.zip(self.data_version).filter(|(image, data)| image.line() < data.line()) {
             let line = format!("{}.{}", data.major, data.minor);
@@ -207,7 +210,7 @@ mod tests {
         hint: if this member was stopped for a restore on another node, leave it stopped
         hint: if you have moved the file away, or have this node's latest copy, put it back
         hint: otherwise find out whether anybody has moved the data, or has restored a snapshot into another folder
-        hint: then run the same command with --from-data DIR, where DIR is the folder that etcd has used last
+        hint: then run the same command with --from-data DIR, where DIR is the folder that etcd has used last, or that of a restore since then
 
         /etcd.yaml is missing, and etcd 3.6.5 cannot start from the data of etcd 3.7 [image-older-than-data]
         hint: if this member was stopped for a restore on another node, leave it stopped

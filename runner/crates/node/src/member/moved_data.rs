@@ -21,7 +21,7 @@ pub(super) async fn follow_unit(member: &mut NodeMember, host: &dyn Host) -> Res
     let followed = ChosenLauncher::Systemd(config);
 
     let identify = |launcher: &ChosenLauncher| read_identity(&launcher.installation()?);
-    // A restored snapshot has other ids, and counts its entries anew.
+    // A restored snapshot counts its entries anew. It has other ids, unless an earlier restore had the same flags.
     let is_copy = known != named && identify(&followed) == identify(&member.config.launcher);
     if is_copy {
         check_copy_is_current(&member.plan.name, &known, &named, host)?;
@@ -31,24 +31,47 @@ pub(super) async fn follow_unit(member: &mut NodeMember, host: &dyn Host) -> Res
 }
 
 fn check_copy_is_current(name: &str, original: &Path, copy: &Path, host: &dyn Host) -> Result<(), Failure> {
-    let indexes = read_index(original).zip(read_index(copy));
-    let (original, copy) = (original.display(), copy.display());
-    let fact = format!("the unit of {name} starts etcd from {copy}");
-    let Some((original_index, copy_index)) = indexes else {
+    match read_index(original).zip(read_index(copy)) {
+        Some((original_index, copy_index)) if original_index > copy_index => return Err(refuse_copy(name, original, copy)),
+        Some(_) => {}
         // A refusal would also stop `leave` and `recover`, which are the ways out of a damaged database.
-        host.warn(&format!("{fact}; not checked whether {original} has newer data, because a database is unreadable"));
-        return Ok(());
-    };
-    if copy_index >= original_index {
-        return Ok(());
+        None => host.warn(&format!(
+            "not checked whether {} has newer data than {}, because one of the databases is unreadable",
+            original.display(),
+            copy.display()
+        )),
     }
-    Err(Failure::bad_input(format!("{fact}, but {original} has newer data"))
+    Ok(())
+}
+
+/// The indexes do not tell which folder counts, because etcd may have written to both.
+fn refuse_copy(name: &str, original: &Path, copy: &Path) -> Failure {
+    let (original, copy) = (original.display(), copy.display());
+    Failure::bad_input(format!("the unit of {name} starts etcd from {copy}, but {original} has entries that it lacks"))
+        .hint(format!("if {copy} is a restore that shall count, move {original} aside once no etcd uses it"))
         .hint(format!(
-            "to keep the newer data, set the unit's --data-dir back to {original}, and run `systemctl daemon-reload`"
+            "if {copy} is a copy that etcd has never run on, set the unit's --data-dir back to {original}, \
+             and run `systemctl daemon-reload`"
         ))
-        .hint(format!("only if you give that data up, and no etcd uses it, move {original} aside")))
+        .hint("if etcd has run on both since the copy, either step hides the other folder's writes: keep both, and compare them first")
 }
 
 fn read_index(data_dir: &Path) -> Option<u64> {
     Contents::read_index(&File::open(data_dir.join("member/snap/db")).ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_words_are_pinned() {
+        let failure = refuse_copy("m1", "/old".as_ref(), "/new".as_ref());
+        insta::assert_snapshot!(format!("{}\n{}", failure.message, failure.hints.join("\n")), @r"
+        the unit of m1 starts etcd from /new, but /old has entries that it lacks
+        if /new is a restore that shall count, move /old aside once no etcd uses it
+        if /new is a copy that etcd has never run on, set the unit's --data-dir back to /old, and run `systemctl daemon-reload`
+        if etcd has run on both since the copy, either step hides the other folder's writes: keep both, and compare them first
+        ");
+    }
 }

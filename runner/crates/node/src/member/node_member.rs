@@ -220,6 +220,11 @@ impl NodeMember {
         let remembered = self.runs.first().filter(|_| self.is_recorded()).and_then(|run| run.members.clone());
         let list = remembered
             .unwrap_or_else(|| MemberList { cluster_id: identity.cluster_id, members: self.read_stored_members() });
+        self.sketch_journal_with(identity, list)
+    }
+
+    /// Like [`Self::sketch_journal`], for the cluster that has this list of members.
+    pub(crate) fn sketch_journal_with(&self, identity: Identity, list: MemberList) -> Result<Journal, Failure> {
         let mut journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
         record_founding(&mut journal, self.plan.clone(), self.serialize_config()?, list, identity).map(|()| journal)
     }

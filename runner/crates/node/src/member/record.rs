@@ -3,14 +3,10 @@
 use runner_core::close::record_founding;
 use runner_core::cluster::MemberList;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
-use runner_core::refusal::CommandError;
-use runner_core::runner;
 use runner_launch::Installation;
-use runner_recovery::{EarlierCluster, LocalMember};
+use runner_recovery::LocalMember;
 use runner_tls::pki;
 
-use super::NodeMember;
-use crate::host::Host;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::MemberState;
@@ -50,31 +46,4 @@ pub(crate) fn record_member(
 ) -> Result<(), Failure> {
     let Some(empty) = state.journal_for_founding(&plan.run)? else { return Ok(()) };
     state.replace_journal(empty, |journal| record_founding(journal, plan.clone(), setup.clone(), members, identity))
-}
-
-/// Makes the data in the member's data directory that of this node's member, for `runner start --restored`.
-pub(crate) async fn adopt_restored(member: &NodeMember, ignored: &[String], host: &dyn Host) -> Result<(), CommandError> {
-    let held = member.state.member_journal()?;
-    if held.journal.state().unfinished() {
-        return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon")))
-            .into());
-    }
-    let installation = member.installation();
-    let installation = installation
-        .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
-    let mut plan = member.plan_run(host.defaults());
-    let (client, members) = (member.config.cluster_without_quorum()?, held.journal.state().members.clone());
-    let earlier = EarlierCluster { client: &*client, members: members.unwrap_or_default().members, ignored };
-    let (identity, members) =
-        runner_recovery::adopt_restored(&installation, &plan, &earlier, |text| host.warn(text)).await?;
-    if held.journal.state().identity() == Some(identity) {
-        return Ok(());
-    }
-
-    plan.endpoints
-        .extend(held.journal.state().members.iter().flat_map(|list| &list.members).flat_map(|it| it.client_urls.clone()));
-    drop(held);
-    record_member(&member.state, &plan, &member.serialize_config()?, identity, members)?;
-    Ok(())
 }

@@ -19,7 +19,6 @@ use crate::member::faults::find_damage;
 use crate::member::installed::forbid_bootstraps;
 use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::node_member::{StartedBy, read_identity};
-use crate::member::record::adopt_restored;
 use crate::member::restart::Restart;
 use crate::member::supervisor::Action;
 use crate::setup::launcher::ChosenLauncher;
@@ -27,6 +26,7 @@ use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::StateDir;
 
+mod restored;
 mod settings;
 
 const KUBELET_HINT: &str =
@@ -70,7 +70,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
             return Ok((name, start_adopted(member, folder, &order, host).await?));
         }
         if order.is_restored {
-            adopt_restored(member, &order.ignored_members, host).await?;
+            restored::adopt(member, &order, host).await?;
         }
     }
     let held = state.member_journal()?;

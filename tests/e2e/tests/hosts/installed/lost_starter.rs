@@ -241,6 +241,28 @@ async fn a_drop_in_decides_where_a_units_data_is() {
 }
 
 #[tokio::test]
+async fn a_drop_in_whose_script_hides_the_data_directory_is_named() {
+    let scratch = Scratch::new();
+    let first = Machine::found(&scratch, &newest(), Kind::Unit).await;
+    first.power_off().await;
+    let (unit, script) = (first.locate_starter(Kind::Unit), first.folder.join("wrapper"));
+    let text = fs::read_to_string(&unit).unwrap();
+    let command = text.lines().find_map(|line| line.strip_prefix("ExecStart=")).unwrap();
+    fs::write(&script, format!("exec {command}\n")).unwrap();
+    let folder = unit.with_added_extension("d");
+    fs::create_dir(&folder).unwrap();
+    for (name, command) in
+        [("10.conf", "/bin/etcd --data-dir=/other"), ("20.conf", &format!("/bin/sh {}", script.display()))]
+    {
+        fs::write(folder.join(name), format!("[Service]\nExecStart=\nExecStart={command}\n")).unwrap();
+    }
+    first.systemd.systemctl(&["daemon-reload"]);
+
+    assert_says(&run(first.command("start", &[]), 0).await, "20.conf");
+    assert_serves(&first.node).await;
+}
+
+#[tokio::test]
 async fn of_two_restores_only_the_named_one_is_started() {
     let scratch = Scratch::new();
     let mut first = Machine::found(&scratch, &newest(), Kind::Pod).await;
@@ -257,11 +279,10 @@ async fn of_two_restores_only_the_named_one_is_started() {
     first.move_data(Kind::Pod).await;
     first.lose_starter(Kind::Pod).await;
 
+    assert_refuses(first.command("start", &["--restored"]), Code::DataNotConfirmed).await;
+    // That refusal has recorded nothing, so no start gets past the question to the earlier cluster.
     let refused = run(first.command("start", &[]), 10).await.expect_refusal(Code::DataOfAnotherMember);
     assert!(refused.suggests("start --restored --from-data"), "{refused:?}");
-    for flags in [&["--restored"][..], &[]] {
-        assert_refuses(first.command("start", flags), Code::DataNotConfirmed).await;
-    }
     run(first.command("start", &["--restored", &first.name_data()]), 0).await;
     first.assert_has_newer_key().await;
 }

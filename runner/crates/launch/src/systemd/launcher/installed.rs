@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::SystemdLauncher;
 use crate::data_dir::{self, Claim};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
-use crate::foreign::units::read_next_options;
+use crate::foreign::units::{needs_reload, read_next_options};
 use crate::installation::{OwnFile, quote, warn_kept};
 use crate::systemd::edit::set_option;
 use crate::systemd::files::read_own;
@@ -41,14 +41,31 @@ impl SystemdLauncher {
             return (data_dir::resolved(&folders.data_dir) != data_dir::resolved(own)).then_some(unit?.path);
         }
         // systemd cannot answer for files that it has not loaded, and a start would load them.
-        let read = |path: PathBuf| Some(OwnFile { text: std::fs::read_to_string(&path).ok()?, path });
-        let mut files: Vec<_> = drop_ins::list(&self.unit()).await.into_iter().filter_map(read).collect();
-        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
-        files.retain(|file| file.list_settings().any(|line| sets_command(line) || line.contains("-data-dir")));
-        if files.is_empty() {
-            files.extend(unit);
+        let file = match self.read_last_command().await {
+            Some(drop_in) if names_data_dir(&drop_in) || needs_reload(&self.unit()).await => drop_in,
+            _ => unit?,
+        };
+        (!file.uses(own)).then_some(file.path)
+    }
+
+    /// Warns if neither systemd nor a drop-in's text tells the data directory, as with a script that starts etcd.
+    pub(crate) async fn warn_if_data_dir_is_hidden(&self) {
+        if let Some(drop_in) = self.read_last_command().await.filter(|drop_in| !names_data_dir(drop_in))
+            && self.read_folders().await.is_none()
+        {
+            let (file, data_dir) = (drop_in.path.display(), self.config.member.data_dir.display());
+            tracing::warn!("not checked whether {file} starts etcd from {data_dir}");
         }
-        files.into_iter().find(|file| !file.uses(own)).map(|file| file.path)
+    }
+
+    /// Returns the last drop-in that changes etcd's command. systemd orders drop-ins by their names, whatever their folders are.
+    async fn read_last_command(&self) -> Option<OwnFile> {
+        let read = |path: PathBuf| Some(OwnFile { text: std::fs::read_to_string(&path).ok()?, path });
+        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
+        let files = drop_ins::list(&self.unit()).await.into_iter().filter_map(read);
+        files
+            .filter(|file| names_data_dir(file) || file.list_settings().any(sets_command))
+            .max_by(|one, other| one.path.file_name().cmp(&other.path.file_name()))
     }
 
     pub(crate) fn manual_stop(&self) -> String {
@@ -164,6 +181,10 @@ impl SystemdLauncher {
         let both = read_own(&paths.unit)?.zip(read_own(&paths.environment)?);
         Ok(both.map(|(unit, environment)| Files { unit, environment }))
     }
+}
+
+fn names_data_dir(file: &OwnFile) -> bool {
+    file.list_settings().any(|line| line.contains("-data-dir"))
 }
 
 fn warn_if_overridden(path: &Path, kept: &str, generated: &str) {
