@@ -25,6 +25,23 @@ async fn kill_at(plane: &ControlPlane, step: &str) {
     run.kill();
 }
 
+/// Resets the second node, so that kubeadm can take over the learner that stays in the list.
+///
+/// The leader remembers how far that learner's log went, and does not send those entries again. The learner then panics, and kubeadm
+/// succeeds only while the cluster has written little since. A leader that has restarted sends everything.
+async fn reset_for_kubeadm(plane: &ControlPlane) {
+    plane.reset(1).await;
+    let leader = &plane.nodes[0];
+    let killed = leader.processes("etcd");
+    leader.signal("etcd", Signal::KILL);
+    eventually("the API server with a restarted etcd", SOON, async || {
+        let has_restarted = leader.processes("etcd").iter().any(|id| !killed.contains(id));
+        let answer = leader.run("kubectl", &["get", "--raw=/readyz"]).await;
+        (has_restarted && answer.status.success()).then_some(()).ok_or_else(|| text(&answer))
+    })
+    .await;
+}
+
 fn text(ended: &Finished) -> String {
     format!("{}{}", ended.stdout, ended.stderr)
 }
@@ -43,7 +60,7 @@ fn assert_no_harm_advised(ended: &Finished) {
 #[ignore = "cargo xtask node"]
 async fn an_old_run_does_not_harm_a_node_that_kubeadm_has_joined() {
     let plane = killed_at("sync").await;
-    plane.reset(1).await;
+    reset_for_kubeadm(&plane).await;
     plane.kubeadm_join(1).await;
     plane.assert_voters(&[0, 1]).await;
     let node = &plane.nodes[1];
@@ -75,7 +92,7 @@ async fn kubeadm_has_begun(plane: &ControlPlane) {
 #[ignore = "cargo xtask node"]
 async fn an_old_run_does_not_undo_what_kubeadm_is_about_to_do() {
     let plane = killed_at("sync").await;
-    plane.reset(1).await;
+    reset_for_kubeadm(&plane).await;
     let undone = async {
         kubeadm_has_begun(&plane).await;
         plane.nodes[1].runner(&["rollback"]).await
@@ -121,7 +138,7 @@ async fn an_old_run_does_not_undo_a_learner_that_kubeadm_has_started() {
 async fn an_old_run_is_not_gone_on_with_on_a_node_that_kubeadm_has_joined() {
     for step in ["start-member", "promote"] {
         let plane = killed_at(step).await;
-        plane.reset(1).await;
+        reset_for_kubeadm(&plane).await;
         plane.kubeadm_join(1).await;
         let ended = plane.nodes[1].runner(&["resume"]).await;
         assert_no_harm_advised(&ended);
