@@ -65,9 +65,9 @@ pub(crate) async fn read_next_options(name: &str) -> Option<Described> {
     reading.next?.ok().map(|(_, described)| described)
 }
 
-/// Whether the unit's files have changed since systemd has loaded them.
-pub(crate) async fn needs_reload(name: &str) -> bool {
-    UnitReading::take(name).await.is_ok_and(|reading| reading.has_changed_files())
+/// Whether systemd answers, and has loaded the unit's present files.
+pub(crate) async fn is_loaded_as_written(name: &str) -> bool {
+    UnitReading::take(name).await.is_ok_and(|reading| !reading.has_changed_files())
 }
 
 /// Any user can name a control group, and the name becomes an argument of systemctl.

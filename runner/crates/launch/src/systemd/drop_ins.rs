@@ -1,20 +1,59 @@
-//! Drop-ins that are left from an earlier unit of the same name, and would change runner's.
+//! Drop-ins that change runner's unit: an operator's, or those that are left from an earlier unit of the same name.
 
 use std::fs;
 use std::path::PathBuf;
 
 use super::systemctl;
-use crate::installation::quote;
+use crate::installation::{OwnFile, quote};
 use runner_core::pipeline::{Finding, Severity};
 
-/// Returns the unit's drop-ins, also if the unit does not exist.
+/// The drop-ins that may choose etcd's data directory.
+#[derive(Default)]
+pub(super) struct DataSettings {
+    /// The last one that replaces the command. A drop-in that cannot be read may do that, and has no text here.
+    pub(super) command: Option<OwnFile>,
+    /// Those that name a data directory in a variable, which any command may use.
+    pub(super) variables: Vec<OwnFile>,
+}
+
+impl DataSettings {
+    pub(super) async fn read(unit: &str) -> Self {
+        Self::of_files(list(unit).await)
+    }
+
+    fn of_files(paths: Vec<PathBuf>) -> Self {
+        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
+        let mut settings = Self::default();
+        for path in paths {
+            let bytes = fs::read(&path);
+            let file = OwnFile { text: String::from_utf8_lossy(bytes.as_deref().unwrap_or_default()).into_owned(), path };
+            if bytes.is_err() || file.list_settings().any(sets_command) {
+                settings.command = Some(file);
+            } else if names_data_dir(&file) {
+                settings.variables.push(file);
+            }
+        }
+        settings
+    }
+}
+
+pub(super) fn names_data_dir(file: &OwnFile) -> bool {
+    file.list_settings().any(|line| line.contains("-data-dir"))
+}
+
+/// Returns the unit's drop-ins in the order in which systemd applies them, also if the unit does not exist.
 pub(crate) async fn list(unit: &str) -> Vec<PathBuf> {
     // The property `DropInPaths` is empty until the unit's own file exists.
-    let folders = systemctl::list_unit_folders().await.unwrap_or_default();
+    list_in(&systemctl::list_unit_folders().await.unwrap_or_default(), unit)
+}
+
+/// systemd orders drop-ins by their names. Of two with one name, it reads only that in the earlier folder.
+fn list_in(folders: &[PathBuf], unit: &str) -> Vec<PathBuf> {
     let entries = folders.iter().filter_map(|folder| fs::read_dir(folder.join(format!("{unit}.d"))).ok()).flatten();
     let is_drop_in = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "conf");
     let mut files: Vec<_> = entries.flatten().map(|entry| entry.path()).filter(is_drop_in).collect();
-    files.sort();
+    files.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
+    files.dedup_by(|later, earlier| later.file_name() == earlier.file_name());
     files
 }
 
@@ -30,4 +69,33 @@ pub(super) async fn check(unit: &str) -> Option<Finding> {
         ),
         member: None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_command_counts_and_so_does_every_variable() {
+        let top = tempfile::tempdir().unwrap();
+        let folders = ["run", "lib"].map(|name| top.path().join(name));
+        let locate = |folder: usize, name: &str| folders[folder].join("etcd.service.d").join(name);
+        let write = |folder, name, line: &str| {
+            fs::create_dir_all(locate(folder, "")).unwrap();
+            fs::write(locate(folder, name), format!("[Service]\n{line}\n")).unwrap();
+        };
+        let read = || {
+            let DataSettings { command, variables } = DataSettings::of_files(list_in(&folders, "etcd.service"));
+            (command.unwrap().path, Vec::from_iter(variables.into_iter().map(|file| file.path)))
+        };
+        write(0, "10.conf", "ExecStart=etcd --data-dir=/a");
+        write(0, "20.conf", "Environment=MORE=--data-dir=/b");
+        write(1, "30.conf", "ExecStart=etcd $MORE");
+        write(0, "40.conf", "Nice=-5");
+        write(1, "40.conf", "ExecStart=etcd --data-dir=/hidden");
+        assert_eq!(read(), (locate(1, "30.conf"), vec![locate(0, "20.conf")]));
+
+        std::os::unix::fs::symlink("/not/mounted", locate(0, "50.conf")).unwrap();
+        assert_eq!(read().0, locate(0, "50.conf"));
+    }
 }

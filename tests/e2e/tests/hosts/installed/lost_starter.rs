@@ -229,8 +229,11 @@ async fn a_drop_in_decides_where_a_units_data_is() {
     let line = edited.lines().find(|line| line.starts_with("ExecStart=")).unwrap();
     fs::create_dir(unit.with_added_extension("d")).unwrap();
     fs::write(&unit, original).unwrap();
-    for line in ["ExecStart=/usr/bin/false --config-file=/etc/etcd.yaml", line] {
-        fs::write(unit.with_added_extension("d").join("data.conf"), format!("[Service]\nExecStart=\n{line}\n")).unwrap();
+    let text = format!("[Service]\nExecStart=\n{line}\n").into_bytes();
+    // An editor may save a comment in Latin-1.
+    let in_latin_1 = [b"# f\xfcr die SSD\n", &text[..]].concat();
+    for text in [b"[Service]\nExecStart=\nExecStart=/usr/bin/false --config-file=/etc/etcd.yaml\n", &in_latin_1[..], &text] {
+        fs::write(unit.with_added_extension("d").join("data.conf"), text).unwrap();
         assert_refuses(first.command("start", &[]), Code::StarterHasOtherData).await;
     }
     first.systemd.systemctl(&["daemon-reload"]);
@@ -256,6 +259,12 @@ async fn a_drop_in_whose_script_hides_the_data_directory_is_named() {
     {
         fs::write(folder.join(name), format!("[Service]\nExecStart=\nExecStart={command}\n")).unwrap();
     }
+
+    // The script may use a variable of any drop-in.
+    fs::write(folder.join("15.conf"), "[Service]\nEnvironment=MORE=--data-dir=/other\n").unwrap();
+    first.systemd.systemctl(&["daemon-reload"]);
+    assert_refuses(first.command("start", &[]), Code::StarterHasOtherData).await;
+    fs::remove_file(folder.join("15.conf")).unwrap();
     first.systemd.systemctl(&["daemon-reload"]);
 
     assert_says(&run(first.command("start", &[]), 0).await, "20.conf");

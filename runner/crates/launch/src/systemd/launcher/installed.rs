@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use super::SystemdLauncher;
 use crate::data_dir::{self, Claim};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
-use crate::foreign::units::{needs_reload, read_next_options};
+use crate::foreign::units::{is_loaded_as_written, read_next_options};
 use crate::installation::{OwnFile, quote, warn_kept};
+use crate::systemd::drop_ins::{DataSettings, names_data_dir};
 use crate::systemd::edit::set_option;
 use crate::systemd::files::read_own;
+use crate::systemd::systemctl;
 use crate::systemd::unit::{self, Files};
-use crate::systemd::{drop_ins, systemctl};
 use crate::{MemberConfig, mark};
 use runner_core::Problem;
 use runner_core::pipeline::{Identity, MemberSpec};
@@ -40,32 +41,23 @@ impl SystemdLauncher {
         if let Some(folders) = self.read_folders().await {
             return (data_dir::resolved(&folders.data_dir) != data_dir::resolved(own)).then_some(unit?.path);
         }
-        // systemd cannot answer for files that it has not loaded, and a start would load them.
-        let file = match self.read_last_command().await {
-            Some(drop_in) if names_data_dir(&drop_in) || needs_reload(&self.unit()).await => drop_in,
-            _ => unit?,
+        // systemd cannot answer for a script. Nor can it for files that it has not loaded, and a start would load them.
+        let DataSettings { command, variables } = DataSettings::read(&self.unit()).await;
+        let starter = match command {
+            Some(drop_in) if names_data_dir(&drop_in) || !is_loaded_as_written(&self.unit()).await => Some(drop_in),
+            _ => unit,
         };
-        (!file.uses(own)).then_some(file.path)
+        starter.into_iter().chain(variables).find(|file| !file.uses(own)).map(|file| file.path)
     }
 
     /// Warns if neither systemd nor a drop-in's text tells the data directory, as with a script that starts etcd.
     pub(crate) async fn warn_if_data_dir_is_hidden(&self) {
-        if let Some(drop_in) = self.read_last_command().await.filter(|drop_in| !names_data_dir(drop_in))
+        if let Some(drop_in) = DataSettings::read(&self.unit()).await.command.filter(|drop_in| !names_data_dir(drop_in))
             && self.read_folders().await.is_none()
         {
             let (file, data_dir) = (drop_in.path.display(), self.config.member.data_dir.display());
             tracing::warn!("not checked whether {file} starts etcd from {data_dir}");
         }
-    }
-
-    /// Returns the last drop-in that changes etcd's command. systemd orders drop-ins by their names, whatever their folders are.
-    async fn read_last_command(&self) -> Option<OwnFile> {
-        let read = |path: PathBuf| Some(OwnFile { text: std::fs::read_to_string(&path).ok()?, path });
-        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
-        let files = drop_ins::list(&self.unit()).await.into_iter().filter_map(read);
-        files
-            .filter(|file| names_data_dir(file) || file.list_settings().any(sets_command))
-            .max_by(|one, other| one.path.file_name().cmp(&other.path.file_name()))
     }
 
     pub(crate) fn manual_stop(&self) -> String {
@@ -181,10 +173,6 @@ impl SystemdLauncher {
         let both = read_own(&paths.unit)?.zip(read_own(&paths.environment)?);
         Ok(both.map(|(unit, environment)| Files { unit, environment }))
     }
-}
-
-fn names_data_dir(file: &OwnFile) -> bool {
-    file.list_settings().any(|line| line.contains("-data-dir"))
 }
 
 fn warn_if_overridden(path: &Path, kept: &str, generated: &str) {
