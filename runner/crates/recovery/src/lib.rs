@@ -11,7 +11,7 @@ pub use neighbours::Neighbourhood;
 pub use node::GivenPrograms;
 pub use proposal::Proposal;
 pub use restored::{
-    EarlierCluster, FormerMember, adopt_restored, check_is_given_up, check_not_dropped, check_restored, check_superseded,
+    EarlierCluster, FormerMember, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded,
 };
 pub use settling::settle;
 pub use snapshot::Snapshot;

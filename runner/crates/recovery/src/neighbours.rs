@@ -27,6 +27,8 @@ pub struct Neighbourhood<'a> {
     pub members: Vec<Member>,
     /// The recoveries on this node that have led to its ids.
     pub recoveries: Vec<Recovery>,
+    /// The members that a restore by hand has left behind. Such a restore is none of the recoveries.
+    pub left_behind: Vec<Member>,
 }
 
 /// An etcd at a known address that belongs to another cluster, or does not list this member.
@@ -47,7 +49,7 @@ impl Neighbourhood<'_> {
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
     pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Refusal> {
-        let former = self.recoveries.iter().flat_map(|recovery| &recovery.former_members);
+        let former = self.recoveries.iter().flat_map(|recovery| &recovery.former_members).chain(&self.left_behind);
         let others = self.members.iter().chain(former.filter(|former| !self.has_node_of(former)));
         let others: Vec<_> =
             others.filter(|other| other.id != self.identity.member_id && !is_among(other, ignored)).collect();

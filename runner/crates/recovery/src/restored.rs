@@ -10,7 +10,7 @@ use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::{CommandError, Refusal};
 use runner_core::runner;
 use runner_launch::Installation;
-use runner_launch::recovery::{Staging, assign_identity};
+use runner_launch::recovery::Staging;
 
 use crate::installed::{identify, read_database};
 use crate::members::describe_own_cluster;
@@ -32,30 +32,29 @@ pub struct FormerMember<'a> {
     pub holdings: Option<Holdings>,
 }
 
-/// Accepts the data in the data directory as this node's member, whatever its ids. Returns them,
-/// with the members that the data lists.
+/// Data that was restored by hand, and has passed [`check_restored`].
+#[non_exhaustive]
+pub struct RestoredData {
+    /// Its ids.
+    pub identity: Identity,
+    /// The members that it lists.
+    pub members: MemberList,
+    /// The earlier cluster's members whose nodes it does not list.
+    pub left_behind: Vec<Member>,
+    /// What was not checked, or is left to the operator.
+    pub warning: Option<String>,
+}
+
+/// Checks that the data in the data directory may become this node's member, whatever its ids. Changes nothing.
 ///
 /// # Errors
 ///
 /// Fails if the data is not that of a voter with this node's peer URLs, or if the earlier cluster still works.
-pub async fn adopt_restored(
-    installation: &Installation,
-    plan: &JoinPlan,
-    earlier: &EarlierCluster<'_>,
-    warn: impl Fn(&str),
-) -> Result<(Identity, MemberList), CommandError> {
-    let (identity, list) = check_restored(installation, plan, earlier, warn).await?;
-    assign_identity(installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
-    Ok((identity, list))
-}
-
-/// Makes the checks of [`adopt_restored`], and changes nothing.
 pub async fn check_restored(
     installation: &Installation,
     plan: &JoinPlan,
     earlier: &EarlierCluster<'_>,
-    warn: impl Fn(&str),
-) -> Result<(Identity, MemberList), CommandError> {
+) -> Result<RestoredData, CommandError> {
     let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
@@ -64,12 +63,11 @@ pub async fn check_restored(
     let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
     // This comes first, because the hint of the next refusal leads to a further restore.
-    let warning = earlier.check(plan, &list, &staging.live_database()).await?;
+    let (left_behind, warning) = earlier.check(plan, &list, &staging.live_database()).await?;
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
         return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")).into());
     }
-    warning.as_deref().into_iter().for_each(warn);
-    Ok((identity, list))
+    Ok(RestoredData { identity, members: list, left_behind, warning })
 }
 
 /// Checks that the cluster at `endpoints` has taken the place of this member's: it has a quorum, it does not list the

@@ -9,6 +9,7 @@ use runner_recovery::{Neighbourhood, Recovery};
 
 use super::lost_starter::{Caller, refuse_other_data_dir};
 use super::node_member::read_members_in;
+use crate::setup::run_config::RunConfig;
 use crate::state::MemberState;
 
 /// This node's member, which a command is about to start from its data.
@@ -94,8 +95,9 @@ impl Restart<'_> {
         }
         let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
         let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
+        let left_behind = RunConfig::of_state(state).map(|(_, config)| config.left_behind).unwrap_or_default();
 
-        warnings.extend(Neighbourhood { identity, plan, members, recoveries }.check(cluster, ignored).await?);
+        warnings.extend(Neighbourhood { identity, plan, members, recoveries, left_behind }.check(cluster, ignored).await?);
         Ok(warnings)
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_config::policy::Backup;
+use runner_core::cluster::Member;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
     Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
@@ -47,6 +48,9 @@ pub struct RunConfig {
     /// Whether another tool has written the member's unit or manifest, so that runner never writes one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_adopted: bool,
+    /// The members that a restore by hand has left behind. The restored data no longer lists them, and each start asks them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_behind: Vec<Member>,
     pub plugins: Vec<ChosenPlugin>,
     #[serde(default)]
     pub plugin_input: PluginInput,
@@ -114,6 +118,7 @@ impl RunConfig {
             trust,
             launcher,
             is_adopted: false,
+            left_behind: Vec::new(),
             plugins: Vec::new(),
             plugin_input: PluginInput::default(),
             plugin_cache: None,
@@ -331,6 +336,7 @@ pub fn run_config(
 ) -> RunConfig {
     RunConfig {
         is_adopted: false,
+        left_behind: Vec::new(),
         trust,
         launcher,
         plugins: chosen.plugins,

@@ -17,24 +17,25 @@ use runner_seed::stored;
 pub struct EarlierCluster<'a> {
     /// A client of that cluster.
     pub client: &'a dyn Cluster,
-    /// The members in this node's journal.
+    /// The members in this node's journal, with those that an earlier restore has left behind.
     pub members: Vec<Member>,
     /// The names or ids of members whose addresses belong to an unrelated cluster now.
     pub ignored: &'a [String],
 }
 
 impl EarlierCluster<'_> {
-    /// Refuses if a majority of another cluster runs at the earlier members' addresses. Returns what was not checked.
+    /// Refuses if a majority of another cluster runs at the earlier members' addresses. Returns the members that the restore leaves behind,
+    /// and what was not checked.
     pub(super) async fn check(
         &self,
         plan: &JoinPlan,
         restored: &MemberList,
         database: &Path,
-    ) -> Result<Option<String>, Refusal> {
+    ) -> Result<(Vec<Member>, Option<String>), Refusal> {
         let is_ignored =
             |member: &Member| [member.label(), member.id.to_string()].iter().any(|it| self.ignored.contains(it));
         let remembered = read_last_members(database, plan);
-        let others = self.members.iter().chain(&remembered).chain(&restored.members);
+        let others = remembered.iter().chain(&self.members).chain(&restored.members);
         let others = Vec::from_iter(others.filter(|other| !other.has_peer_urls(&plan.peer_urls) && !is_ignored(other)));
 
         let mut survey = Survey::default();
@@ -59,9 +60,14 @@ impl EarlierCluster<'_> {
             return Err(refuse_beside_quorum(&plan.name, &rival.url));
         }
 
-        let left = others.iter().filter(|other| restored.using_peer_url(&other.peer_urls).is_none());
-        let left = Vec::from_iter(BTreeSet::from_iter(left.map(|other| other.label()))).join(", ");
-        Ok(match (others.is_empty(), left.is_empty()) {
+        let mut left_behind: Vec<Member> = Vec::new();
+        for &other in &others {
+            if !restored.members.iter().chain(&left_behind).any(|known| known.has_peer_urls(&other.peer_urls)) {
+                left_behind.push(other.clone());
+            }
+        }
+        let left = Vec::from_iter(BTreeSet::from_iter(left_behind.iter().map(Member::label))).join(", ");
+        let warning = match (others.is_empty(), left.is_empty()) {
             (true, _) => {
                 Some("not checked whether the snapshot's cluster still works: this node knows no other member".to_owned())
             }
@@ -69,7 +75,8 @@ impl EarlierCluster<'_> {
                 "a restore by hand stops no old member: keep {left} from running, or there may be two clusters"
             )),
             (false, true) => None,
-        })
+        };
+        Ok((left_behind, warning))
     }
 }
 

@@ -132,8 +132,13 @@ async fn start(world: &World, host: usize) -> Result<(), String> {
     let mut recoveries = Recovery::list_recovered(&world.make_state_folder(host));
     recoveries.retain(|recovery| recovery.new_identity == Some(identify(&data)));
     let has_recovered = !recoveries.is_empty();
-    let neighbourhood =
-        Neighbourhood { identity: identify(&data), plan: &make_plan(host, 0), members: data.members, recoveries };
+    let neighbourhood = Neighbourhood {
+        identity: identify(&data),
+        plan: &make_plan(host, 0),
+        members: data.members,
+        recoveries,
+        left_behind: Vec::new(),
+    };
     if neighbourhood.check(&Client { world: world.clone(), host }, &[]).await.is_ok() {
         let mut state = world.lock();
         let serves_first_members = |old: usize| {

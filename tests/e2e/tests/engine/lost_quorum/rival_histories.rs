@@ -22,6 +22,14 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
     [a, b]
 }
 
+/// Replaces the stopped member's data by a cluster of this node alone, with etcdutl.
+async fn restore_by_hand(node: &Node, snapshot: &str) {
+    let mut etcdutl = Command::new(find_etcdutl());
+    etcdutl.args(["snapshot", "restore", snapshot, "--name", &node.name, "--data-dir"]).arg(&node.data_dir);
+    let cluster = format!("--initial-cluster={}={}", node.name, node.peer_url());
+    run(etcdutl, &[&cluster, "--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
+}
+
 #[tokio::test]
 async fn a_member_that_was_restored_by_hand_does_not_start_beside_its_cluster() {
     let scratch = Scratch::new();
@@ -32,15 +40,40 @@ async fn a_member_that_was_restored_by_hand_does_not_start_beside_its_cluster() 
         let kept = node.data_dir.with_file_name("kept");
         end(&node.data_dir, Signal::TERM).await.unwrap();
         fs::rename(&node.data_dir, &kept).unwrap();
-        let mut by_hand = Command::new(find_etcdutl());
-        by_hand.args(["snapshot", "restore", &snapshot, "--name", &node.name, "--data-dir"]).arg(&node.data_dir);
-        let cluster = format!("--initial-cluster={}={}", node.name, node.peer_url());
-        run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
+        restore_by_hand(node, &snapshot).await;
         run(node.command("start"), &["--restored"]).await.expect_refusal(Code::ClusterHasQuorum);
 
         fs::remove_dir_all(&node.data_dir).and_then(|()| fs::rename(&kept, &node.data_dir)).unwrap();
         run(node.command("start"), &[]).await.expect_code(0);
     }
+}
+
+#[tokio::test]
+async fn every_later_start_of_a_restored_member_asks_the_earlier_cluster() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    for node in [&c, &b, &a] {
+        kill(node).await;
+    }
+    fs::remove_dir_all(&a.data_dir).unwrap();
+    restore_by_hand(&a, &snapshot).await;
+    run(a.command("start"), &["--restored"]).await.expect_code(0);
+    kill(&a).await;
+
+    // One old member is no cluster.
+    run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_code(0);
+    kill(&a).await;
+
+    run(c.command("start"), &[]).await.expect_code(0);
+    for command in [a.command("start"), a.init()] {
+        run(command, &[]).await.expect_refusal(Code::OtherClusterRuns);
+    }
+    assert_eq!(running_on(&a.data_dir).len(), 0);
+
+    kill(&c).await;
+    run(a.command("start"), &[]).await.expect_code(0);
 }
 
 #[tokio::test]
@@ -59,10 +92,7 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     }
     // etcdutl alone leaves no record of the recovery in the cluster, and gives the founder's ids again.
     fs::remove_dir_all(&a.data_dir).unwrap();
-    let mut by_hand = Command::new(find_etcdutl());
-    by_hand.args(["snapshot", "restore", &snapshot, "--name=a", "--data-dir"]).arg(&a.data_dir);
-    let cluster = format!("--initial-cluster=a={}", a.peer_url());
-    run(by_hand, &[&cluster, "--initial-advertise-peer-urls", &a.peer_url()]).await.expect_code(0);
+    restore_by_hand(&a, &snapshot).await;
     run(a.command("start"), &["--restored"]).await.expect_code(0);
 
     run(b.command("start"), &[]).await.expect_refusal(Code::ClusterWithoutMember);

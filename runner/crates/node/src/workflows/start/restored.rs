@@ -3,7 +3,8 @@
 use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use runner_core::runner;
-use runner_recovery::{EarlierCluster, adopt_restored, check_restored};
+use runner_launch::recovery::assign_identity;
+use runner_recovery::{EarlierCluster, RestoredData, check_restored};
 
 use super::StartOrder;
 use crate::host::Host;
@@ -12,9 +13,8 @@ use crate::member::lost_starter::Caller;
 use crate::member::record::record_member;
 use crate::member::restart::Restart;
 
-/// Records the restored data as the member's, unless its start would be refused. The new journal no longer lists the earlier cluster's
-/// members, so a later start would not ask them.
-pub(super) async fn adopt(member: &NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), CommandError> {
+/// Records the restored data as the member's, unless its start would be refused.
+pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), CommandError> {
     let held = member.state.member_journal()?;
     let known = held.journal.state();
     if known.unfinished() {
@@ -27,11 +27,12 @@ pub(super) async fn adopt(member: &NodeMember, order: &StartOrder<'_>, host: &dy
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
     let mut plan = member.plan_run(host.defaults());
     let client = member.config.cluster_without_quorum()?;
-    let members = known.members.clone().unwrap_or_default().members;
+    let members = [known.members.clone().unwrap_or_default().members, member.config.left_behind.clone()].concat();
     let earlier = EarlierCluster { client: &*client, members, ignored: &order.ignored_members };
 
-    let (identity, members) = check_restored(&installation, &plan, &earlier, |_| {}).await?;
-    let sketch = member.sketch_journal_with(identity, members)?;
+    let RestoredData { identity, members, left_behind, warning, .. } =
+        check_restored(&installation, &plan, &earlier).await?;
+    let sketch = member.sketch_journal_with(identity, members.clone())?;
     let restart = Restart {
         launcher: installation.launcher(),
         cluster: &*client,
@@ -44,11 +45,13 @@ pub(super) async fn adopt(member: &NodeMember, order: &StartOrder<'_>, host: &dy
     };
     restart.check(&order.ignored_members).await?;
 
-    let (identity, members) = adopt_restored(&installation, &plan, &earlier, |text| host.warn(text)).await?;
+    warning.iter().for_each(|warning| host.warn(warning));
+    assign_identity(&installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     if known.identity() == Some(identity) {
         return Ok(());
     }
     plan.endpoints.extend(earlier.members.into_iter().flat_map(|member| member.client_urls));
+    member.config.left_behind = left_behind;
     drop(held);
     Ok(record_member(&member.state, &plan, &member.serialize_config()?, identity, members)?)
 }
