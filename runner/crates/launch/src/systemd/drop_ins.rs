@@ -22,12 +22,11 @@ impl DataSettings {
     }
 
     fn of_files(paths: Vec<PathBuf>) -> Self {
-        let sets_command = |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "ExecStart");
         let mut settings = Self::default();
         for path in paths {
             let bytes = fs::read(&path);
             let file = OwnFile { text: String::from_utf8_lossy(bytes.as_deref().unwrap_or_default()).into_owned(), path };
-            if bytes.is_err() || file.list_settings().any(sets_command) {
+            if bytes.is_err() || !list_values(&file, "ExecStart").is_empty() {
                 settings.command = Some(file);
             } else if names_data_dir(&file) {
                 settings.variables.push(file);
@@ -37,8 +36,16 @@ impl DataSettings {
     }
 }
 
+/// Whether etcd's command or a variable has the flag. Another program's flag, as in `ExecStartPre=`, does not count.
 pub(super) fn names_data_dir(file: &OwnFile) -> bool {
-    file.list_settings().any(|line| line.contains("-data-dir"))
+    ["ExecStart", "Environment"].iter().flat_map(|key| list_values(file, key)).any(|value| value.contains("-data-dir"))
+}
+
+/// Lists the values of one key, each with the lines that continue it.
+fn list_values(file: &OwnFile, key: &str) -> Vec<String> {
+    let joined = Vec::from_iter(file.list_settings()).join("\n").replace("\\\n", " ");
+    let pairs = joined.lines().filter_map(|line| line.split_once('='));
+    pairs.filter(|(its, _)| its.trim() == key).map(|(_, value)| value.to_owned()).collect()
 }
 
 /// Returns the unit's drop-ins in the order in which systemd applies them, also if the unit does not exist.
@@ -89,7 +96,8 @@ mod tests {
             (command.unwrap().path, Vec::from_iter(variables.into_iter().map(|file| file.path)))
         };
         write(0, "10.conf", "ExecStart=etcd --data-dir=/a");
-        write(0, "20.conf", "Environment=MORE=--data-dir=/b");
+        write(0, "20.conf", "Environment=NAME=a \\\n  MORE=--data-dir=/b");
+        write(0, "25.conf", "ExecStartPre=backup --data-dir /backup");
         write(1, "30.conf", "ExecStart=etcd $MORE");
         write(0, "40.conf", "Nice=-5");
         write(1, "40.conf", "ExecStart=etcd --data-dir=/hidden");
