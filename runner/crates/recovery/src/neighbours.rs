@@ -91,6 +91,17 @@ impl Neighbourhood<'_> {
     fn is_own(&self, ours: &Lineage, witness: &Witness) -> bool {
         witness.list.get(self.identity.member_id).is_some()
             && matches!(relate(ours, &witness.describe()), Relation::Same | Relation::SameId { .. })
+            && !self.is_before_restore(&witness.list)
+    }
+
+    /// Whether this is the cluster that a restore by hand has left behind. A restore can repeat the ids, so they do not tell.
+    fn is_before_restore(&self, list: &MemberList) -> bool {
+        let voters = self.members.iter().filter(|member| member.voter()).count();
+        // Such a cluster cannot have gained a voter while this member was stopped.
+        let needs_every_voter = quorum(voters) >= voters;
+        self.left_behind.iter().filter(|old| !self.has_node_of(old)).any(|old| {
+            list.using_peer_url(&old.peer_urls).is_some_and(|its| its.id == old.id || (needs_every_voter && its.voter()))
+        })
     }
 
     /// Asks what the list alone does not tell.
@@ -145,7 +156,9 @@ impl Neighbourhood<'_> {
                     .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
                     .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(list, endpoint))));
             }
-            Relation::Same | Relation::SameId { .. } if ours.shares_member(&sighting.lineage) => {
+            Relation::Same | Relation::SameId { .. }
+                if ours.shares_member(&sighting.lineage) && !self.is_before_restore(list) =>
+            {
                 let text =
                     format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
                 return Ok(format!("{text}; run {} before you start another member", runner!("status")));
@@ -206,10 +219,11 @@ impl Neighbourhood<'_> {
         Err(refusal)
     }
 
-    /// A recovery keeps the member's name.
+    /// A recovery keeps the member's name. After a restore by hand, no record tells what has become of the old nodes.
     fn may_be_stranger(&self, other: &Member, list: &MemberList) -> bool {
         let Some(answering) = find_at_address(list, other).filter(|its| its.voter()) else { return false };
         (has_name(other) && answering.name != other.name)
+            || (self.left_behind.contains(other) && answering.id != other.id)
             || (!self.has_node_of(other) && (!has_name(other) || self.was_ignored(list)))
     }
 

@@ -38,7 +38,7 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
     for other in &others {
         let departed = view.members.iter().filter(|seen| !seen.healthy() && has_node_of(other, &seen.member));
         found.departed.extend(departed.map(|seen| seen.member.id));
-        found.causes.push(explain_second_cluster(cluster, view, other).await);
+        found.causes.push(explain_second_cluster(cluster, view, other, known.own).await);
     }
 
     let is_unlisted = |list: &MemberList, witness: &Witness| {
@@ -196,7 +196,8 @@ async fn find_second_clusters<'a>(
         .is_some_and(|own| matches!(relate(own, &listed), Relation::Ancestor(origin) if !origin.separation.is_copy));
     if let (Some(own), Some(stored)) = (known.own, &known.list)
         && lists.is_empty()
-        && (is_old_cluster || (stored.members.len() == 1 && has_left_the_others(view, own, stored)))
+        && (is_old_cluster
+            || (stored.members.len() == 1 && (has_left_the_others(view, own, stored) || has_left_its_place(view, stored))))
     {
         lists.push(stored);
     }
@@ -211,6 +212,11 @@ async fn find_second_clusters<'a>(
 fn has_left_the_others(view: &View, id: MemberId, list: &MemberList) -> bool {
     let shared: Vec<_> = view.members.iter().filter(|seen| list.get(seen.member.id).is_some()).collect();
     matches!(shared[..], [only] if only.member.id == id && only.member.voter() && !only.healthy() && view.leader != Some(id))
+}
+
+/// Whether the cluster still waits for a voter at a node whose data is another cluster's by now, as after a restore by hand.
+fn has_left_its_place(view: &View, stored: &MemberList) -> bool {
+    view.cluster_id != stored.cluster_id && view.voters().any(|seen| !seen.healthy() && has_node_of(stored, &seen.member))
 }
 
 fn has_node_of(list: &MemberList, member: &Member) -> bool {
@@ -271,8 +277,15 @@ impl Side<'_> {
     }
 }
 
-async fn explain_second_cluster(cluster: &dyn RecoveryClient, view: &View, other: &MemberList) -> Cause {
-    let is_ours = |seen: &&MemberView| seen.healthy() || !has_node_of(other, &seen.member);
+async fn explain_second_cluster(
+    cluster: &dyn RecoveryClient,
+    view: &View,
+    other: &MemberList,
+    own: Option<MemberId>,
+) -> Cause {
+    // This node's data tells its side even while its member is stopped.
+    let own = own.filter(|own| other.get(*own).is_none());
+    let is_ours = |seen: &&MemberView| seen.healthy() || Some(seen.member.id) == own || !has_node_of(other, &seen.member);
     let ours: Vec<_> = view.members.iter().filter(is_ours).map(|seen| &seen.member).collect();
     let is_theirs = |member: &&Member| ours.iter().all(|our| !our.has_peer_urls(&member.peer_urls));
     let theirs: Vec<_> = other.members.iter().filter(is_theirs).collect();

@@ -127,7 +127,8 @@ impl OwnCluster {
         let identity = installation.as_ref().filter(|_| follows_data).and_then(read_identity).or(member.identity)?;
 
         let recoveries = if runs.is_empty() { Vec::new() } else { Recovery::list_recovered(member.state.folder()) };
-        let left_behind: Vec<Member> = recoveries.iter().flat_map(|recovery| recovery.former_members.clone()).collect();
+        let former_members = recoveries.iter().flat_map(|recovery| &recovery.former_members);
+        let left_behind: Vec<Member> = former_members.chain(&config.left_behind).cloned().collect();
         let members = member.read_stored_members();
         let current: Vec<String> =
             members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();

@@ -48,18 +48,24 @@ async fn a_member_that_was_restored_by_hand_does_not_start_beside_its_cluster() 
     }
 }
 
+/// Stops all nodes, and restores the first one alone. Leaves that node stopped, too.
+async fn go_back_by_hand(scratch: &Scratch, nodes: &[&Node]) {
+    let first = nodes[0];
+    let snapshot = save_snapshot(scratch, first, &format!("of-{}.db", nodes.len())).await;
+    for node in nodes {
+        kill(node).await;
+    }
+    fs::remove_dir_all(&first.data_dir).unwrap();
+    restore_by_hand(first, &snapshot).await;
+    run(first.command("start"), &["--restored"]).await.expect_code(0);
+    kill(first).await;
+}
+
 #[tokio::test]
 async fn every_later_start_of_a_restored_member_asks_the_earlier_cluster() {
     let scratch = Scratch::new();
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
-    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
-    for node in [&c, &b, &a] {
-        kill(node).await;
-    }
-    fs::remove_dir_all(&a.data_dir).unwrap();
-    restore_by_hand(&a, &snapshot).await;
-    run(a.command("start"), &["--restored"]).await.expect_code(0);
-    kill(&a).await;
+    go_back_by_hand(&scratch, &[&a, &b, &c]).await;
 
     // One old member is no cluster.
     run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
@@ -71,8 +77,60 @@ async fn every_later_start_of_a_restored_member_asks_the_earlier_cluster() {
         run(command, &[]).await.expect_refusal(Code::OtherClusterRuns);
     }
     assert_eq!(running_on(&a.data_dir).len(), 0);
+    let advice = wait_for_advice(&a, "[second-cluster]").await;
+    assert!(advice.contains(&format!("leave --after-recovery --endpoints={}", a.client_url())), "{advice}");
+}
 
-    kill(&c).await;
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_stopped_member_counts_for_the_cluster_whose_data_it_has() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    go_back_by_hand(&scratch, &[&a, &b, &c]).await;
+    run(a.command("start"), &[]).await.expect_code(0);
+    for name in ["d", "e"] {
+        let node = Node::plan(&scratch, name, &newest(), Tls::Off);
+        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
+    kill(&a).await;
+    run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(c.command("start"), &[]).await.expect_code(0);
+
+    let advice = wait_for_advice(&a, "[second-cluster]").await;
+    assert!(advice.contains("a, d, e") && !advice.contains("a, b, c"), "{advice}");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_restore_that_repeats_the_ids_does_not_start_beside_the_earlier_cluster() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    go_back_by_hand(&scratch, &[&a]).await;
+    run(a.command("start"), &[]).await.expect_code(0);
+    let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+    for node in [&b, &c] {
+        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
+    go_back_by_hand(&scratch, &[&a, &b, &c]).await;
+
+    run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(c.command("start"), &[]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn an_old_node_can_go_to_an_unrelated_cluster_after_a_restore() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    go_back_by_hand(&scratch, &[&a, &b]).await;
+    fs::remove_dir_all(&b.data_dir).and_then(|()| fs::remove_dir_all(&b.state_dir)).unwrap();
+    run(b.init(), &[]).await.expect_code(0);
+
+    let refused = run(a.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    assert!(refused.suggests("start --ignore-member"), "{refused:?}");
+    run(a.command("start"), &["--restored", "--ignore-member=b"]).await.expect_code(0);
+    kill(&a).await;
     run(a.command("start"), &[]).await.expect_code(0);
 }
 

@@ -47,7 +47,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
 
     warning.iter().for_each(|warning| host.warn(warning));
     assign_identity(&installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
-    if known.identity() == Some(identity) {
+    if known.identity() == Some(identity) && member.config.left_behind == left_behind {
         return Ok(());
     }
     plan.endpoints.extend(earlier.members.into_iter().flat_map(|member| member.client_urls));
