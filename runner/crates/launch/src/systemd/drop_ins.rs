@@ -1,7 +1,7 @@
 //! Drop-ins that change runner's unit: an operator's, or those that are left from an earlier unit of the same name.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::systemctl;
 use crate::installation::{OwnFile, quote};
@@ -12,7 +12,7 @@ use runner_core::pipeline::{Finding, Severity};
 pub(super) struct DataSettings {
     /// The last one that replaces the command. A drop-in that cannot be read may do that, and has no text here.
     pub(super) command: Option<OwnFile>,
-    /// Those that name a data directory in a variable, which any command may use.
+    /// Those that name a data directory in a variable, which any command may use. They have only their variables here.
     pub(super) variables: Vec<OwnFile>,
 }
 
@@ -26,19 +26,37 @@ impl DataSettings {
         for path in paths {
             let bytes = fs::read(&path);
             let file = OwnFile { text: String::from_utf8_lossy(bytes.as_deref().unwrap_or_default()).into_owned(), path };
+            let text = list_values(&file, "Environment").iter().flat_map(|value| ["Environment=", value, "\n"]).collect();
+            settings.variables.extend(Some(OwnFile { path: file.path.clone(), text }).filter(names_data_dir));
             if bytes.is_err() || !list_values(&file, "ExecStart").is_empty() {
                 settings.command = Some(file);
-            } else if names_data_dir(&file) {
-                settings.variables.push(file);
             }
         }
         settings
     }
 }
 
-/// Whether etcd's command or a variable has the flag. Another program's flag, as in `ExecStartPre=`, does not count.
 pub(super) fn names_data_dir(file: &OwnFile) -> bool {
-    ["ExecStart", "Environment"].iter().flat_map(|key| list_values(file, key)).any(|value| value.contains("-data-dir"))
+    !list_data_flags(file).is_empty()
+}
+
+/// Whether the file names this data directory and no other. Of two such flags, etcd obeys the last without a word.
+pub(super) fn uses_only(file: &OwnFile, data_dir: &Path) -> bool {
+    let is_own = |text| OwnFile { path: PathBuf::new(), text }.uses(data_dir);
+    file.uses(data_dir) && list_data_flags(file).into_iter().all(is_own)
+}
+
+/// Lists each `--data-dir` in etcd's command or in a variable, with the text up to the next one. Another program's flag, as in
+/// `ExecStartPre=`, does not count.
+fn list_data_flags(file: &OwnFile) -> Vec<String> {
+    let mut flags = Vec::new();
+    for mut value in ["ExecStart", "Environment"].iter().flat_map(|key| list_values(file, key)) {
+        let mut starts = Vec::from_iter(value.match_indices("-data-dir").map(|(start, _)| start));
+        // A path may have the same letters.
+        starts.retain(|start| !value[..*start].ends_with(char::is_alphanumeric));
+        flags.extend(starts.into_iter().rev().map(|start| value.split_off(start)));
+    }
+    flags
 }
 
 /// Lists the values of one key, each with the lines that continue it.
@@ -96,14 +114,30 @@ mod tests {
             (command.unwrap().path, Vec::from_iter(variables.into_iter().map(|file| file.path)))
         };
         write(0, "10.conf", "ExecStart=etcd --data-dir=/a");
+        write(0, "15.conf", "ExecStart=etcd\nEnvironment=EARLY=--data-dir=/c");
         write(0, "20.conf", "Environment=NAME=a \\\n  MORE=--data-dir=/b");
         write(0, "25.conf", "ExecStartPre=backup --data-dir /backup");
         write(1, "30.conf", "ExecStart=etcd $MORE");
         write(0, "40.conf", "Nice=-5");
         write(1, "40.conf", "ExecStart=etcd --data-dir=/hidden");
-        assert_eq!(read(), (locate(1, "30.conf"), vec![locate(0, "20.conf")]));
+        assert_eq!(read(), (locate(1, "30.conf"), vec![locate(0, "15.conf"), locate(0, "20.conf")]));
 
         std::os::unix::fs::symlink("/not/mounted", locate(0, "50.conf")).unwrap();
         assert_eq!(read().0, locate(0, "50.conf"));
+    }
+
+    #[test]
+    fn every_flag_must_name_the_members_directory() {
+        for (lines, is_own) in [
+            ("ExecStart=\nExecStart=etcd --data-dir=/my-data-dir --name=a", true),
+            ("ExecStart=etcd --data-dir /my-data-dir --data-dir=/my-data-dir", true),
+            ("ExecStartPre=backup --data-dir=/b\nExecStart=etcd --data-dir=/my-data-dir", true),
+            ("ExecStart=etcd --data-dir=/my-data-dir \\\n  --data-dir=/b", false),
+            ("ExecStart=etcd --data-dir=/my-data-dir $MORE\nEnvironment=MORE=--data-dir=/b", false),
+            ("ExecStart=script", false),
+        ] {
+            let file = OwnFile { path: PathBuf::new(), text: format!("[Service]\n{lines}\n") };
+            assert_eq!(uses_only(&file, Path::new("/my-data-dir")), is_own, "{lines}");
+        }
     }
 }

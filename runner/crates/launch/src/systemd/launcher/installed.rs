@@ -7,7 +7,7 @@ use crate::data_dir::{self, Claim};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
 use crate::foreign::units::{is_loaded_as_written, read_next_options};
 use crate::installation::{OwnFile, quote, warn_kept};
-use crate::systemd::drop_ins::{DataSettings, names_data_dir};
+use crate::systemd::drop_ins::{DataSettings, names_data_dir, uses_only};
 use crate::systemd::edit::set_option;
 use crate::systemd::files::read_own;
 use crate::systemd::systemctl;
@@ -47,7 +47,7 @@ impl SystemdLauncher {
             Some(drop_in) if names_data_dir(&drop_in) || !is_loaded_as_written(&self.unit()).await => Some(drop_in),
             _ => unit,
         };
-        starter.into_iter().chain(variables).find(|file| !file.uses(own)).map(|file| file.path)
+        starter.into_iter().chain(variables).find(|file| !uses_only(file, own)).map(|file| file.path)
     }
 
     /// Warns if neither systemd nor a drop-in's text tells the data directory, as with a script that starts etcd.
