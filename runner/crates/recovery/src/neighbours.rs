@@ -126,7 +126,11 @@ impl Neighbourhood<'_> {
         if let Some(witness) = working {
             lineage = lineage.with_records(cluster, &witness.url).await;
         }
-        let has_majority = working.is_some() || running >= quorum(list.voters().count());
+        // Where a restore by hand has repeated the ids, the starting member votes in the old cluster, too.
+        let has_own_vote = self.left_behind.contains(other)
+            && list.cluster_id == self.identity.cluster_id
+            && list.get(self.identity.member_id).is_some_and(Member::voter);
+        let has_majority = working.is_some() || running + usize::from(has_own_vote) >= quorum(list.voters().count());
         Sighting { list, lineage, endpoint, confirmed: working.map(|witness| witness.list.clone()), has_majority }
     }
 

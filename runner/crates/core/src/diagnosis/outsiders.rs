@@ -197,7 +197,8 @@ async fn find_second_clusters<'a>(
     if let (Some(own), Some(stored)) = (known.own, &known.list)
         && lists.is_empty()
         && (is_old_cluster
-            || (stored.members.len() == 1 && (has_left_the_others(view, own, stored) || has_left_its_place(view, stored))))
+            || (stored.members.len() == 1 && has_left_the_others(view, own, stored))
+            || has_left_its_places(view, stored))
     {
         lists.push(stored);
     }
@@ -214,9 +215,10 @@ fn has_left_the_others(view: &View, id: MemberId, list: &MemberList) -> bool {
     matches!(shared[..], [only] if only.member.id == id && only.member.voter() && !only.healthy() && view.leader != Some(id))
 }
 
-/// Whether the cluster still waits for a voter at a node whose data is another cluster's by now, as after a restore by hand.
-fn has_left_its_place(view: &View, stored: &MemberList) -> bool {
-    view.cluster_id != stored.cluster_id && view.voters().any(|seen| !seen.healthy() && has_node_of(stored, &seen.member))
+/// Whether the cluster still waits for a voter at each node of another cluster, as after a restore by hand.
+fn has_left_its_places(view: &View, stored: &MemberList) -> bool {
+    let awaited = view.voters().filter(|seen| !seen.healthy() && has_node_of(stored, &seen.member)).count();
+    view.cluster_id != stored.cluster_id && awaited > 0 && awaited == stored.members.len()
 }
 
 fn has_node_of(list: &MemberList, member: &Member) -> bool {

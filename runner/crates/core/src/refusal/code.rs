@@ -47,6 +47,7 @@ codes! {
     MemberReplaced = "member-replaced",
     DataOfAnotherMember = "data-of-another-member",
     RestoredForOtherUrl = "restored-for-other-url",
+    RestoreRepeatsIds = "restore-repeats-ids",
     DatabaseDamaged = "database-damaged",
     DataNotConfirmed = "data-not-confirmed",
     StarterHasOtherData = "starter-has-other-data",

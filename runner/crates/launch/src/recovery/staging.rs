@@ -19,6 +19,9 @@ use runner_core::{Problem, human};
 /// The space that etcd takes for two segments of its log.
 const LOG_RESERVE_BYTES: u64 = 128_000_000;
 
+/// The folder of the database and the snapshot files in a data directory.
+const SNAPSHOTS: &str = "member/snap";
+
 /// The directories of a member, and those in which its new data is prepared. Each pair is on one
 /// file system, so that the exchange only renames.
 #[derive(Clone)]
@@ -70,13 +73,28 @@ impl Staging {
 
     /// Returns the index of the last write in the member's log. A log that cannot be read may have any.
     pub fn find_last_write(&self) -> u64 {
-        let folder = self.live.wal.clone().unwrap_or_else(|| self.live.data.join(wal_dir::USUAL));
-        wal::find_last_write(&folder).unwrap_or(u64::MAX)
+        wal::find_last_write(&self.locate_live_log()).unwrap_or(u64::MAX)
+    }
+
+    /// Whether the member's data is as etcdutl has restored it, and [`Self::accept_restore`] has not seen that restore.
+    pub fn is_new_restore(&self) -> bool {
+        wal::is_new_restore(&self.locate_live_log(), &self.live.data.join(SNAPSHOTS))
+    }
+
+    /// Notes beside the member's log that its restore has passed the checks.
+    pub fn accept_restore(&self) -> Result<(), Problem> {
+        let folder = self.locate_live_log();
+        wal::accept_restore(&folder, &self.live.data.join(SNAPSHOTS))
+            .map_err(|error| Problem::new(format!("cannot write in {}: {error}", folder.display())))
+    }
+
+    fn locate_live_log(&self) -> PathBuf {
+        self.live.wal.clone().unwrap_or_else(|| self.live.data.join(wal_dir::USUAL))
     }
 
     /// Fails if a disk is mounted in the member's data. It would move with the old data, and hide the new after a reboot.
     pub fn check_mounts(&self) -> Result<(), Problem> {
-        let inner = [MEMBER, wal_dir::USUAL, "member/snap"].map(|folder| self.live.data.join(folder));
+        let inner = [MEMBER, wal_dir::USUAL, SNAPSHOTS].map(|folder| self.live.data.join(folder));
         match inner.iter().chain(&self.live.wal).find(|folder| wal_dir::is_mount_point(folder)) {
             None => Ok(()),
             Some(folder) => Err(Problem::new(format!("a disk is mounted at {}, so runner cannot exchange the data", folder.display()))

@@ -8,11 +8,13 @@
 
 mod fence;
 pub mod messages;
+mod new_restore;
 mod read;
 mod write;
 mod writes;
 
 pub(crate) use fence::write_fence;
+pub(crate) use new_restore::{accept_restore, is_new_restore};
 pub use read::{WalError, read_header};
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
 pub(crate) use writes::find_last_write;

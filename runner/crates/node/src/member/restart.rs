@@ -2,9 +2,10 @@
 
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::pipeline::{DataDir, Identity, JoinPlan, JournalState, Launcher, Running};
-use runner_core::refusal::Refusal;
+use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_launch::Installation;
+use runner_launch::recovery::Staging;
 use runner_recovery::{Neighbourhood, Recovery};
 
 use super::lost_starter::{Caller, refuse_other_data_dir};
@@ -40,12 +41,23 @@ impl Restart<'_> {
         {
             return Err(refuse_other_data_dir(&starter, &self.launcher.data_dir_path()));
         }
+        self.check_restore_has_new_ids()?;
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
         let mut warnings = self.check_neighbours(ignored).await?;
         if let Some(identity) = self.read_own_identity().await {
             warnings.extend(self.check_lost_starter(identity).await?);
         }
         Ok(warnings)
+    }
+
+    /// etcd keeps two clusters apart only by their ids, and etcdutl derives those from its flags alone.
+    fn check_restore_has_new_ids(&self) -> Result<(), Refusal> {
+        match self.installation.map(Staging::of).filter(Staging::is_new_restore).map(|staging| staging.inspect_live()) {
+            Some(Ok(DataDir::Member { cluster_id, .. })) if self.folder.has_been_in_cluster(cluster_id) => {
+                Err(refuse_repeated_ids(&self.plan.name, cluster_id))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Whether the member is stopped, or is about to be.
@@ -99,5 +111,38 @@ impl Restart<'_> {
 
         warnings.extend(Neighbourhood { identity, plan, members, recoveries, left_behind }.check(cluster, ignored).await?);
         Ok(warnings)
+    }
+}
+
+fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Refusal {
+    let text = format!(
+        "{name} was not started: the restored data has the id {cluster_id:x} of this node's earlier cluster, whose members could \
+         overwrite it"
+    );
+    Refusal::new(Code::RestoreRepeatsIds, text)
+        .hint("first move the restored data aside, because a boot would start it")
+        .hint(format!(
+            "if that cluster still works, a single member needs no snapshot: follow {} on one of its other nodes",
+            runner!("status").elsewhere()
+        ))
+        .hint(format!(
+            "only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, restore with an \
+             --initial-cluster-token that you have never used, and run {}",
+            runner!("start --restored")
+        ))
+        .hint("if you restore several nodes, give all of them the same snapshot file and the same token")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_words_are_pinned() {
+        insta::assert_snapshot!(super::refuse_repeated_ids("m0", 0xc1), @r"
+        m0 was not started: the restored data has the id c1 of this node's earlier cluster, whose members could overwrite it [restore-repeats-ids]
+        hint: first move the restored data aside, because a boot would start it
+        hint: if that cluster still works, a single member needs no snapshot: follow `runner status` on one of its other nodes
+        hint: only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, restore with an --initial-cluster-token that you have never used, and run `runner start --restored`
+        hint: if you restore several nodes, give all of them the same snapshot file and the same token
+        ");
     }
 }

@@ -72,6 +72,14 @@ impl MemberState {
         paths.filter_map(|path| Journal::skim(&path)).any(|run| run.start_intended && !run.was_running && has_member(&run))
     }
 
+    /// Whether any member of this name has belonged to this cluster, even one that has left.
+    pub(crate) fn has_been_in_cluster(&self, cluster_id: u64) -> bool {
+        let mut names = list_names(&self.folder);
+        names.retain(|name| name.starts_with(ARCHIVED_PREFIX) || name.starts_with(LEFT_PREFIX));
+        let paths = names.into_iter().map(|name| self.folder.join(name)).chain([self.journal_path()]);
+        paths.filter_map(|path| Journal::skim(&path)?.identity()).any(|identity| identity.cluster_id == cluster_id)
+    }
+
     /// Returns the runs of the newest member of this name, the newest first. A playbook may repeat a join every day, so a large set-up is
     /// read only for the first and the last run that have found the member running, and for the first and the last other run.
     pub(crate) fn member_runs(&self) -> Result<Vec<MemberRun>, Failure> {

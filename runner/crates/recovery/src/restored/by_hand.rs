@@ -72,7 +72,8 @@ impl EarlierCluster<'_> {
                 Some("not checked whether the snapshot's cluster still works: this node knows no other member".to_owned())
             }
             (false, false) => Some(format!(
-                "a restore by hand stops no old member: keep {left} from running, or there may be two clusters"
+                "a restore by hand stops no old member: keep {left} and any other old member from running, or there may be \
+                 two clusters"
             )),
             (false, true) => None,
         };

@@ -8,6 +8,7 @@ use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, eventually, find_etcdutl, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::fence::Off;
 use super::survivors::{found, kill, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{expect_writes_kept, recover, run};
 
@@ -24,10 +25,18 @@ async fn recover_behind(scratch: &Scratch, flag: &str) -> [Node; 2] {
 
 /// Replaces the stopped member's data by a cluster of this node alone, with etcdutl.
 async fn restore_by_hand(node: &Node, snapshot: &str) {
+    restore_among(node, &[node], snapshot, "etcd-cluster").await;
+}
+
+async fn restore_among(node: &Node, nodes: &[&Node], snapshot: &str, token: &str) {
+    if node.data_dir.exists() {
+        fs::remove_dir_all(&node.data_dir).unwrap();
+    }
     let mut etcdutl = Command::new(find_etcdutl());
     etcdutl.args(["snapshot", "restore", snapshot, "--name", &node.name, "--data-dir"]).arg(&node.data_dir);
-    let cluster = format!("--initial-cluster={}={}", node.name, node.peer_url());
-    run(etcdutl, &[&cluster, "--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
+    let cluster = Vec::from_iter(nodes.iter().map(|node| format!("{}={}", node.name, node.peer_url()))).join(",");
+    etcdutl.args(["--initial-cluster", &cluster, "--initial-cluster-token", token]);
+    run(etcdutl, &["--initial-advertise-peer-urls", &node.peer_url()]).await.expect_code(0);
 }
 
 #[tokio::test]
@@ -55,7 +64,6 @@ async fn go_back_by_hand(scratch: &Scratch, nodes: &[&Node]) {
     for node in nodes {
         kill(node).await;
     }
-    fs::remove_dir_all(&first.data_dir).unwrap();
     restore_by_hand(first, &snapshot).await;
     run(first.command("start"), &["--restored"]).await.expect_code(0);
     kill(first).await;
@@ -101,8 +109,73 @@ async fn a_stopped_member_counts_for_the_cluster_whose_data_it_has() {
 }
 
 #[tokio::test]
+async fn a_restore_that_repeats_the_ids_is_never_started() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    // The second round repeats the ids of the restore before the last.
+    for token in ["etcd-cluster", "another"] {
+        kill(&a).await;
+        restore_among(&a, &[&a], &snapshot, token).await;
+        run(a.command("start"), &["--restored"]).await.expect_code(0);
+        let kept = a.data_dir.with_file_name("kept");
+        kill(&a).await;
+        fs::rename(&a.data_dir, &kept).unwrap();
+
+        restore_by_hand(&a, &snapshot).await;
+        run(a.command("start"), &["--restored"]).await.expect_refusal(Code::RestoreRepeatsIds);
+        run(a.command("start"), &[]).await.expect_refusal(Code::RestoreRepeatsIds);
+        assert!(!run(a.init(), &[]).await.status.success());
+        assert_eq!(running_on(&a.data_dir).len(), 0);
+
+        fs::remove_dir_all(&a.data_dir).and_then(|()| fs::rename(&kept, &a.data_dir)).unwrap();
+        run(a.command("start"), &[]).await.expect_code(0);
+    }
+
+    // A copy over the old data keeps whatever runner has noted there.
+    kill(&a).await;
+    let mut aside = a.clone();
+    aside.data_dir.set_file_name("aside");
+    restore_among(&aside, &[&a], &snapshot, "another").await;
+    let mut copy = Command::new("cp");
+    copy.arg("-a").arg(aside.data_dir.join("member")).arg(&a.data_dir);
+    run(copy, &[]).await.expect_code(0);
+    run(a.command("start"), &["--restored"]).await.expect_refusal(Code::RestoreRepeatsIds);
+}
+
+#[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn a_restore_that_repeats_the_ids_does_not_start_beside_the_earlier_cluster() {
+async fn a_restore_of_several_voters_survives_a_reboot_and_is_seen_beside_the_old_cluster() {
+    let scratch = Scratch::new();
+    let [a, b, c, d, e] = found(&scratch, ["a", "b", "c", "d", "e"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    for node in [&a, &b, &c, &d, &e] {
+        kill(node).await;
+    }
+    for node in [&a, &b] {
+        restore_among(node, &[&a, &b], &snapshot, "etcd-cluster").await;
+    }
+    // Without a quorum, the log stays as etcdutl has written it.
+    run(a.command("start"), &["--restored", "--start-timeout=1s"]).await.expect_code(0);
+    kill(&a).await;
+    run(a.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(b.command("start"), &["--restored"]).await.expect_code(0);
+    write_keys(&a, "restored", 1).await;
+    kill(&a).await;
+    kill(&b).await;
+
+    restore_among(&b, &[&a, &b], &snapshot, "etcd-cluster").await;
+    run(b.command("start"), &["--restored"]).await.expect_refusal(Code::RestoreRepeatsIds);
+
+    for node in [&c, &d, &e] {
+        run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    }
+    wait_for_advice(&a, "[second-cluster]").await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_booted_restore_that_repeats_the_ids_does_not_start_beside_one_old_member() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;
     go_back_by_hand(&scratch, &[&a]).await;
@@ -111,11 +184,19 @@ async fn a_restore_that_repeats_the_ids_does_not_start_beside_the_earlier_cluste
     for node in [&b, &c] {
         run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
     }
-    go_back_by_hand(&scratch, &[&a, &b, &c]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    kill(&b).await;
+    kill(&c).await;
+    let off = Off::switch(&a).await;
+    restore_by_hand(&a, &snapshot).await;
+    let _booted = off.boot();
+    run(a.command("start"), &["--restored"]).await.expect_code(0);
+    kill(&a).await;
 
-    run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
-    run(c.command("start"), &[]).await.expect_code(0);
-    run(a.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    for node in [&b, &c] {
+        run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+        run(a.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    }
 }
 
 #[tokio::test]
@@ -145,12 +226,13 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
         run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
     }
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
-    for node in [&c, &b, &a] {
+    for node in [&c, &b] {
         end(&node.data_dir, Signal::TERM).await.unwrap();
     }
+    let off = Off::switch(&a).await;
     // etcdutl alone leaves no record of the recovery in the cluster, and gives the founder's ids again.
-    fs::remove_dir_all(&a.data_dir).unwrap();
     restore_by_hand(&a, &snapshot).await;
+    let _booted = off.boot();
     run(a.command("start"), &["--restored"]).await.expect_code(0);
 
     run(b.command("start"), &[]).await.expect_refusal(Code::ClusterWithoutMember);

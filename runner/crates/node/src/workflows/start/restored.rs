@@ -3,7 +3,7 @@
 use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use runner_core::runner;
-use runner_launch::recovery::assign_identity;
+use runner_launch::recovery::{Staging, assign_identity};
 use runner_recovery::{EarlierCluster, RestoredData, check_restored};
 
 use super::StartOrder;
@@ -46,6 +46,8 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     restart.check(&order.ignored_members).await?;
 
     warning.iter().for_each(|warning| host.warn(warning));
+    // This comes before the record, with which the data's ids are no longer new.
+    Staging::of(&installation).accept_restore().map_err(Failure::bad_input)?;
     assign_identity(&installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     if known.identity() == Some(identity) && member.config.left_behind == left_behind {
         return Ok(());
