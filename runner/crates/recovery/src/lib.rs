@@ -13,6 +13,7 @@ pub use proposal::Proposal;
 pub use restored::{
     EarlierCluster, FormerMember, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded,
 };
+pub use restored_policies::describe_restored_policies;
 pub use settling::settle;
 pub use snapshot::Snapshot;
 pub use workflow::{Host, abandon, roll_back, run};

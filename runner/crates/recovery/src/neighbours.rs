@@ -14,6 +14,7 @@ use runner_core::text::quote_for_shell;
 use crate::Recovery;
 use crate::members::describe_own_cluster;
 
+mod forgotten;
 #[cfg(test)]
 mod tests;
 
@@ -61,6 +62,8 @@ impl Neighbourhood<'_> {
         // A firewall may open the old peer ports only to the old nodes.
         let silent = others.iter().filter(|other| !self.has_node_of(other) && survey.find_witness(other).is_none());
         survey.ask(cluster, silent.flat_map(|other| &other.client_urls).collect(), Vec::new()).await;
+
+        self.check_is_remembered(cluster, &mut survey, ignored).await?;
 
         let (ours, mut warnings) = (self.describe(), Vec::new());
         for (other, open_port) in others.into_iter().zip(open_ports) {
@@ -208,8 +211,7 @@ impl Neighbourhood<'_> {
         if matches!(relation, Relation::SharesNode | Relation::Unrelated | Relation::Unknown)
             && self.may_be_stranger(other, list)
         {
-            let flags = ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)));
-            let flags = flags.collect::<Vec<_>>().concat();
+            let flags = format_ignored(ignored);
             refusal = refusal.hint(
                 "runner cannot rule out that both clusters come from the same data, because replaced or restored members \
                  have new ids; find out which clients use that cluster",
@@ -267,6 +269,10 @@ async fn find_open_port<'a>(cluster: &dyn RecoveryClient, member: &'a Member) ->
     let urls = if member.peer_urls.is_empty() { &member.client_urls } else { &member.peer_urls };
     let answers = join_all(urls.iter().map(|url| cluster.listens(url))).await;
     urls.iter().zip(answers).find_map(|(url, is_open)| is_open.then_some(url))
+}
+
+fn format_ignored(ignored: &[String]) -> String {
+    Vec::from_iter(ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)))).concat()
 }
 
 fn is_among(member: &Member, names_or_ids: &[String]) -> bool {

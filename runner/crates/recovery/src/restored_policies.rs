@@ -1,10 +1,13 @@
 //! Says which rules a recovered cluster has. They are keys, so a snapshot or a survivor that was behind brings back earlier ones.
 
 use std::fs::File;
+use std::path::Path;
 
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
+use runner_launch::Installation;
+use runner_launch::recovery::Staging;
 use runner_seed::stored;
 
 use crate::Recovery;
@@ -15,6 +18,18 @@ const DATABASE_PATHS: [&str; 2] = ["member/snap/db", "snap/db"];
 /// Returns one warning about the requirement, and one for each difference in the stored policies.
 pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
     let is_restore = recovery.request.snapshot.is_some();
+    compare(keys, is_restore, is_restore.then(|| read_old_ids(recovery)).flatten())
+}
+
+/// Returns the warnings about the policies in data that was restored by hand.
+pub fn describe_restored_policies(installation: &Installation) -> Vec<String> {
+    match read_keys(&Staging::of(installation).live_database()) {
+        Some(keys) => compare(&keys, true, None),
+        None => vec![format!("cannot read which policies the restored data has; {} shows that", runner!("status"))],
+    }
+}
+
+fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<Vec<PolicyId>>) -> Vec<String> {
     let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
     let data = if is_restore { "the restored data" } else { "the survivor's data" };
     let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
@@ -34,7 +49,6 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
         Err(refusal) => format!("cannot read whether {data} requires a policy: {}", refusal.message),
     }];
 
-    let before = is_restore.then(|| read_old_ids(recovery)).flatten();
     warnings.extend(restored.iter().map(|policy| match &before {
         Some(before) if !before.contains(policy) => {
             format!("the restore has brought back the policy {policy}, which this node's old data does not have")
@@ -43,7 +57,7 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
     }));
     if is_restore && keys.has_policy() && before.is_none() {
         warnings.push(format!(
-            "this node has no readable old data, so runner cannot tell whether the restore has lost a policy; \
+            "runner has no readable old data, so it cannot tell whether the restore has lost a policy; \
              if the cluster has got a further one {since}, repeat {apply}"
         ));
     }
@@ -55,6 +69,9 @@ pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
 
 fn read_old_ids(recovery: &Recovery) -> Option<Vec<PolicyId>> {
     let mut paths = recovery.old_data.iter().flat_map(|folder| DATABASE_PATHS.map(|path| folder.join(path)));
-    let file = File::open(paths.find(|path| path.is_file())?).ok()?;
-    Some(stored::read_policy_keys(&file).ok()?.list_stored_ids())
+    Some(read_keys(&paths.find(|path| path.is_file())?)?.list_stored_ids())
+}
+
+fn read_keys(database: &Path) -> Option<PolicyKeys> {
+    stored::read_policy_keys(&File::open(database).ok()?).ok()
 }

@@ -8,6 +8,7 @@ mod later_keys;
 mod left_behind;
 mod old_members;
 mod required_policy;
+mod restored_by_hand;
 mod rival_histories;
 mod second_cluster;
 pub(super) mod survivors;

@@ -75,7 +75,13 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
         None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
         Some(false) => {
             let message = format!("{name} is down, and the leader does not hear from it either: {error}");
-            let cause = Cause::new(Severity::Warning, "member-down", message)
+            let mut cause = Cause::new(Severity::Warning, "member-down", message);
+            if seen.member.voter() && seen.member.client_urls.is_empty() {
+                cause = cause.then(
+                    "if this cluster was restored by hand without that node, do not start its earlier data: remove the member instead",
+                );
+            }
+            let cause = cause
                 .then(format!("if it has its data, start it: {} on its node", runner!("start").elsewhere()))
                 .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
             let replace = runner!("replace {}", seen.member.argument()).elsewhere();

@@ -67,6 +67,8 @@ pub struct Known {
     pub former_client_urls: Vec<String>,
     /// Peer URLs that members have had.
     pub former_peer_urls: Vec<String>,
+    /// The members that a restore by hand on this node has left behind.
+    pub left_behind: Vec<Member>,
     /// This node's certificates.
     pub certificates: Vec<CertificateFile>,
     /// What this node's own files show to be wrong.

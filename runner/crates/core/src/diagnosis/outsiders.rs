@@ -158,7 +158,7 @@ async fn find_second_clusters<'a>(
     let mut lists = Vec::new();
     let mut warnings = BTreeMap::new();
     let stored_lineage = known.holdings.as_ref().map(|holdings| &holdings.lineage);
-    let is_recovered = stored_lineage.is_some_and(|lineage| !lineage.journaled.is_empty());
+    let is_recovered = !known.left_behind.is_empty() || stored_lineage.is_some_and(|lineage| !lineage.journaled.is_empty());
     let listed = Lineage::from(&reference.list);
     for witness in survey.witnesses.iter().filter(|witness| !reference.has_same_ids(&witness.list)) {
         let (mut ours, mut theirs) = (listed.clone(), witness.describe());
@@ -168,6 +168,8 @@ async fn find_second_clusters<'a>(
                 join(ours.with_records(cluster, &reference.endpoint), theirs.with_records(cluster, &witness.url)).await;
         }
         let is_second = match (relate(&ours, &theirs), working) {
+            // Nodes that were each restored by hand have neither an id nor a record in common.
+            (Relation::Unrelated | Relation::Unknown, Some(_)) if has_namesake(&witness.list, &known.left_behind) => true,
             (Relation::Unrelated, _) => {
                 if is_recovered && !known.endpoints.contains(&witness.url) {
                     warnings.entry(witness.list.cluster_id).or_insert_with(|| explain_reused_address(&witness.url));
@@ -219,6 +221,11 @@ fn has_left_the_others(view: &View, id: MemberId, list: &MemberList) -> bool {
 fn has_left_its_places(view: &View, stored: &MemberList) -> bool {
     let awaited = view.voters().filter(|seen| !seen.healthy() && has_node_of(stored, &seen.member)).count();
     view.cluster_id != stored.cluster_id && awaited > 0 && awaited == stored.members.len()
+}
+
+/// Whether the list has a member with the name and the address of one of these members.
+fn has_namesake(list: &MemberList, members: &[Member]) -> bool {
+    members.iter().any(|member| list.using_peer_url(&member.peer_urls).is_some_and(|its| its.name == member.name))
 }
 
 fn has_node_of(list: &MemberList, member: &Member) -> bool {

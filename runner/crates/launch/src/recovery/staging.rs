@@ -81,6 +81,11 @@ impl Staging {
         wal::is_new_restore(&self.locate_live_log(), &self.live.data.join(SNAPSHOTS))
     }
 
+    /// Whether the member may have followed a quorum. A new or restored log has one entry for each of its `members`.
+    pub fn may_have_served(&self, members: usize) -> bool {
+        wal::has_commit_after(&self.locate_live_log(), members as u64).unwrap_or(true)
+    }
+
     /// Notes beside the member's log that its restore has passed the checks.
     pub fn accept_restore(&self) -> Result<(), Problem> {
         let folder = self.locate_live_log();

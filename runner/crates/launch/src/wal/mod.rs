@@ -6,6 +6,7 @@
 //! record is a protobuf message ([`messages::Record`]) with a CRC-32C over the data of all records so far.
 //! Source: etcd's `server/storage/wal` (`encoder.go`, `decoder.go`, `walpb/record.proto`), the same from 3.4 to 3.7.
 
+mod commits;
 mod fence;
 pub mod messages;
 mod new_restore;
@@ -13,6 +14,7 @@ mod read;
 mod write;
 mod writes;
 
+pub(crate) use commits::has_commit_after;
 pub(crate) use fence::write_fence;
 pub(crate) use new_restore::{accept_restore, is_new_restore};
 pub use read::{WalError, read_header};

@@ -21,6 +21,9 @@ const RESTORED_TERM: u64 = 1;
 /// lies beside the log, so that it goes with the log. etcd warns of any other ending there.
 const ACCEPTED_FILE: &str = "accepted-by-runner.tmp";
 
+/// The first line of that file. A file of another version accepts nothing.
+const VERSION_LINE: &str = "version 1\n";
+
 /// Whether the member's data is a restore that has seen no election, and that runner has not accepted.
 pub(crate) fn is_new_restore(log: &Path, snapshots: &Path) -> bool {
     let is_accepted = || io::Result::Ok(fs::read_to_string(log.join(ACCEPTED_FILE))? == identify_restore(snapshots)?);
@@ -50,7 +53,7 @@ fn identify_restore(snapshots: &Path) -> io::Result<String> {
             times.insert(format!("{}.{:09}\n", file.mtime(), file.mtime_nsec()));
         }
     }
-    Ok(String::from_iter(times))
+    Ok(VERSION_LINE.to_owned() + &String::from_iter(times))
 }
 
 fn is_as_restored(segment: &Path) -> io::Result<bool> {

@@ -153,6 +153,7 @@ impl OwnCluster {
             holdings: installation.and_then(|installation| read_holdings(&installation, &recoveries, false)),
             former_client_urls,
             former_peer_urls,
+            left_behind: config.left_behind.clone(),
             ..Known::default()
         };
         let (has_policy, peer_tls, trust) = (config.has_policy(), config.launcher.as_peer(), config.trust.clone());

@@ -11,7 +11,7 @@ use runner_recovery::{Neighbourhood, Recovery};
 use super::lost_starter::{Caller, refuse_other_data_dir};
 use super::node_member::read_members_in;
 use crate::setup::run_config::RunConfig;
-use crate::state::MemberState;
+use crate::state::{ClusterSearch, MemberState};
 
 /// This node's member, which a command is about to start from its data.
 pub(crate) struct Restart<'a> {
@@ -41,22 +41,26 @@ impl Restart<'_> {
         {
             return Err(refuse_other_data_dir(&starter, &self.launcher.data_dir_path()));
         }
-        self.check_restore_has_new_ids()?;
+        let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?);
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
-        let mut warnings = self.check_neighbours(ignored).await?;
+        warnings.extend(self.check_neighbours(ignored).await?);
         if let Some(identity) = self.read_own_identity().await {
             warnings.extend(self.check_lost_starter(identity).await?);
         }
         Ok(warnings)
     }
 
-    /// etcd keeps two clusters apart only by their ids, and etcdutl derives those from its flags alone.
-    fn check_restore_has_new_ids(&self) -> Result<(), Refusal> {
-        match self.installation.map(Staging::of).filter(Staging::is_new_restore).map(|staging| staging.inspect_live()) {
-            Some(Ok(DataDir::Member { cluster_id, .. })) if self.folder.has_been_in_cluster(cluster_id) => {
-                Err(refuse_repeated_ids(&self.plan.name, cluster_id))
-            }
-            _ => Ok(()),
+    /// Refuses a new restore with an earlier cluster's id, or returns what was not checked. etcd keeps two clusters apart only by
+    /// their ids, and etcdutl derives those from its flags alone.
+    fn check_restore_has_new_ids(&self) -> Result<Option<String>, Refusal> {
+        let restore = self.installation.map(Staging::of).filter(Staging::is_new_restore);
+        // The start itself refuses data whose ids cannot be read.
+        let Some(Ok(DataDir::Member { cluster_id, .. })) = restore.map(|staging| staging.inspect_live()) else {
+            return Ok(None);
+        };
+        match self.folder.find_cluster(cluster_id) {
+            ClusterSearch::Found => Err(refuse_repeated_ids(&self.plan.name, cluster_id)),
+            search => Ok(describe_unchecked_ids(search)),
         }
     }
 
@@ -104,6 +108,12 @@ impl Restart<'_> {
                     launcher.data_dir_name()
                 ));
             }
+        } else if members.iter().all(|member| member.client_urls.is_empty())
+            && self.installation.is_some_and(|installation| Staging::of(installation).may_have_served(members.len()))
+            && let Some(own) = members.iter_mut().find(|member| member.id == identity.member_id)
+        {
+            // Early versions of etcd 3.5 do not store the URLs that a member has published.
+            own.client_urls.clone_from(&plan.client_urls);
         }
         let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
         let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
@@ -114,6 +124,15 @@ impl Restart<'_> {
     }
 }
 
+/// Returns a warning if the journals cannot tell whether a restore repeats an id.
+pub(crate) fn describe_unchecked_ids(search: ClusterSearch) -> Option<String> {
+    let ClusterSearch::Unknown(reason) = search else { return None };
+    Some(format!(
+        "not checked whether the restored data has the id of an earlier cluster: {reason}; keep all old members from running, \
+         or they may overwrite this data"
+    ))
+}
+
 fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Refusal {
     let text = format!(
         "{name} was not started: the restored data has the id {cluster_id:x} of this node's earlier cluster, whose members could \
@@ -122,15 +141,14 @@ fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Refusal {
     Refusal::new(Code::RestoreRepeatsIds, text)
         .hint("first move the restored data aside, because a boot would start it")
         .hint(format!(
-            "if that cluster still works, a single member needs no snapshot: follow {} on one of its other nodes",
+            "if another node still has its data, you need no snapshot: follow {} on that node",
             runner!("status").elsewhere()
         ))
         .hint(format!(
-            "only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, restore with an \
-             --initial-cluster-token that you have never used, and run {}",
-            runner!("start --restored")
+            "only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, and run {} on \
+             one of them",
+            runner!("recover --snapshot FILE")
         ))
-        .hint("if you restore several nodes, give all of them the same snapshot file and the same token")
 }
 
 #[cfg(test)]
@@ -140,9 +158,8 @@ mod tests {
         insta::assert_snapshot!(super::refuse_repeated_ids("m0", 0xc1), @r"
         m0 was not started: the restored data has the id c1 of this node's earlier cluster, whose members could overwrite it [restore-repeats-ids]
         hint: first move the restored data aside, because a boot would start it
-        hint: if that cluster still works, a single member needs no snapshot: follow `runner status` on one of its other nodes
-        hint: only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, restore with an --initial-cluster-token that you have never used, and run `runner start --restored`
-        hint: if you restore several nodes, give all of them the same snapshot file and the same token
+        hint: if another node still has its data, you need no snapshot: follow `runner status` on that node
+        hint: only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, and run `runner recover --snapshot FILE` on one of them
         ");
     }
 }

@@ -26,6 +26,14 @@ pub(crate) struct MemberJournal {
     _newest: Option<Journal>,
 }
 
+/// Whether a node's journals name a cluster.
+pub(crate) enum ClusterSearch {
+    Found,
+    Absent,
+    /// The journals cannot tell, for this reason.
+    Unknown(String),
+}
+
 impl StateDir {
     /// Returns the names that have a member, or whose journal cannot be read.
     pub(crate) fn installed_members(&self) -> Vec<String> {
@@ -68,16 +76,28 @@ impl MemberState {
 
     /// Whether a run in this folder has started a member itself.
     pub(crate) fn has_started_member(&self) -> bool {
-        let paths = self.archived_names().into_iter().map(|name| self.folder.join(name)).chain([self.journal_path()]);
+        let paths = self.list_journals(&[ARCHIVED_PREFIX]).into_iter();
         paths.filter_map(|path| Journal::skim(&path)).any(|run| run.start_intended && !run.was_running && has_member(&run))
     }
 
-    /// Whether any member of this name has belonged to this cluster, even one that has left.
-    pub(crate) fn has_been_in_cluster(&self, cluster_id: u64) -> bool {
+    /// Looks for this cluster in the journals of all members of this name, even of those that have left.
+    pub(crate) fn find_cluster(&self, cluster_id: u64) -> ClusterSearch {
+        let paths = self.list_journals(&[ARCHIVED_PREFIX, LEFT_PREFIX]);
+        let runs = Vec::from_iter(paths.into_iter().map(|path| (Journal::skim(&path), path)));
+        let ids = Vec::from_iter(runs.iter().filter_map(|(run, _)| Some(run.as_ref()?.identity()?.cluster_id)));
+        match runs.into_iter().find(|(run, _)| run.is_none()) {
+            _ if ids.contains(&cluster_id) => ClusterSearch::Found,
+            Some((_, path)) => ClusterSearch::Unknown(format!("cannot read {}", path.display())),
+            None if ids.is_empty() => ClusterSearch::Unknown("no journal on this node names a cluster".to_owned()),
+            None => ClusterSearch::Absent,
+        }
+    }
+
+    /// Returns the paths of the newest run's journal, and of the journals whose names have one of these prefixes.
+    fn list_journals(&self, prefixes: &[&str]) -> Vec<PathBuf> {
         let mut names = list_names(&self.folder);
-        names.retain(|name| name.starts_with(ARCHIVED_PREFIX) || name.starts_with(LEFT_PREFIX));
-        let paths = names.into_iter().map(|name| self.folder.join(name)).chain([self.journal_path()]);
-        paths.filter_map(|path| Journal::skim(&path)?.identity()).any(|identity| identity.cluster_id == cluster_id)
+        names.retain(|name| name == "journal" || prefixes.iter().any(|prefix| name.starts_with(prefix)));
+        names.into_iter().map(|name| self.folder.join(name)).collect()
     }
 
     /// Returns the runs of the newest member of this name, the newest first. A playbook may repeat a join every day, so a large set-up is

@@ -12,7 +12,7 @@ mod history;
 mod pruning;
 pub mod unfinished;
 
-pub(crate) use history::{MemberJournal, MemberRun};
+pub(crate) use history::{ClusterSearch, MemberJournal, MemberRun};
 
 /// The state folder.
 #[derive(Clone, Debug)]

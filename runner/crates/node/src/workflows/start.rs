@@ -66,11 +66,15 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         member.check_can(Action::Start).map_err(|failure| evidence.explain(failure))?;
         settings::update(member, &order, host).await?;
         check_data_is_here(member).await?;
-        if matches!(member.started_by, StartedBy::Tool(_)) {
-            return Ok((name, start_adopted(member, folder, &order, host).await?));
-        }
+        let is_adopted = matches!(member.started_by, StartedBy::Tool(_));
         if order.is_restored {
-            restored::adopt(member, &order, host).await?;
+            if !is_adopted {
+                restored::adopt(member, &order, host).await?;
+            }
+            restored::warn_of_gaps(member, host);
+        }
+        if is_adopted {
+            return Ok((name, start_adopted(member, folder, &order, host).await?));
         }
     }
     let held = state.member_journal()?;

@@ -2,6 +2,7 @@
 
 use runner_harness::{Node, Scratch, Tls, newest};
 
+use super::restored_by_hand::restore_by_hand;
 use super::survivors::{found, kill, restore, save_snapshot};
 use super::{recover, run};
 
@@ -62,4 +63,9 @@ async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
     std::fs::remove_dir_all(a.data_dir.join("member")).unwrap();
     let restored = restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0).stderr;
     assert!(restored.contains("cannot tell whether the restore has lost a policy"), "{restored}");
+
+    kill(&a).await;
+    restore_by_hand(&a, &snapshot).await;
+    let started = run(a.command("start"), &["--restored"]).await.expect_code(0);
+    assert!(started.suggests("policy apply") && started.stderr.contains("policy earlier"), "{started:?}");
 }

@@ -5,14 +5,22 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use runner_core::refusal::Code;
 use runner_harness::running::end;
-use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, find_etcdutl, newest};
+use runner_harness::{EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
 use super::{assert_members, read_all, recover, run};
 
 /// Founds a cluster on the first node, and joins the others.
 pub(super) async fn found<const COUNT: usize>(scratch: &Scratch, names: [&str; COUNT]) -> [Node; COUNT] {
-    let nodes = names.map(|name| Node::plan(scratch, name, &newest(), Tls::Off));
+    found_with(scratch, &newest(), names).await
+}
+
+pub(super) async fn found_with<const COUNT: usize>(
+    scratch: &Scratch,
+    etcd: &EtcdBinary,
+    names: [&str; COUNT],
+) -> [Node; COUNT] {
+    let nodes = names.map(|name| Node::plan(scratch, name, etcd, Tls::Off));
     run(nodes[0].init(), &[]).await.expect_code(0);
     for node in &nodes[1..] {
         run(node.join(&[nodes[0].client_url()]), &["--seed=never"]).await.expect_code(0);

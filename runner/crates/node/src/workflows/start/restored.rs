@@ -1,17 +1,32 @@
 //! Makes a snapshot that the operator has restored the data of this node's member.
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
+use runner_core::refusal::{Code, CommandError};
 use runner_core::runner;
 use runner_launch::recovery::{Staging, assign_identity};
-use runner_recovery::{EarlierCluster, RestoredData, check_restored};
+use runner_recovery::{EarlierCluster, RestoredData, check_restored, describe_restored_policies};
 
 use super::StartOrder;
 use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::lost_starter::Caller;
 use crate::member::record::record_member;
-use crate::member::restart::Restart;
+use crate::member::restart::{Restart, describe_unchecked_ids};
+use crate::state::ClusterSearch;
+
+const SAME_FLAGS_HINT: &str = "if you have just restored that node, too, restore this node again with the same snapshot file, \
+                               --initial-cluster and --initial-cluster-token";
+
+/// Says what a restore by hand may have lost, and what runner cannot compare. This holds for another tool's member, too.
+pub(super) fn warn_of_gaps(member: &NodeMember, host: &dyn Host) {
+    member.installation().iter().flat_map(describe_restored_policies).for_each(|warning| host.warn(&warning));
+    if member.read_stored_members().len() > 1 {
+        host.warn(
+            "not checked whether the other members have the same restore; let none of them start or boot with earlier data or \
+             from another snapshot, or the members will differ without an error",
+        );
+    }
+}
 
 /// Records the restored data as the member's, unless its start would be refused.
 pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), CommandError> {
@@ -43,11 +58,29 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
         caller: Caller::Start,
         is_data_confirmed: order.current_data.is_some(),
     };
-    restart.check(&order.ignored_members).await?;
+    restart.check(&order.ignored_members).await.map_err(|mut refusal| {
+        let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
+        if refusal.code() == Code::OtherClusterRuns && members.members.len() > 1 && is_unused {
+            refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());
+        }
+        refusal
+    })?;
 
     warning.iter().for_each(|warning| host.warn(warning));
     // This comes before the record, with which the data's ids are no longer new.
-    Staging::of(&installation).accept_restore().map_err(Failure::bad_input)?;
+    match member.state.find_cluster(identity.cluster_id) {
+        // After a boot, a restore that repeats the ids looks like the member's earlier data.
+        ClusterSearch::Found => host.warn(&format!(
+            "the data in {} has a cluster id that this node has had before; if you have restored again since then, stop etcd, \
+             check that folder, and see {}",
+            installation.launcher().data_dir_name(),
+            runner!("explain restore-repeats-ids").elsewhere()
+        )),
+        search => {
+            describe_unchecked_ids(search).iter().for_each(|warning| host.warn(warning));
+            Staging::of(&installation).accept_restore().map_err(Failure::bad_input)?;
+        }
+    }
     assign_identity(&installation, &plan.name, Some(&identity)).map_err(Failure::bad_input)?;
     if known.identity() == Some(identity) && member.config.left_behind == left_behind {
         return Ok(());
