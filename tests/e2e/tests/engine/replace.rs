@@ -87,7 +87,8 @@ async fn replace_with_kills(voters: usize, runs: bool, at: &[&str]) -> usize {
         let reached =
             |event: &Value| event["kind"] == "step-started" && at[next..].iter().any(|step| event["step"] == *step);
         running.event_that(step, SOON, |event| reached(event) || event["kind"] == "run-finished").await;
-        running.kill();
+        let killed = running.kill();
+        assert!(killed.events_of("run-finished").iter().all(|end| end["exitStatus"] == 0), "before {step}: {killed:?}");
         let over = stage.node.has_finished_run();
         running = stage.node.resume();
         if over {

@@ -82,7 +82,10 @@ impl View {
         let asked = join_all(list.members.iter().map(async |m| {
             let own = own_urls(&list, m);
             let answer = match answered(m, &|endpoint| own.iter().any(|url| same_url(url, endpoint))) {
-                Some(answer) => Ok(answer),
+                Some((endpoint, status)) if status.leader.is_some() => Ok((endpoint, status)),
+                // An election may have ended between this status and the member list. So a member that knew of no leader
+                // is asked again.
+                Some(answer) => Ok(ask_in_time(cluster, m, &[&answer.0], m.learner).await.unwrap_or(answer)),
                 None => match answered(m, &|_| true) {
                     Some(answer) => Ok(ask_in_time(cluster, m, &own, true).await.unwrap_or(answer)),
                     None => ask_in_time(cluster, m, &own, m.learner).await,

@@ -71,6 +71,29 @@ fn a_cluster_that_would_stop_keeps_its_member() {
     assert_eq!(left.expect("it has a leader").voters().count(), 3);
 }
 
+/// One voter answers before the election ends, and the other one after it.
+#[test]
+fn a_voter_that_answered_during_the_election_does_not_count_as_failed() {
+    for late_call in 1..=30 {
+        let world =
+            World::of(VERSIONS[3], 3, Faults::none().at(Op::Status, late_call, Fault::Delay(Duration::from_secs(2))));
+        let view = virtually(async {
+            world.simulation.incident(Incident::CrashLeader);
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            observe_led(&*world.cluster(), &world.simulation.endpoints()).await
+        });
+        assert_eq!(view.expect("it has a leader").healthy_voters(), 2, "call {late_call}\n{}", world.story());
+    }
+}
+
+#[test]
+fn a_voter_that_never_hears_of_the_leader_counts_as_failed() {
+    let world = World::of(VERSIONS[3], 3, Faults::none());
+    let ended = removed(&world, 2, Some(Incident::Split(vec![world.simulation.voter(3)])));
+    assert_eq!(ended, Err(Outcome::CheckRefused), "{}", world.story());
+    assert!(world.simulation.at_baseline());
+}
+
 /// A run removes a learner that runs if an operator asks for it, but not as an eviction, and not after Ctrl-C.
 #[test]
 fn a_run_removes_only_on_its_condition() {
