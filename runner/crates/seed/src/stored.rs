@@ -9,6 +9,7 @@ use runner_core::cluster::{Alarm, AlarmKind, MemberId};
 use runner_core::diagnosis::{Origin, Position};
 use runner_core::history::ClusterHistory;
 use runner_core::policy_keys::PolicyKeys;
+use runner_core::requirement::Requirement;
 use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
 use super::bolt::{Database, Direction, ReadAt};
@@ -54,22 +55,27 @@ pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, 
 
 /// Returns the keys in which the data keeps its rules. Reads the whole file.
 pub fn read_policy_keys<F: ReadAt + ?Sized>(file: &F) -> Result<PolicyKeys, ContentsError> {
-    Ok(PolicyKeys { values: read_prefix(file, PolicyKeys::PREFIX)?, ..PolicyKeys::default() })
+    let values =
+        read_keys(file, |key| key.starts_with(PolicyKeys::PREFIX.as_bytes()) || key == Requirement::KEY.as_bytes())?;
+    Ok(PolicyKeys { values, ..PolicyKeys::default() })
 }
 
 /// Returns the cluster's history. Reads the whole file.
 pub fn read_history<F: ReadAt + ?Sized>(file: &F) -> Result<ClusterHistory, ContentsError> {
-    let values = read_prefix(file, ClusterHistory::PREFIX)?;
+    let values = read_keys(file, |key| key.starts_with(ClusterHistory::PREFIX.as_bytes()))?;
     Ok(ClusterHistory::decode(values.iter().take(ClusterHistory::MAX_KEYS).map(|(key, value)| (&key[..], &value[..])), 0))
 }
 
-fn read_prefix<F: ReadAt + ?Sized>(file: &F, prefix: &str) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, ContentsError> {
+fn read_keys<F: ReadAt + ?Sized>(
+    file: &F,
+    is_wanted: fn(&[u8]) -> bool,
+) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
     let mut found = BTreeMap::new();
     database.visit(&keys, Direction::Ascending, &mut |_, value| {
         // The entry of a deletion has no value.
-        match KeyValue::decode(value).ok().filter(|pair| pair.key.starts_with(prefix.as_bytes())) {
+        match KeyValue::decode(value).ok().filter(|pair| is_wanted(&pair.key)) {
             Some(pair) if pair.value.is_empty() => found.remove(&pair.key),
             Some(pair) => found.insert(pair.key, pair.value),
             None => None,

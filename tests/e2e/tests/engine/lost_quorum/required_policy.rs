@@ -69,3 +69,20 @@ async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
     let started = run(a.command("start"), &["--restored"]).await.expect_code(0);
     assert!(started.suggests("policy apply") && started.stderr.contains("policy earlier"), "{started:?}");
 }
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_restore_by_hand_names_the_required_policy() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let text = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: night-freeze}\nspec: {}";
+    let mut require = a.stateless("policy");
+    require.arg("require").arg(scratch.write("policy.yaml", text)).arg("--state-dir").arg(&a.state_dir);
+    run(require, &[]).await.expect_code(0);
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+
+    kill(&a).await;
+    restore_by_hand(&a, &snapshot).await;
+    let started = run(a.command("start"), &["--restored"]).await.expect_code(0);
+    assert!(started.stderr.contains("night-freeze"), "{started:?}");
+}
