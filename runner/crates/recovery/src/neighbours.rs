@@ -15,6 +15,7 @@ use crate::Recovery;
 use crate::members::describe_own_cluster;
 
 mod forgotten;
+mod founders;
 #[cfg(test)]
 mod tests;
 
@@ -63,9 +64,9 @@ impl Neighbourhood<'_> {
         let silent = others.iter().filter(|other| !self.has_node_of(other) && survey.find_witness(other).is_none());
         survey.ask(cluster, silent.flat_map(|other| &other.client_urls).collect(), Vec::new()).await;
 
-        self.check_is_remembered(cluster, &mut survey, ignored).await?;
+        let mut warnings = Vec::from_iter(self.check_is_remembered(cluster, &mut survey, ignored).await?);
 
-        let (ours, mut warnings) = (self.describe(), Vec::new());
+        let ours = self.describe();
         for (other, open_port) in others.into_iter().zip(open_ports) {
             let Some(witness) = other.peer_urls.iter().find_map(|url| survey.get(url)).or(survey.find_witness(other)) else {
                 let error = open_port.and_then(|url| survey.find_error(url));

@@ -36,7 +36,7 @@ impl Reference {
         // An election or a removal looks the same for a moment. But in one cluster, a linearizable
         // list cannot differ from two equal ones that were read before and after it.
         let other = cluster.member_list(endpoint).await.ok()?;
-        if list_voters(&other) == list_voters(&self.list) {
+        if self.has_same_voters(&other) {
             return self.detect_twin(cluster, endpoint, status.member_id).await;
         }
         let again = cluster.member_list(&self.endpoint).await.ok()?;
@@ -60,6 +60,16 @@ impl Reference {
     pub(crate) fn has_same_ids(&self, list: &MemberList) -> bool {
         let list_ids = |list: &MemberList| list.voters().map(|voter| voter.id).collect::<BTreeSet<_>>();
         list.cluster_id == self.list.cluster_id && list_ids(list) == list_ids(&self.list)
+    }
+
+    /// Missing client URLs are no difference. Early versions of etcd 3.5 do not write them to the database, from which 3.6 reads.
+    fn has_same_voters(&self, list: &MemberList) -> bool {
+        let is_same = |ours: &Member, theirs: &Member| {
+            let is_unknown = ours.client_urls.is_empty() || theirs.client_urls.is_empty();
+            ours.id == theirs.id && (is_unknown || (ours.name == theirs.name && ours.client_urls == theirs.client_urls))
+        };
+        list.voters().count() == self.list.voters().count()
+            && self.list.voters().all(|ours| list.voters().any(|theirs| is_same(ours, theirs)))
     }
 
     /// Tells two single voters with equal lists apart by their logs: the index of one etcd never goes back.

@@ -81,6 +81,11 @@ impl Staging {
         wal::is_new_restore(&self.locate_live_log(), &self.live.data.join(SNAPSHOTS))
     }
 
+    /// Whether the member's data is as etcdutl has restored it.
+    pub fn is_unused_restore(&self) -> bool {
+        wal::is_unused_restore(&self.locate_live_log())
+    }
+
     /// Whether the member may have followed a quorum. A new or restored log has one entry for each of its `members`.
     pub fn may_have_served(&self, members: usize) -> bool {
         wal::has_commit_after(&self.locate_live_log(), members as u64).unwrap_or(true)

@@ -16,7 +16,7 @@ mod writes;
 
 pub(crate) use commits::has_commit_after;
 pub(crate) use fence::write_fence;
-pub(crate) use new_restore::{accept_restore, is_new_restore};
+pub(crate) use new_restore::{accept_restore, is_new_restore, is_unused_restore};
 pub use read::{WalError, read_header};
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
 pub(crate) use writes::find_last_write;

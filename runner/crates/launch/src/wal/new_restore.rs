@@ -27,8 +27,13 @@ const VERSION_LINE: &str = "version 1\n";
 /// Whether the member's data is a restore that has seen no election, and that runner has not accepted.
 pub(crate) fn is_new_restore(log: &Path, snapshots: &Path) -> bool {
     let is_accepted = || io::Result::Ok(fs::read_to_string(log.join(ACCEPTED_FILE))? == identify_restore(snapshots)?);
+    is_unused_restore(log) && !is_accepted().unwrap_or(false)
+}
+
+/// Whether the member's data is a restore that has seen no election.
+pub(crate) fn is_unused_restore(log: &Path) -> bool {
     // etcdutl's log is whole and has one segment, so a log that cannot be read is another one.
-    is_as_restored(&log.join(FIRST_SEGMENT)).unwrap_or(false) && !is_accepted().unwrap_or(false)
+    is_as_restored(&log.join(FIRST_SEGMENT)).unwrap_or(false)
 }
 
 /// Marks a new restore as accepted. Leaves any other data alone.

@@ -119,7 +119,13 @@ impl Restart<'_> {
         let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
         let left_behind = RunConfig::of_state(state).map(|(_, config)| config.left_behind).unwrap_or_default();
 
-        warnings.extend(Neighbourhood { identity, plan, members, recoveries, left_behind }.check(cluster, ignored).await?);
+        let neighbourhood = Neighbourhood { identity, plan, members, recoveries, left_behind };
+        let is_unused = || self.installation.is_some_and(|installation| Staging::of(installation).is_unused_restore());
+        // The log is read again, because a member that runs may have found its quorum in the meantime.
+        if is_unused() && neighbourhood.is_remembered(cluster, ignored).await && is_unused() {
+            return Err(refuse_repeated_ids(&plan.name, identity.cluster_id));
+        }
+        warnings.extend(neighbourhood.check(cluster, ignored).await?);
         Ok(warnings)
     }
 }

@@ -1,100 +1,137 @@
-//! Recognises a cluster that was restored by hand with this member's ids, but without this node.
+//! Recognises a restore by hand that has repeated a cluster's ids on only some of its nodes.
 //!
-//! A member publishes its client URLs through the log. If it has done so, and its cluster lacks those URLs, the two logs differ.
-//! raft does not notice that, because their terms and indexes can be equal.
+//! A member publishes its client URLs through the log. If the member and its cluster disagree on whether it has done so, their logs
+//! differ. raft does not notice that, because their terms and indexes can be equal.
+//!
+//! Missing URLs are no proof: early versions of etcd 3.5 do not write them to the database, from which 3.6 reads its members.
 
-use runner_core::cluster::Member;
+use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{RecoveryClient, Survey, Witness};
 use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
-use super::{Neighbourhood, format_ignored};
+use super::founders::may_be_cofounder;
+use super::{Neighbourhood, format_ignored, is_among};
+
+#[cfg(test)]
+mod tests;
 
 impl Neighbourhood<'_> {
-    /// Refuses if this member has served, and a member with the same cluster id does not know that.
+    /// Whether a member with the same cluster id has seen this member run. The members in `ignored` do not count.
+    pub async fn is_remembered(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> bool {
+        let others = self.members.iter().filter(|other| other.id != self.identity.member_id && !is_among(other, ignored));
+        let mut survey = Survey::default();
+        survey.ask(cluster, Vec::new(), others.flat_map(|other| &other.peer_urls).collect()).await;
+        let mut answers = self.list_answers(&survey.witnesses, ignored);
+        answers.any(|witness| witness.list.get(self.identity.member_id).is_some_and(has_published))
+    }
+
+    /// Refuses if this member has served, and a member with the same cluster id does not know that. Returns what was not checked.
     pub(super) async fn check_is_remembered(
         &self,
         cluster: &dyn RecoveryClient,
         survey: &mut Survey,
         ignored: &[String],
-    ) -> Result<(), Refusal> {
-        if !self.members.iter().any(|own| own.id == self.identity.member_id && has_published(own)) {
-            return Ok(());
+    ) -> Result<Option<String>, Refusal> {
+        let has_served = self.members.iter().any(|own| own.id == self.identity.member_id && has_published(own));
+        if !has_served || self.judge_answers(&survey.witnesses, ignored).is_ok() {
+            return Ok(None);
         }
-        let Some(first) = survey.witnesses.iter().find(|witness| self.is_forgotten_by(witness)) else { return Ok(()) };
-        let member = first.id.and_then(|id| first.list.get(id)).map_or_else(|| first.url.clone(), Member::argument);
-        let client_urls = Vec::from_iter(first.list.voters().flat_map(|voter| voter.client_urls.clone()));
-
         // That member may only be behind, which a quorum's list would show.
+        let voters = self.list_answers(&survey.witnesses, ignored).flat_map(|witness| witness.list.voters());
+        let others = voters.filter(|voter| voter.id != self.identity.member_id && !is_among(voter, ignored));
+        let client_urls = Vec::from_iter(others.flat_map(|voter| voter.client_urls.clone()));
         survey.ask(cluster, client_urls.iter().collect(), Vec::new()).await;
-        match survey.witnesses.iter().find(|it| it.has_quorum && it.list.cluster_id == self.identity.cluster_id) {
-            Some(witness) if self.is_forgotten_by(witness) => Err(self.refuse_forgotten(&witness.url)),
-            Some(_) => Ok(()),
-            None => Err(self.refuse_unconfirmed(&member, ignored)),
+        self.judge_answers(&survey.witnesses, ignored)
+    }
+
+    /// Judges the answers of the peer ports, and those that the client ports have given afterwards.
+    fn judge_answers(&self, witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
+        let answers = self.list_answers(witnesses, ignored);
+        let has_quorum = answers.clone().any(|witness| witness.has_quorum);
+        let best = answers.clone().filter(|witness| witness.has_quorum == has_quorum);
+        let suspects = Vec::from_iter(best.clone().filter(|witness| self.looks_restored(&witness.list)));
+        let Some(first) = suspects.first() else { return Ok(None) };
+        let member = find_member(first).map_or_else(|| first.url.clone(), Member::argument);
+        if !has_quorum {
+            return Err(self.refuse_unconfirmed(&member, ignored));
         }
+
+        // A quorum's list has all that was published before it was read, unless its etcd has lost something.
+        let earlier = answers.filter(|witness| witness.status.is_none()).flat_map(|witness| &witness.list.members);
+        let mut published = earlier.filter(|other| other.id != self.identity.member_id && has_published(other));
+        if published
+            .any(|other| best.clone().any(|witness| witness.list.get(other.id).is_some_and(|its| !has_published(its))))
+        {
+            return Ok(Some(format!(
+                "not checked whether the cluster was restored by hand without {}: its members disagree on their client URLs, as \
+                 after an upgrade from an early etcd 3.5",
+                self.plan.name
+            )));
+        }
+        Err(self.refuse_forgotten(&member, &first.url, ignored))
     }
 
-    /// A list in which nobody has published is that of a member which has not yet followed any quorum.
-    fn is_forgotten_by(&self, Witness { list, .. }: &Witness) -> bool {
-        list.cluster_id == self.identity.cluster_id
-            && list.members.iter().any(has_published)
-            && list.get(self.identity.member_id).is_some_and(|own| own.voter() && !has_published(own))
+    /// An old database lacks names, so only an answer may tell that its member is ignored.
+    fn list_answers<'a>(&self, witnesses: &'a [Witness], ignored: &[String]) -> impl Iterator<Item = &'a Witness> + Clone {
+        witnesses.iter().filter(|witness| {
+            witness.list.cluster_id == self.identity.cluster_id
+                && !find_member(witness).is_some_and(|its| is_among(its, ignored))
+        })
     }
 
-    fn refuse_forgotten(&self, url: &str) -> Refusal {
-        let reason =
-            format!("the cluster at {url} was restored with the same ids, and this node's data is from before that restore");
-        self.refuse(Code::OtherClusterRuns, &reason)
-            .hint("first move this node's data aside, because a boot would start it; it may have writes that the restore lacks")
+    fn looks_restored(&self, list: &MemberList) -> bool {
+        list.get(self.identity.member_id).is_some_and(|own| own.voter() && !has_published(own))
+            && may_be_cofounder(self.identity, self.members.iter().chain(&list.members).map(|member| member.id).collect())
+    }
+
+    fn refuse_forgotten(&self, member: &str, url: &str, ignored: &[String]) -> Refusal {
+        self.refuse_restored(member)
             .hint(format!(
-                "if the restored data counts, run {} on a node of that cluster; then run {} here, and add this node again",
+                "if {member} was restored since then, and its data counts, run {} on its node; then run {} here, and add this node again",
                 runner!("remove {}", self.identity.member_id).elsewhere(),
                 runner!("leave --endpoints={}", quote_for_shell(url))
             ))
+            .hint(suggest_ignoring(member, ignored))
     }
 
     fn refuse_unconfirmed(&self, member: &str, ignored: &[String]) -> Refusal {
-        let reason = format!("{member} has never seen this member run, so it may have been restored with the same ids");
-        self.refuse(Code::OtherClusterRuns, &reason)
-            .hint("start the other members first, and then run the same command again")
+        self.refuse_restored(member)
             .hint(format!(
-                "if no node was restored since this member last ran, run {}, where NAME is {member}",
-                runner!("start --ignore-member NAME{}", format_ignored(ignored))
-            ))
-            .hint(format!(
-                "if {member} was restored, and the other members are gone for good, follow {} on its node",
+                "if {member} was restored since then, and its data counts, start the other restored members, and follow {} on its node",
                 runner!("status").elsewhere()
             ))
+            .hint(suggest_ignoring(member, ignored))
     }
+
+    fn refuse_restored(&self, member: &str) -> Refusal {
+        let reason =
+            format!("{member} does not know that this member has run, so it may have been restored with the same ids");
+        self.refuse(Code::OtherClusterRuns, &reason)
+            .hint(format!(
+                "find out whether {member} was restored since this member last served; if so, first move this node's data aside, \
+                 because a boot would start it; that data may have writes that the restore lacks"
+            ))
+            .hint(format!(
+                "if {member} was restored since then, but this node's data counts, stop etcd on all restored nodes, and move their data aside; then \
+                 put this node's data back, and follow {}",
+                runner!("status")
+            ))
+    }
+}
+
+fn suggest_ignoring(member: &str, ignored: &[String]) -> String {
+    format!(
+        "only if no node was restored since this member last served, run {}, where NAME is {member}",
+        runner!("start --ignore-member NAME{}", format_ignored(ignored))
+    )
+}
+
+fn find_member(witness: &Witness) -> Option<&Member> {
+    witness.list.get(witness.id?)
 }
 
 fn has_published(member: &Member) -> bool {
     !member.client_urls.is_empty()
-}
-
-#[cfg(test)]
-mod tests {
-    use runner_core::cluster::MemberId;
-    use runner_core::pipeline::Identity;
-
-    use super::*;
-    use crate::simulation::make_plan;
-
-    #[test]
-    fn the_words_are_pinned() {
-        let (plan, identity) = (&make_plan(0, 1), Identity { cluster_id: 7, member_id: MemberId(0xa1) });
-        let own = Neighbourhood { identity, plan, members: Vec::new(), recoveries: Vec::new(), left_behind: Vec::new() };
-        let refusals = [own.refuse_forgotten("http://m1:2379"), own.refuse_unconfirmed("m1", &[])];
-        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
-        m0 was not started: the cluster at http://m1:2379 was restored with the same ids, and this node's data is from before that restore [other-cluster-runs]
-        hint: first move this node's data aside, because a boot would start it; it may have writes that the restore lacks
-        hint: if the restored data counts, run `runner remove a1` on a node of that cluster; then run `runner leave --endpoints=http://m1:2379` here, and add this node again
-
-        m0 was not started: m1 has never seen this member run, so it may have been restored with the same ids [other-cluster-runs]
-        hint: start the other members first, and then run the same command again
-        hint: if no node was restored since this member last ran, run `runner start --ignore-member NAME`, where NAME is m1
-        hint: if m1 was restored, and the other members are gone for good, follow `runner status` on its node
-        ");
-    }
 }

@@ -204,11 +204,28 @@ async fn a_node_that_was_left_out_does_not_start_if_its_database_lacks_client_ur
     leave_out_of_repeated_restore(&etcd_versions().into_iter().find(|etcd| etcd.version == "3.5.16").unwrap()).await;
 }
 
-async fn leave_out_of_repeated_restore(etcd: &EtcdBinary) {
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_repeated_restore_does_not_start_beside_a_node_that_it_has_left_out() {
     let scratch = Scratch::new();
-    let [a, b, c] = found_with(&scratch, etcd, ["a", "b", "c"]).await;
+    let [a, _b, c] = repeat_restore_on_two(&scratch, &newest()).await;
+    run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(a.command("start"), &["--restored"]).await.expect_refusal(Code::RestoreRepeatsIds);
+
+    // The restore is accepted while the third node is silent, and that node returns before the first election.
+    kill(&c).await;
+    run(a.command("start"), &["--restored", "--start-timeout=1s"]).await.expect_code(0);
+    kill(&a).await;
+    run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    run(a.command("start"), &[]).await.expect_refusal(Code::RestoreRepeatsIds);
+    assert_eq!(running_on(&a.data_dir).len(), 0);
+}
+
+/// Returns three stopped nodes with the same ids. The third one has the data of an earlier restore.
+async fn repeat_restore_on_two(scratch: &Scratch, etcd: &EtcdBinary) -> [Node; 3] {
+    let [a, b, c] = found_with(scratch, etcd, ["a", "b", "c"]).await;
     let all = [&a, &b, &c];
-    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    let snapshot = save_snapshot(scratch, &a, "snapshot.db").await;
     let off = [Off::switch(&a).await, Off::switch(&b).await];
     kill(&c).await;
     for node in all {
@@ -217,14 +234,23 @@ async fn leave_out_of_repeated_restore(etcd: &EtcdBinary) {
     // Only the third node's journal learns the ids.
     let booted = off.each_ref().map(Off::boot);
     run(c.command("start"), &["--restored"]).await.expect_code(0);
-    write_keys(&c, "earlier", 1).await;
+    for node in all {
+        write_keys(node, "earlier", 1).await;
+    }
     end(&c.data_dir, Signal::TERM).await.unwrap();
     drop(booted);
 
     for node in [&a, &b] {
         restore_among(node, &all, &snapshot, "etcd-cluster").await;
     }
+    [a, b, c]
+}
+
+async fn leave_out_of_repeated_restore(etcd: &EtcdBinary) {
+    let scratch = Scratch::new();
+    let [a, b, c] = repeat_restore_on_two(&scratch, etcd).await;
     run(a.command("start"), &["--restored", "--start-timeout=1s"]).await.expect_code(0);
+    run(c.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
     run(b.command("start"), &["--restored"]).await.expect_code(0);
     for flags in [&[][..], &["--restored"]] {
         let refused = run(c.command("start"), flags).await.expect_refusal(Code::OtherClusterRuns);
@@ -235,6 +261,37 @@ async fn leave_out_of_repeated_restore(etcd: &EtcdBinary) {
     let refused = run(c.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
     assert!(refused.suggests("start --ignore-member"), "{refused:?}");
     assert_eq!(running_on(&c.data_dir).len(), 0);
+}
+
+/// etcd 3.6 reads the members from a database in which early versions of 3.5 have stored no client URLs.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_member_that_lacks_the_client_urls_of_the_others_is_no_restore() {
+    let scratch = Scratch::new();
+    let etcd = EtcdBinary { version: "3.5.16".to_owned(), path: scratch.join("etcd") };
+    let install = |version| {
+        let source = etcd_versions().into_iter().find(|etcd| etcd.version.starts_with(version)).unwrap();
+        fs::copy(source.path, scratch.join("next")).and_then(|_| fs::rename(scratch.join("next"), &etcd.path)).unwrap();
+    };
+    install("3.5.16");
+    let [a, b, c] = ["a", "b", "c"].map(|name| Node::plan(&scratch, name, &etcd, Tls::Off));
+    let early_snapshots = "--etcd-arg=--snapshot-count=10";
+    run(a.init(), &[early_snapshots]).await.expect_code(0);
+    for node in [&b, &c] {
+        run(node.join(&[a.client_url()]), &["--seed=never", early_snapshots]).await.expect_code(0);
+    }
+
+    install("3.6.");
+    for node in [&a, &b, &c] {
+        // A member reads its log again from its last snapshot, so the URLs must be older than that.
+        write_keys(node, "filler", 25).await;
+        kill(node).await;
+        run(node.command("start"), &[]).await.expect_code(0);
+        let list = node.client().await.member_list().await.unwrap();
+        assert!(list.members().iter().any(|member| member.client_urls().is_empty()), "{list:?}");
+        let status = run(node.status(&[node.client_url()]), &[]).await;
+        assert!(status.stdout.contains(&node.client_url()) && !status.stdout.contains("second-cluster"), "{status:?}");
+    }
 }
 
 #[tokio::test]
