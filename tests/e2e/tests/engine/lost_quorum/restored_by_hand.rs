@@ -3,9 +3,11 @@
 use std::fs;
 use std::process::Command;
 
+use runner::cluster::etcd::EtcdCluster;
+use runner_core::cluster::Cluster as _;
 use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
-use runner_harness::{EtcdBinary, Node, Scratch, Tls, etcd_versions, find_etcdutl, newest};
+use runner_harness::{EtcdBinary, Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::fence::Off;
@@ -210,6 +212,7 @@ async fn a_repeated_restore_does_not_start_beside_a_node_that_it_has_left_out() 
     let scratch = Scratch::new();
     let [a, _b, c] = repeat_restore_on_two(&scratch, &newest()).await;
     run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    wait_for_list(&c, 3).await;
     run(a.command("start"), &["--restored"]).await.expect_refusal(Code::RestoreRepeatsIds);
 
     // The restore is accepted while the third node is silent, and that node returns before the first election.
@@ -217,8 +220,20 @@ async fn a_repeated_restore_does_not_start_beside_a_node_that_it_has_left_out() 
     run(a.command("start"), &["--restored", "--start-timeout=1s"]).await.expect_code(0);
     kill(&a).await;
     run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
+    wait_for_list(&c, 3).await;
     run(a.command("start"), &[]).await.expect_refusal(Code::RestoreRepeatsIds);
     assert_eq!(running_on(&a.data_dir).len(), 0);
+}
+
+/// Waits until the peer port lists this many members with client URLs. A start without a quorum may return before that.
+async fn wait_for_list(node: &Node, published: usize) {
+    let ask = async || {
+        let list =
+            EtcdCluster::new(None).unwrap().peer_members(&node.peer_url()).await.map_err(|error| error.to_string())?;
+        let count = list.members.iter().filter(|member| !member.client_urls.is_empty()).count();
+        if count == published { Ok(()) } else { Err(format!("{list:?}")) }
+    };
+    eventually("the peer port's list", SOON, ask).await;
 }
 
 /// Returns three stopped nodes with the same ids. The third one has the data of an earlier restore.
@@ -250,6 +265,7 @@ async fn leave_out_of_repeated_restore(etcd: &EtcdBinary) {
     let scratch = Scratch::new();
     let [a, b, c] = repeat_restore_on_two(&scratch, etcd).await;
     run(a.command("start"), &["--restored", "--start-timeout=1s"]).await.expect_code(0);
+    wait_for_list(&a, 0).await;
     run(c.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
     run(b.command("start"), &["--restored"]).await.expect_code(0);
     for flags in [&[][..], &["--restored"]] {
