@@ -6,12 +6,12 @@
 //! Missing URLs are no proof: early versions of etcd 3.5 do not write them to the database, from which 3.6 reads its members.
 
 use runner_core::cluster::{Member, MemberList};
-use runner_core::diagnosis::{RecoveryClient, Survey, Witness};
+use runner_core::diagnosis::{Fact, RecoveryClient, Survey, Witness};
 use runner_core::refusal::{Code, Refusal};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
-use super::founders::may_be_cofounder;
+use super::founders::is_cofounder;
 use super::{Neighbourhood, format_ignored, is_among};
 
 #[cfg(test)]
@@ -35,7 +35,7 @@ impl Neighbourhood<'_> {
         ignored: &[String],
     ) -> Result<Option<String>, Refusal> {
         let has_served = self.members.iter().any(|own| own.id == self.identity.member_id && has_published(own));
-        if !has_served || self.judge_answers(&survey.witnesses, ignored).is_ok() {
+        if !has_served || matches!(self.judge_answers(&survey.witnesses, ignored), Ok(None)) {
             return Ok(None);
         }
         // That member may only be behind, which a quorum's list would show.
@@ -50,27 +50,19 @@ impl Neighbourhood<'_> {
     fn judge_answers(&self, witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
         let answers = self.list_answers(witnesses, ignored);
         let has_quorum = answers.clone().any(|witness| witness.has_quorum);
-        let best = answers.clone().filter(|witness| witness.has_quorum == has_quorum);
-        let suspects = Vec::from_iter(best.clone().filter(|witness| self.looks_restored(&witness.list)));
-        let Some(first) = suspects.first() else { return Ok(None) };
-        let member = find_member(first).map_or_else(|| first.url.clone(), Member::argument);
-        if !has_quorum {
-            return Err(self.refuse_unconfirmed(&member, ignored));
+        let best = answers.filter(|witness| witness.has_quorum == has_quorum);
+        let mut warning = None;
+        for witness in best.filter(|witness| self.is_forgotten_in(&witness.list)) {
+            let member = find_member(witness).map_or_else(|| witness.url.clone(), Member::argument);
+            let candidates = self.members.iter().chain(&witness.list.members).map(|member| member.id);
+            match is_cofounder(self.identity, candidates.collect()) {
+                Fact::Yes if has_quorum => return Err(self.refuse_forgotten(&member, &witness.url, ignored)),
+                Fact::Yes => return Err(self.refuse_unconfirmed(&member, ignored)),
+                Fact::Unknown => warning = Some(self.describe_unchecked(&member)),
+                Fact::No => {}
+            }
         }
-
-        // A quorum's list has all that was published before it was read, unless its etcd has lost something.
-        let earlier = answers.filter(|witness| witness.status.is_none()).flat_map(|witness| &witness.list.members);
-        let mut published = earlier.filter(|other| other.id != self.identity.member_id && has_published(other));
-        if published
-            .any(|other| best.clone().any(|witness| witness.list.get(other.id).is_some_and(|its| !has_published(its))))
-        {
-            return Ok(Some(format!(
-                "not checked whether the cluster was restored by hand without {}: its members disagree on their client URLs, as \
-                 after an upgrade from an early etcd 3.5",
-                self.plan.name
-            )));
-        }
-        Err(self.refuse_forgotten(&member, &first.url, ignored))
+        Ok(warning)
     }
 
     /// An old database lacks names, so only an answer may tell that its member is ignored.
@@ -81,9 +73,16 @@ impl Neighbourhood<'_> {
         })
     }
 
-    fn looks_restored(&self, list: &MemberList) -> bool {
+    fn is_forgotten_in(&self, list: &MemberList) -> bool {
         list.get(self.identity.member_id).is_some_and(|own| own.voter() && !has_published(own))
-            && may_be_cofounder(self.identity, self.members.iter().chain(&list.members).map(|member| member.id).collect())
+    }
+
+    fn describe_unchecked(&self, member: &str) -> String {
+        let name = &self.plan.name;
+        format!(
+            "not checked whether {member} was restored by hand without {name}: {member} does not know that {name} has run; \
+             only if there was such a restore, stop {name} now, because their data differs"
+        )
     }
 
     fn refuse_forgotten(&self, member: &str, url: &str, ignored: &[String]) -> Refusal {

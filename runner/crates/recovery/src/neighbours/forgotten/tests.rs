@@ -82,8 +82,18 @@ fn no_restore_repeats_the_ids_of_a_cluster_that_has_grown() {
 }
 
 #[test]
-fn a_quorum_that_has_lost_the_urls_of_another_member_leaves_a_warning() {
-    assert!(judge(&[answer_as_peer(2, "ppp"), answer_with_quorum(1, "npn")], &[]).unwrap().is_some());
+fn a_second_node_that_was_left_out_does_not_lift_the_refusal() {
+    let witnesses = [answer_as_peer(4, "ppppp"), answer_with_quorum(1, "npppn")];
+    assert_eq!(judge(&witnesses, &[]).unwrap_err().code(), Code::OtherClusterRuns);
+}
+
+#[test]
+fn unknown_founders_leave_a_warning() {
+    for (letters, warns) in [("npp", true), ("ppp", false)] {
+        let mut witness = answer_with_quorum(1, letters);
+        witness.list.cluster_id = 7;
+        assert_eq!(judge(&[witness], &[]).unwrap().is_some(), warns, "{letters}");
+    }
 }
 
 #[test]
