@@ -4,7 +4,7 @@
 //! a recovery has left behind is asked at its client port if its peer port is unknown or does not answer.
 
 use futures::future::{join, join_all};
-use runner_core::cluster::{Member, MemberList, quorum};
+use runner_core::cluster::{Member, MemberId, MemberList, quorum};
 use runner_core::diagnosis::{Lineage, OriginsError, RecoveryClient, Relation, Survey, Witness, relate};
 use runner_core::pipeline::{Identity, JoinPlan};
 use runner_core::refusal::{Code, Refusal};
@@ -27,6 +27,8 @@ pub struct Neighbourhood<'a> {
     pub plan: &'a JoinPlan,
     /// The members of its cluster.
     pub members: Vec<Member>,
+    /// The members that its cluster has removed.
+    pub removed: Vec<MemberId>,
     /// The recoveries on this node that have led to its ids.
     pub recoveries: Vec<Recovery>,
     /// The members that a restore by hand has left behind. Such a restore is none of the recoveries.

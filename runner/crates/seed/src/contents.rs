@@ -108,6 +108,15 @@ impl Contents {
         members(&Database::open_preallocated(file)?)
     }
 
+    /// Reads only the ids of the removed members, from the same files as [`Self::read_members`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is not a database, or is damaged.
+    pub fn read_removed<F: ReadAt + ?Sized>(file: &F) -> Result<BTreeSet<MemberId>, ContentsError> {
+        removed(&Database::open_preallocated(file)?)
+    }
+
     /// Reads only the index, from the same files as [`Self::read_members`]. Zero if etcd has not written one yet.
     ///
     /// # Errors

@@ -309,6 +309,12 @@ pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
     database.ok().and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
 }
 
+/// Returns the ids of the removed members in a data directory's database, or none if it cannot be read.
+pub(crate) fn read_removed_in(data_dir: &Path) -> Vec<MemberId> {
+    let database = File::open(data_dir.join("member/snap/db"));
+    Vec::from_iter(database.ok().and_then(|file| Contents::read_removed(&file).ok()).unwrap_or_default())
+}
+
 fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {
     let endpoints = client_urls.clone();
     planned::plan(Planned { name, peer_urls, client_urls, sans: Default::default() }, endpoints, RunLimits::of(defaults))

@@ -9,7 +9,7 @@ use runner_launch::recovery::Staging;
 use runner_recovery::{Neighbourhood, Recovery};
 
 use super::lost_starter::{Caller, refuse_other_data_dir};
-use super::node_member::read_members_in;
+use super::node_member::{read_members_in, read_removed_in};
 use crate::setup::run_config::RunConfig;
 use crate::state::{ClusterSearch, MemberState};
 
@@ -118,8 +118,9 @@ impl Restart<'_> {
         let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
         let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
         let left_behind = RunConfig::of_state(state).map(|(_, config)| config.left_behind).unwrap_or_default();
+        let removed = read_removed_in(&launcher.data_dir_path());
 
-        let neighbourhood = Neighbourhood { identity, plan, members, recoveries, left_behind };
+        let neighbourhood = Neighbourhood { identity, plan, members, removed, recoveries, left_behind };
         let is_unused = || self.installation.is_some_and(|installation| Staging::of(installation).is_unused_restore());
         // The log is read again, because a member that runs may have found its quorum in the meantime.
         if is_unused() && neighbourhood.is_remembered(cluster, ignored).await && is_unused() {

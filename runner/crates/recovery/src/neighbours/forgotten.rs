@@ -55,7 +55,7 @@ impl Neighbourhood<'_> {
         for witness in best.filter(|witness| self.is_forgotten_in(&witness.list)) {
             let member = find_member(witness).map_or_else(|| witness.url.clone(), Member::argument);
             let candidates = self.members.iter().chain(&witness.list.members).map(|member| member.id);
-            match is_cofounder(self.identity, candidates.collect()) {
+            match is_cofounder(self.identity, candidates.chain(self.removed.iter().copied()).collect()) {
                 Fact::Yes if has_quorum => return Err(self.refuse_forgotten(&member, &witness.url, ignored)),
                 Fact::Yes => return Err(self.refuse_unconfirmed(&member, ignored)),
                 Fact::Unknown => warning = Some(self.describe_unchecked(&member)),

@@ -15,8 +15,14 @@ fn refuse_after(change: impl FnOnce(&mut Neighbourhood<'_>, &mut Sighting)) -> S
     let (plan, members) = (make_plan(0, 1), Vec::from_iter((0..3).map(|host| make_member(host, host as u64 + 1, false))));
     let other = members[1].clone();
     let identity = Identity { cluster_id: CLUSTER_ID, member_id: members[0].id };
-    let mut neighbourhood =
-        Neighbourhood { identity, plan: &plan, members, recoveries: Vec::new(), left_behind: Vec::new() };
+    let mut neighbourhood = Neighbourhood {
+        identity,
+        plan: &plan,
+        members,
+        removed: Vec::new(),
+        recoveries: Vec::new(),
+        left_behind: Vec::new(),
+    };
     let mut sighting = Sighting {
         list: MemberList { cluster_id: 8, members: vec![Member { id: MemberId(9), ..other.clone() }] },
         endpoint: other.client_urls.first().cloned(),

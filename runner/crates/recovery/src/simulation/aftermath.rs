@@ -136,6 +136,7 @@ async fn start(world: &World, host: usize) -> Result<(), String> {
         identity: identify(&data),
         plan: &make_plan(host, 0),
         members: data.members,
+        removed: Vec::new(),
         recoveries,
         left_behind: Vec::new(),
     };

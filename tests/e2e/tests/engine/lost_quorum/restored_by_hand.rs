@@ -225,6 +225,45 @@ async fn a_repeated_restore_does_not_start_beside_a_node_that_it_has_left_out() 
     assert_eq!(running_on(&a.data_dir).len(), 0);
 }
 
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_node_that_was_left_out_does_not_start_after_a_founder_was_removed() {
+    let scratch = Scratch::new();
+    let [a, b, c, d] = found(&scratch, ["a", "b", "c", "d"]).await;
+    let all = [&a, &b, &c, &d];
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    let off = [Off::switch(&a).await, Off::switch(&b).await, Off::switch(&d).await];
+    kill(&c).await;
+    let remove_founder = async || {
+        let mut client = a.client().await;
+        let list = client.member_list().await.map_err(|error| error.to_string())?;
+        let Some(founder) = list.members().iter().find(|member| member.name() == "d") else { return Ok(()) };
+        client.member_remove(founder.id()).await.map(drop).map_err(|error| error.to_string())
+    };
+
+    for node in all {
+        restore_among(node, &all, &snapshot, "etcd-cluster").await;
+    }
+    let booted = off.each_ref().map(Off::boot);
+    run(c.command("start"), &["--restored"]).await.expect_code(0);
+    eventually("the first removal", SOON, &remove_founder).await;
+    // The write makes sure that this member has applied the removal.
+    let write = async || c.client().await.put("earlier", "", None).await.map_err(|error| error.to_string());
+    eventually("a write", SOON, write).await;
+    end(&c.data_dir, Signal::TERM).await.unwrap();
+    drop(booted);
+
+    for node in [&a, &b, &d] {
+        restore_among(node, &all, &snapshot, "etcd-cluster").await;
+    }
+    let _booted = off.each_ref().map(Off::boot);
+    wait_for_list(&a, 3).await;
+    eventually("the second removal", SOON, &remove_founder).await;
+    wait_for_list(&b, 2).await;
+    run(c.command("start"), &[]).await.expect_refusal(Code::OtherClusterRuns);
+    assert_eq!(running_on(&c.data_dir).len(), 0);
+}
+
 /// Waits until the peer port lists this many members with client URLs. A start without a quorum may return before that.
 async fn wait_for_list(node: &Node, published: usize) {
     let ask = async || {

@@ -47,7 +47,7 @@ fn answer_with_quorum(host: u64, letters: &str) -> Witness {
 fn judge(witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
     let (plan, identity) = (&make_plan(0, 1), Identity { cluster_id: witnesses[0].list.cluster_id, member_id: MemberId(1) });
     let members = make_members("p--");
-    Neighbourhood { identity, plan, members, recoveries: Vec::new(), left_behind: Vec::new() }
+    Neighbourhood { identity, plan, members, removed: Vec::new(), recoveries: Vec::new(), left_behind: Vec::new() }
         .judge_answers(witnesses, ignored)
 }
 
@@ -85,6 +85,12 @@ fn no_restore_repeats_the_ids_of_a_cluster_that_has_grown() {
 fn a_second_node_that_was_left_out_does_not_lift_the_refusal() {
     let witnesses = [answer_as_peer(4, "ppppp"), answer_with_quorum(1, "npppn")];
     assert_eq!(judge(&witnesses, &[]).unwrap_err().code(), Code::OtherClusterRuns);
+}
+
+#[test]
+fn the_founders_are_found_after_many_replacements() {
+    let find = |cluster_id| is_cofounder(Identity { cluster_id, member_id: MemberId(1) }, (1..=70).map(MemberId).collect());
+    assert_eq!([find(CLUSTER_ID), find(7)], [Fact::Yes, Fact::Unknown]);
 }
 
 #[test]
