@@ -23,7 +23,7 @@ pub(crate) struct Args {
     /// The data directory holds a snapshot that was restored by hand: take it as this node's member
     #[arg(long)]
     restored: bool,
-    /// A member, by name or id, whose address now belongs to an unrelated cluster; may be repeated
+    /// A member, by name or id, that is not asked; use it only under the condition in a refusal's hint; may be repeated
     #[arg(long, value_name = "NAME")]
     ignore_member: Vec<String>,
     /// The folder with the member's current data

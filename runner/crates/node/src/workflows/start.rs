@@ -204,7 +204,7 @@ async fn start(
     }
     if restart.has_rival(&order.ignored_members).await {
         host.warn(&format!(
-            "another cluster runs on the nodes that {name} knows, so clients may see different data; run {} now",
+            "another cluster seems to run on the nodes that {name} knows, so clients may see different data; run {} now",
             runner!("status")
         ));
     }

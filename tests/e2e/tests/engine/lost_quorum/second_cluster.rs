@@ -149,7 +149,7 @@ async fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_major
     run(a.command("start"), &["--ignore-member=b", "--ignore-member=c"]).await.expect_code(0);
     for node in [&a, &b] {
         let warned = run(node.command("start"), &[]).await.expect_code(0).stderr;
-        assert!(warned.contains("another cluster runs on the nodes"), "{warned}");
+        assert!(warned.contains("another cluster seems to run on the nodes"), "{warned}");
     }
 }
 
