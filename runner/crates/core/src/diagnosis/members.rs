@@ -70,14 +70,13 @@ async fn is_working(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Op
 
 fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>) -> Cause {
     let name = seen.member.label();
-    let is_unpublished_voter = seen.member.voter() && seen.member.client_urls.is_empty();
     let message = match works {
         Some(true) => format!("{name} takes part in the cluster, but this machine cannot reach it: {error}"),
         None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
         Some(false) => {
             let message = format!("{name} is down, and the leader does not hear from it either: {error}");
             let mut cause = Cause::new(Severity::Warning, "member-down", message);
-            if is_unpublished_voter {
+            if seen.member.voter() && seen.member.client_urls.is_empty() {
                 cause = cause.then(
                     "if this cluster was restored by hand without that node, do not start its earlier data: remove the member instead",
                 );
@@ -93,13 +92,7 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
             };
         }
     };
-    let mut cause = Cause::new(Severity::Warning, "member-unreachable", message);
-    if is_unpublished_voter {
-        cause = cause.then(
-            "if this cluster was restored by hand without that node, its data differs: stop its etcd, and remove the member",
-        );
-    }
-    let cause = cause.then(match error.reason {
+    let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
         Reason::Tls if error.message.contains("expired") => advise_renewal_on("its node"),
         Reason::Tls => error.advise().unwrap_or_default().to_owned(),
         _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
@@ -133,22 +126,4 @@ fn explain_unstarted_learner(seen: &MemberView) -> Cause {
     let message = format!("the learner {} ({urls}) was added, and has not started yet", seen.member.id);
     Cause::new(Severity::Info, "learner-not-started", message)
         .then(Remedy::remove(seen.member.id, Only::NobodyJoins).to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::cluster::Member;
-
-    #[test]
-    fn a_voter_that_takes_part_without_a_client_url_may_be_left_out_of_a_restore() {
-        let error = ClusterError { reason: Reason::Unreachable, message: String::new(), endpoint: String::new() };
-        let member =
-            Member { id: MemberId(1), name: "a".into(), peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
-        let seen = MemberView { member, endpoint: None, status: Err(error.clone()) };
-        insta::assert_snapshot!(explain_silence(&seen, &error, Some(true)).next_steps.join("\n"), @r"
-        if this cluster was restored by hand without that node, its data differs: stop its etcd, and remove the member
-        open the way from this machine to its client port, or add a URL that leads to it to --endpoints
-        ");
-    }
 }
