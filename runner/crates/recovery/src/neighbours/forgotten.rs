@@ -54,8 +54,8 @@ impl Neighbourhood<'_> {
         let mut warning = None;
         for witness in best.filter(|witness| self.is_forgotten_in(&witness.list)) {
             let member = find_member(witness).map_or_else(|| witness.url.clone(), Member::argument);
-            let candidates = self.members.iter().chain(&witness.list.members).map(|member| member.id);
-            match is_cofounder(self.identity, candidates.chain(self.removed.iter().copied()).collect()) {
+            let listed = self.members.iter().chain(&witness.list.members).map(|member| member.id).collect();
+            match is_cofounder(self.identity, &listed, &self.removed) {
                 Fact::Yes if has_quorum => return Err(self.refuse_forgotten(&member, &witness.url, ignored)),
                 Fact::Yes => return Err(self.refuse_unconfirmed(&member, ignored)),
                 Fact::Unknown => warning = Some(self.describe_unchecked(&member)),
@@ -122,7 +122,8 @@ impl Neighbourhood<'_> {
 
 fn suggest_ignoring(member: &str, ignored: &[String]) -> String {
     format!(
-        "only if no node was restored since this member last served, run {}, where NAME is {member}",
+        "an upgrade from an early etcd 3.5 can look like a restore; only if no node was restored since this member last \
+         served, run {}, where NAME is {member}",
         runner!("start --ignore-member NAME{}", format_ignored(ignored))
     )
 }

@@ -45,9 +45,17 @@ fn answer_with_quorum(host: u64, letters: &str) -> Witness {
 }
 
 fn judge(witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
+    judge_after_removals(Vec::new(), witnesses, ignored)
+}
+
+fn judge_after_removals(
+    removed: Vec<MemberId>,
+    witnesses: &[Witness],
+    ignored: &[String],
+) -> Result<Option<String>, Refusal> {
     let (plan, identity) = (&make_plan(0, 1), Identity { cluster_id: witnesses[0].list.cluster_id, member_id: MemberId(1) });
     let members = make_members("p--");
-    Neighbourhood { identity, plan, members, removed: Vec::new(), recoveries: Vec::new(), left_behind: Vec::new() }
+    Neighbourhood { identity, plan, members, removed, recoveries: Vec::new(), left_behind: Vec::new() }
         .judge_answers(witnesses, ignored)
 }
 
@@ -88,9 +96,18 @@ fn a_second_node_that_was_left_out_does_not_lift_the_refusal() {
 }
 
 #[test]
-fn the_founders_are_found_after_many_replacements() {
-    let find = |cluster_id| is_cofounder(Identity { cluster_id, member_id: MemberId(1) }, (1..=70).map(MemberId).collect());
-    assert_eq!([find(CLUSTER_ID), find(7)], [Fact::Yes, Fact::Unknown]);
+fn the_founders_are_found_after_many_removals() {
+    let cases = [
+        ("1 to 5", 0x6c8c_c26a_9108_f543),
+        ("1 to 4, and 69", 0xd3bd_6e8f_e51e_70b8),
+        ("1, 68 and 69", 0xe584_99a5_ba6a_963e),
+    ];
+    for (founders, cluster_id) in cases {
+        let mut witness = answer_with_quorum(1, "npppp");
+        witness.list.cluster_id = cluster_id;
+        let judged = judge_after_removals((10..70).map(MemberId).collect(), &[witness], &[]);
+        assert_eq!(judged.map_err(|refusal| refusal.code()), Err(Code::OtherClusterRuns), "{founders}");
+    }
 }
 
 #[test]
@@ -119,12 +136,12 @@ fn the_words_are_pinned() {
     hint: find out whether m1 was restored since this member last served; if so, first move this node's data aside, because a boot would start it; that data may have writes that the restore lacks
     hint: if m1 was restored since then, but this node's data counts, stop etcd on all restored nodes, and move their data aside; then put this node's data back, and follow `runner status`
     hint: if m1 was restored since then, and its data counts, run `runner remove 1` on its node; then run `runner leave --endpoints=http://m1:2379` here, and add this node again
-    hint: only if no node was restored since this member last served, run `runner start --ignore-member NAME`, where NAME is m1
+    hint: an upgrade from an early etcd 3.5 can look like a restore; only if no node was restored since this member last served, run `runner start --ignore-member NAME`, where NAME is m1
 
     m0 was not started: m1 does not know that this member has run, so it may have been restored with the same ids [other-cluster-runs]
     hint: find out whether m1 was restored since this member last served; if so, first move this node's data aside, because a boot would start it; that data may have writes that the restore lacks
     hint: if m1 was restored since then, but this node's data counts, stop etcd on all restored nodes, and move their data aside; then put this node's data back, and follow `runner status`
     hint: if m1 was restored since then, and its data counts, start the other restored members, and follow `runner status` on its node
-    hint: only if no node was restored since this member last served, run `runner start --ignore-member NAME`, where NAME is m1
+    hint: an upgrade from an early etcd 3.5 can look like a restore; only if no node was restored since this member last served, run `runner start --ignore-member NAME`, where NAME is m1
     ");
 }
