@@ -53,7 +53,7 @@ impl Reference {
             self.endpoint,
             names(&other)
         );
-        Some(ClusterError::new(Reason::ClusterIdMismatch, text, String::new()))
+        Some(report_split(text))
     }
 
     /// Whether this list has the same cluster id and the same voters' ids.
@@ -85,8 +85,18 @@ impl Reference {
             "two clusters have the id {:x}: member {id} answers at {} and at {endpoint}, with different data",
             self.list.cluster_id, self.endpoint
         );
-        (!indexes.is_sorted()).then(|| ClusterError::new(Reason::ClusterIdMismatch, text, String::new()))
+        (!indexes.is_sorted()).then(|| report_split(text))
     }
+}
+
+/// Returns the error about two clusters with the same id. It names no endpoint, because either cluster could be meant.
+fn report_split(text: String) -> ClusterError {
+    ClusterError::new(Reason::ClusterIdMismatch, text, String::new())
+}
+
+/// Whether the error is about an endpoint with another cluster's id, and not about two clusters with the same id.
+pub(crate) fn is_about_other_id(error: &ClusterError) -> bool {
+    error.reason == Reason::ClusterIdMismatch && !error.endpoint.is_empty()
 }
 
 fn list_voters(list: &MemberList) -> BTreeSet<(MemberId, &String, &Vec<String>)> {

@@ -192,3 +192,25 @@ fn lost_voter_that_returns_during_a_promotion_gets_its_whole_time_again() {
         world.events().into_iter().filter(|event| matches!(event.kind, EventKind::StepStarted { step: Step::Replace }));
     assert_eq!(replacements.count(), 1);
 }
+
+#[test]
+fn a_second_cluster_with_the_same_id_halts_the_watcher_only_while_it_answers() {
+    let (mut world, id) = add_unstarted_learner(VERSIONS[3]);
+    let (simulation, first) = (world.simulation.clone(), world.simulation.voter(1));
+    simulation.incident(Incident::Supervise { node: first.clone(), founds: true });
+    let found_again = async {
+        sleep(Duration::from_secs(60)).await;
+        simulation.incident(Incident::Wipe(first.clone()));
+        sleep(GRACE_PERIOD + Duration::from_secs(60)).await;
+        assert_eq!(simulation.removed(), []);
+        simulation.incident(Incident::Supervise { node: first.clone(), founds: false });
+        simulation.incident(Incident::Wipe(first.clone()));
+    };
+    // A free place makes the watcher ask all endpoints at each look.
+    let watching = watch_until_promotion(&mut world, with_both_removals(wanted(4)), None, WATCH_TIME);
+
+    let (log, ()) = virtually(async { tokio::join!(watching, found_again) });
+
+    assert_eq!(log.failure, None);
+    assert_eq!(simulation.removed(), [id], "{log:#?}");
+}

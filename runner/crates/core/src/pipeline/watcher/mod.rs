@@ -24,6 +24,7 @@ use super::removal::makes_way;
 use super::versions::find_untested;
 use super::{Absent, JoinLock};
 use crate::clock::Moment;
+use crate::cluster::split::is_about_other_id;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
 use crate::human;
 use crate::runner;
@@ -211,7 +212,8 @@ impl Watcher {
                     in_place_of: self.makes_way().cloned(),
                 }
             }
-            Err(error) if error.reason == Reason::ClusterIdMismatch && self.cluster.is_some() => Look::OtherCluster(error),
+            // A second cluster with the same id has not replaced this one, and is a reason for the watcher's alerts.
+            Err(error) if is_about_other_id(&error) && self.cluster.is_some() => Look::OtherCluster(error),
             Err(error) => {
                 if self.silent.replace(error.reason) != Some(error.reason) {
                     tell(format!("cannot read the cluster, trying again until it answers: {error}"));
