@@ -21,7 +21,7 @@ use crate::cluster::{Cluster, Member, MemberList, MemberView};
 use crate::human;
 use crate::overload::Overload;
 use crate::pipeline::{
-    Absent, Consent, Failure, Interrupt, JoinLock, JoinPlan, Look, NodeSource, Outcome, Selector, Wanted, Watcher,
+    Absent, Consent, Failure, Interrupt, JoinLock, JoinPlan, LogMark, Look, NodeSource, Outcome, Selector, Wanted, Watcher,
 };
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
@@ -125,6 +125,12 @@ pub trait WatchHost {
         Arc::default()
     }
 
+    /// Returns the mark that keeps a loop with the cluster of the loops before it.
+    #[doc(hidden)]
+    fn share_log_mark(&self) -> Arc<LogMark> {
+        Arc::default()
+    }
+
     /// Whether the policy has changed since the last call, so that a learner that was refused need not wait.
     #[doc(hidden)]
     fn take_policy_change(&mut self) -> bool {
@@ -176,7 +182,7 @@ pub async fn watch<H: WatchHost>(
 
     let mut controller = Controller {
         max_voters: settings.wanted.voters,
-        watcher: Watcher::new(settings.wanted, endpoints).with_nodes(host.nodes()),
+        watcher: Watcher::new(settings.wanted, endpoints).with_nodes(host.nodes()).with_log_mark(host.share_log_mark()),
         unstarted: settings.remove_unstarted.map(Absent::new),
         lost: settings.replace_lost.map(Absent::new),
         is_liveness_unknown: false,

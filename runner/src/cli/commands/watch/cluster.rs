@@ -11,6 +11,7 @@ use runner_core::change::Occasion;
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::history::{HistoryEntry, Members};
 use runner_core::overload::Overload;
+use runner_core::pipeline::LogMark;
 use runner_core::watch::{
     LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_history,
     follow_old_members, watch,
@@ -61,6 +62,7 @@ pub(super) struct Watched {
     voters: Mutex<Vec<String>>,
     /// The members at the loop's last look, until the history's follower takes them.
     sighting: Mutex<Option<(Members, Timestamp)>>,
+    log_mark: Arc<LogMark>,
     has_learner: AtomicBool,
     health: Arc<Health>,
     metrics: Arc<WatchMetrics>,
@@ -129,6 +131,7 @@ impl Watched {
             policy,
             voters: Mutex::default(),
             sighting: Mutex::default(),
+            log_mark: Arc::default(),
             has_learner: AtomicBool::default(),
             health,
             metrics,
@@ -186,7 +189,7 @@ impl Watched {
         let (trouble, troubles) = tokio::sync::watch::channel(None);
         let connect = || {
             let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
-            (Arc::clone(&client) as Arc<dyn Cluster>, self.open_lock(client), self.list_endpoints())
+            (Arc::clone(&client) as Arc<dyn Cluster>, self.open_lock(client), self.list_own_endpoints())
         };
         let report = |entry: Option<&HistoryEntry>| {
             let entry = entry.filter(|_| self.policy.get_rules().0.has_policy());
@@ -244,6 +247,12 @@ impl Watched {
         [endpoints, found].concat()
     }
 
+    /// Returns only the voters' endpoints, once the loop has read them. A given one may lead to a second cluster by now.
+    fn list_own_endpoints(&self) -> Vec<String> {
+        let voters = self.voters.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        if voters.is_empty() { self.list_endpoints() } else { voters }
+    }
+
     /// Takes on the cluster's rules as one of these endpoints has them.
     async fn read_keys(&self, client: &EtcdCluster, endpoints: &[String]) -> Result<(), Failure> {
         let mut read = Err(Failure::new(Outcome::Unreachable, "the cluster has no endpoint"));
@@ -283,7 +292,7 @@ impl Watched {
             sleep(POLICY_POLL_INTERVAL).await;
             // While nobody tells, the last answer counts. Each run asks for itself.
             let client = Arc::clone(&client.lock().unwrap_or_else(PoisonError::into_inner));
-            let endpoints = self.list_endpoints();
+            let endpoints = self.list_own_endpoints();
             // The voter that the loop reads comes first. One that is cut off has old rules, and each change may restart the loop.
             let asked: Vec<_> =
                 [0, round % endpoints.len().max(1)].iter().filter_map(|at| endpoints.get(*at)).cloned().collect();
@@ -491,7 +500,14 @@ impl WatchHost for Host<'_> {
         self.watched.metrics.share_overload()
     }
 
+    fn share_log_mark(&self) -> Arc<LogMark> {
+        Arc::clone(&self.watched.log_mark)
+    }
+
     fn note_endpoints(&self, endpoints: &[String]) {
-        endpoints.clone_into(&mut self.watched.voters.lock().unwrap_or_else(PoisonError::into_inner));
+        // A loop that has begun anew knows none until the cluster answers.
+        if !endpoints.is_empty() {
+            endpoints.clone_into(&mut self.watched.voters.lock().unwrap_or_else(PoisonError::into_inner));
+        }
     }
 }

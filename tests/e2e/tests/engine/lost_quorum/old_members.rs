@@ -123,6 +123,54 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
+async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    kill(&c).await;
+    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
+    let standby = Node::plan(&scratch, "standby", &newest(), Tls::Off);
+    run(standby.join(&[a.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
+    let old = [Off::switch(&a).await, Off::switch(&b).await, Off::switch(&standby).await];
+    recover_with_bump(&c, &[]).await;
+
+    let policy = scratch.path().join("policy.yaml");
+    let want_voters = |count: usize| {
+        let head = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: members}";
+        fs::write(&policy, format!("{head}\nspec: {{watch: {{all: true, voters: {count}}}}}\n")).unwrap();
+    };
+    want_voters(3);
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut watch = c.command("watch");
+    let endpoints = [&a, &b, &c].map(Node::client_url).join(",");
+    watch.args(["--health-address", &address, "--insecure", "--endpoints", &endpoints, "--policy"]).arg(&policy);
+    let watcher = Spawned::start(watch);
+    await_gauge(&address, "watcher_ready", 1).await;
+
+    let recovered = Off::switch(&c).await;
+    let booted = old.each_ref().map(Off::boot);
+    write_keys(&a, "split", 1).await;
+    let expect_refusals = async |count: usize| {
+        let is_refused = || watcher.stderr().matches("restart the watcher").count() >= count;
+        let has_learner = async || a.client().await.member_list().await.unwrap().members().iter().any(|it| it.is_learner());
+        let has_decided = async || (is_refused() || !has_learner().await).then_some(()).ok_or_else(|| watcher.stderr());
+        eventually("the watcher to meet the old cluster", SOON, has_decided).await;
+        assert!(has_learner().await, "{}", watcher.stderr());
+    };
+    expect_refusals(1).await;
+    await_gauge(&address, "watcher_ready", 0).await;
+
+    // Other numbers start the watcher's loop anew.
+    want_voters(5);
+    expect_refusals(2).await;
+
+    drop(booted);
+    let _back = recovered.boot();
+    await_gauge(&address, "watcher_ready", 1).await;
+    await_gauge(&address, "voters", 1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_repeated_restore_does_not_take_an_empty_cluster_for_its_result() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;
