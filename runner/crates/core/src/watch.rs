@@ -21,7 +21,8 @@ use crate::cluster::{Cluster, Member, MemberList, MemberView};
 use crate::human;
 use crate::overload::Overload;
 use crate::pipeline::{
-    Absent, Consent, Failure, Interrupt, JoinLock, JoinPlan, LogMark, Look, NodeSource, Outcome, Selector, Wanted, Watcher,
+    Absent, Consent, Continuity, Failure, Interrupt, JoinLock, JoinPlan, Look, NodeSource, Outcome, Selector, Wanted,
+    Watcher,
 };
 use crate::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
 
@@ -125,9 +126,9 @@ pub trait WatchHost {
         Arc::default()
     }
 
-    /// Returns the mark that keeps a loop with the cluster of the loops before it.
+    /// Returns what keeps a loop with the cluster of the loops before it.
     #[doc(hidden)]
-    fn share_log_mark(&self) -> Arc<LogMark> {
+    fn share_continuity(&self) -> Arc<Continuity> {
         Arc::default()
     }
 
@@ -182,7 +183,7 @@ pub async fn watch<H: WatchHost>(
 
     let mut controller = Controller {
         max_voters: settings.wanted.voters,
-        watcher: Watcher::new(settings.wanted, endpoints).with_nodes(host.nodes()).with_log_mark(host.share_log_mark()),
+        watcher: Watcher::new(settings.wanted, endpoints).with_nodes(host.nodes()).with_continuity(host.share_continuity()),
         unstarted: settings.remove_unstarted.map(Absent::new),
         lost: settings.replace_lost.map(Absent::new),
         is_liveness_unknown: false,

@@ -29,7 +29,7 @@ pub use run::Interrupt;
 pub use start::{FromData, start_from_data};
 pub use waiver::Waiver;
 pub(crate) use watcher::Obstacle;
-pub use watcher::{Consent, LogMark, Look, NodeMetadata, NodeSource, Selector, Wanted, Watcher};
+pub use watcher::{Consent, Continuity, Look, NodeMetadata, NodeSource, Selector, Wanted, Watcher};
 pub use workflows::{check_for_worker, check_only};
 
 pub use crate::terms::{

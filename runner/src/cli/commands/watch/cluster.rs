@@ -11,7 +11,7 @@ use runner_core::change::Occasion;
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::history::{HistoryEntry, Members};
 use runner_core::overload::Overload;
-use runner_core::pipeline::LogMark;
+use runner_core::pipeline::Continuity;
 use runner_core::watch::{
     LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_history,
     follow_old_members, watch,
@@ -62,7 +62,7 @@ pub(super) struct Watched {
     voters: Mutex<Vec<String>>,
     /// The members at the loop's last look, until the history's follower takes them.
     sighting: Mutex<Option<(Members, Timestamp)>>,
-    log_mark: Arc<LogMark>,
+    continuity: Arc<Continuity>,
     has_learner: AtomicBool,
     health: Arc<Health>,
     metrics: Arc<WatchMetrics>,
@@ -131,7 +131,7 @@ impl Watched {
             policy,
             voters: Mutex::default(),
             sighting: Mutex::default(),
-            log_mark: Arc::default(),
+            continuity: Arc::default(),
             has_learner: AtomicBool::default(),
             health,
             metrics,
@@ -500,8 +500,8 @@ impl WatchHost for Host<'_> {
         self.watched.metrics.share_overload()
     }
 
-    fn share_log_mark(&self) -> Arc<LogMark> {
-        Arc::clone(&self.watched.log_mark)
+    fn share_continuity(&self) -> Arc<Continuity> {
+        Arc::clone(&self.watched.continuity)
     }
 
     fn note_endpoints(&self, endpoints: &[String]) {

@@ -131,7 +131,7 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     let standby = Node::plan(&scratch, "standby", &newest(), Tls::Off);
     run(standby.join(&[a.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
     let old = [Off::switch(&a).await, Off::switch(&b).await, Off::switch(&standby).await];
-    recover_with_bump(&c, &[]).await;
+    recover(&c, &["--yes", "--bump-revision=0"]).await.expect_code(0);
 
     let policy = scratch.path().join("policy.yaml");
     let want_voters = |count: usize| {
@@ -147,21 +147,30 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     await_gauge(&address, "watcher_ready", 1).await;
 
     let recovered = Off::switch(&c).await;
+    // The old pair overtakes the recovered member's term and log.
+    for _ in 0..3 {
+        let _pair = [old[0].boot(), old[1].boot()];
+        write_keys(&a, "split", 30).await;
+    }
     let booted = old.each_ref().map(Off::boot);
     write_keys(&a, "split", 1).await;
-    let expect_refusals = async |count: usize| {
-        let is_refused = || watcher.stderr().matches("restart the watcher").count() >= count;
+    let expect_refusal_in_loop = async |number: usize| {
+        let is_refused = || {
+            let log = watcher.stderr();
+            let of_loop = log.split("watching for").nth(number).unwrap_or_default();
+            of_loop.rsplit("cannot read the cluster").next().is_some_and(|last| last.contains("restart the watcher"))
+        };
         let has_learner = async || a.client().await.member_list().await.unwrap().members().iter().any(|it| it.is_learner());
         let has_decided = async || (is_refused() || !has_learner().await).then_some(()).ok_or_else(|| watcher.stderr());
         eventually("the watcher to meet the old cluster", SOON, has_decided).await;
-        assert!(has_learner().await, "{}", watcher.stderr());
+        assert!(has_learner().await && !watcher.stderr().contains("answers again"), "{}", watcher.stderr());
     };
-    expect_refusals(1).await;
+    expect_refusal_in_loop(1).await;
     await_gauge(&address, "watcher_ready", 0).await;
 
     // Other numbers start the watcher's loop anew.
     want_voters(5);
-    expect_refusals(2).await;
+    expect_refusal_in_loop(2).await;
 
     drop(booted);
     let _back = recovered.boot();

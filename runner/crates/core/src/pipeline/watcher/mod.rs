@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 pub use self::consent::Consent;
-pub use self::log_mark::LogMark;
+pub use self::continuity::Continuity;
 pub(crate) use self::obstacle::Obstacle;
 pub use self::selection::NodeSource;
 pub use self::selector::{NodeMetadata, Selector};
@@ -31,7 +31,7 @@ use crate::human;
 use crate::runner;
 
 mod consent;
-mod log_mark;
+mod continuity;
 mod obstacle;
 mod selection;
 mod selector;
@@ -63,9 +63,6 @@ const KNOWN: Duration = Duration::from_secs(30);
 /// How long a learner that came up after a voter was lost must be ready before it takes that voter's place. After a power cut
 /// the machines do not come back at the same time.
 const STEADY: Duration = Duration::from_secs(5 * 60);
-
-/// How often a watcher that only reads the member list also asks how far the log has grown.
-const LOG_MARK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Which learners get a vote, and how many voters there are to be.
 #[derive(Clone, Debug)]
@@ -120,8 +117,7 @@ pub struct Watcher {
     known: Vec<String>,
     /// The cluster's id, once it was read. Its endpoints may belong to another cluster some day.
     cluster: Option<u64>,
-    log_mark: Arc<LogMark>,
-    log_marked_at: Instant,
+    continuity: Arc<Continuity>,
     learners: BTreeMap<MemberId, Learner>,
     /// The member list at the last look.
     list: MemberList,
@@ -181,8 +177,7 @@ impl Watcher {
             given: endpoints,
             known,
             cluster: None,
-            log_mark: Arc::default(),
-            log_marked_at: Instant::now(),
+            continuity: Arc::default(),
             learners,
             list,
             changed_at: None,
@@ -199,16 +194,16 @@ impl Watcher {
         self
     }
 
-    /// Stays with the cluster that an earlier watcher has left this mark of.
+    /// Stays with the cluster that an earlier watcher has followed.
     #[must_use]
-    pub(crate) fn with_log_mark(self, log_mark: Arc<LogMark>) -> Self {
-        Self { log_mark, ..self }
+    pub(crate) fn with_continuity(self, continuity: Arc<Continuity>) -> Self {
+        Self { continuity, ..self }
     }
 
     /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
     /// `lock` is only read.
     ///
-    /// Without a learner that may get a vote, this costs one member list, and one status a minute.
+    /// Without a learner that may get a vote, this costs one member list.
     pub async fn look(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
         match self.next(cluster, lock, tell).await {
             Ok(ready) => {
@@ -360,17 +355,13 @@ impl Watcher {
         lock: &dyn JoinLock,
         tell: &(dyn Fn(String) + Sync),
     ) -> Result<Option<MemberView>> {
-        // After a silence, another cluster may have the same voters.
+        // A second cluster often appears during an outage, and stays reported until it is gone.
         if let Some(endpoint) = self.known.first().filter(|_| self.silent.is_none())
             && let Ok(list) = cluster.member_list(endpoint).await
             && Some(list.cluster_id) == self.cluster
             // Other voters may mean another cluster with the same id, which only all endpoints show.
             && list.voters().eq(self.list.voters())
         {
-            if self.log_marked_at.elapsed() >= LOG_MARK_INTERVAL {
-                self.log_marked_at = Instant::now();
-                self.log_mark.renew(cluster, endpoint).await;
-            }
             // Over the years, all of these may be replaced.
             let urls = list.voters().flat_map(|voter| &voter.client_urls).filter(|url| *url != endpoint);
             self.known = std::iter::once(endpoint).chain(urls).cloned().collect();
@@ -381,7 +372,7 @@ impl Watcher {
         let given = self.given.iter().filter(|url| !self.known.contains(url));
         let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
         let view = View::observe_only(cluster, &endpoints, self.cluster).await?;
-        self.log_mark.follow(cluster, &view).await?;
+        self.continuity.follow(&view)?;
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
         for finding in find_untested(&view, None) {
             if self.version_warnings.insert(finding.message.clone()) {
