@@ -180,6 +180,27 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
+async fn a_watcher_does_not_take_two_removals_between_its_looks_for_a_second_cluster() {
+    let scratch = Scratch::new();
+    let [a, _b, _c] = found(&scratch, ["a", "b", "c"]).await;
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut watch = a.command("watch");
+    watch.args(["--all", "--health-address", &address, "--insecure", "--endpoints", &a.client_url()]);
+    let watcher = Spawned::start(watch);
+    await_gauge(&address, "watcher_ready", 1).await;
+
+    let pid = rustix::process::Pid::from_raw(watcher.id().try_into().unwrap()).unwrap();
+    rustix::process::kill_process(pid, Signal::STOP).unwrap();
+    for name in ["c", "b"] {
+        run(a.command("remove"), &[name, "--yes"]).await.expect_code(0);
+    }
+    rustix::process::kill_process(pid, Signal::CONT).unwrap();
+
+    await_gauge(&address, "voters", 1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
 async fn a_repeated_restore_does_not_take_an_empty_cluster_for_its_result() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;

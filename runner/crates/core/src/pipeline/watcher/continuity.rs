@@ -6,19 +6,23 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::cluster::{ClusterError, MemberId, Reason, Result, View};
+use crate::cluster::{Cluster, ClusterError, MemberId, Reason, Result, View};
 use crate::diagnosis::USUAL_BUMP;
+use crate::history::{EntryKind, MemberRequest, MemberRole};
 use crate::runner;
 
 /// A rise of the term that only a recovery makes. The recovered member may have missed elections, so this is less than the bump.
 const MIN_RECOVERY_TERM_RISE: u64 = USUAL_BUMP / 2;
+
+/// How many of the history's newest keys are searched for removals that the watcher has missed.
+const MAX_HISTORY_KEYS: usize = 32;
 
 /// The watched cluster as it was last observed.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Continuity(Mutex<Option<Stage>>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Stage {
     /// The voters' labels by their ids.
     voters: BTreeMap<MemberId, String>,
@@ -28,11 +32,11 @@ struct Stage {
 
 impl Continuity {
     /// Takes the observed cluster for the watched one. Fails if the watched one cannot be seen to have become that cluster.
-    pub(super) fn follow(&self, view: &View) -> Result<()> {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(super) async fn follow(&self, cluster: &dyn Cluster, view: &View) -> Result<()> {
+        let last = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let mut seen = Stage::of(view);
-        if let Some(last) = &*last {
-            if !seen.continues(last) {
+        if let Some(last) = &last {
+            if !seen.continues(last) && !seen.has_removed_others(last, cluster, view.membership_endpoint()?).await? {
                 let text = format!(
                     "a cluster with the voters {} answers in the place of the one with {}; it may have been founded again, restored, or \
                      left behind by a recovery; run {}, and restart the watcher only if that cluster has the data that counts",
@@ -45,7 +49,7 @@ impl Continuity {
             // A voter that is behind must not make the present term look like a recovery's.
             seen.term = seen.term.max(last.term);
         }
-        *last = Some(seen);
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(seen);
         Ok(())
     }
 }
@@ -66,6 +70,19 @@ impl Stage {
         // Where one of two voters is left, only the log tells a removal from a first member that has booted without its data.
         let is_gradual = 2 * kept >= most && self.index >= earlier.index;
         kept == most || is_gradual || self.term.saturating_sub(earlier.term) >= MIN_RECOVERY_TERM_RISE
+    }
+
+    /// Whether runs of this cluster have removed all voters that it lacks, and it has no new one. Several removals can fit between
+    /// two looks.
+    async fn has_removed_others(&self, earlier: &Self, cluster: &dyn Cluster, endpoint: &str) -> Result<bool> {
+        if !self.voters.keys().all(|id| earlier.voters.contains_key(id)) {
+            return Ok(false);
+        }
+        let history = cluster.read_history(endpoint, MAX_HISTORY_KEYS).await?;
+        // A watcher may have noted the missing voters in a second cluster, too.
+        let runs = || history.entries.values().filter(|entry| entry.operation != EntryKind::Unrecorded);
+        let is_removed = |id| runs().any(|run| run.requests.contains(&MemberRequest { id, role: MemberRole::Absent }));
+        Ok(earlier.voters.keys().all(|id| self.voters.contains_key(id) || is_removed(*id)))
     }
 
     fn list_voters(&self) -> String {

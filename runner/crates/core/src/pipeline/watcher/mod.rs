@@ -372,7 +372,7 @@ impl Watcher {
         let given = self.given.iter().filter(|url| !self.known.contains(url));
         let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
         let view = View::observe_only(cluster, &endpoints, self.cluster).await?;
-        self.continuity.follow(&view)?;
+        self.continuity.follow(cluster, &view).await?;
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
         for finding in find_untested(&view, None) {
             if self.version_warnings.insert(finding.message.clone()) {
