@@ -6,6 +6,7 @@ use runner_harness::ControlPlane;
 use crate::{NEWEST, begun};
 
 const JOIN: [&str; 2] = ["kubeadm-join", "--config=/etc/join.yaml"];
+const STUCK_STATUS: i32 = 16;
 
 /// Copies the files that kubeadm's manual lists for a distribution by hand.
 async fn copy_shared_files(plane: &ControlPlane, number: usize) {
@@ -41,24 +42,48 @@ async fn a_node_with_an_external_cas_files_joins_after_its_preparation() {
     assert!(!node.has("/etc/kubernetes/pki/ca.key"));
 }
 
-#[tokio::test]
-#[ignore = "cargo xtask node"]
-async fn a_voter_without_kubeadms_folder_is_repaired_as_the_refusal_says() {
+/// Returns three voters, of which runner has joined the last.
+async fn start_three_voters() -> ControlPlane {
     let plane = begun(NEWEST, 3).await;
     plane.kubeadm_join(1).await;
     plane.runner_join(2, &[]).await;
-    let node = &plane.nodes[2];
+    plane
+}
 
+/// Empties kubeadm's folder on the last node, and does what runner prints. Returns whether etcd had to be ended by hand.
+async fn lose_folder_and_repair(plane: &ControlPlane) -> bool {
+    let node = &plane.nodes[2];
     node.run("sh", &["-c", "rm -r /etc/kubernetes/*"]).await.expect_code(0);
     node.runner(&JOIN).await.expect_refusal(Code::SharedCertificatesMissing);
-    copy_shared_files(&plane, 2).await;
+    copy_shared_files(plane, 2).await;
     let mut repeated = node.runner(&JOIN).await;
     // A kubelet that has not reached its API server yet keeps the old pod.
-    if let Some(line) = repeated.stderr.split('`').find(|quoted| quoted.starts_with("kill ")) {
+    let kill = repeated.stderr.split('`').find(|quoted| quoted.starts_with("kill ")).map(str::to_owned);
+    if let Some(line) = &kill {
         node.run("sh", &["-c", line]).await.expect_code(0);
         repeated = node.runner(&JOIN).await;
+        // The kubelet first tries to create etcd's mirror pod, through an API server that has no etcd. Those requests
+        // time out after about a minute, and a join waits for its voter no longer than that.
+        if repeated.status.code() == Some(STUCK_STATUS) {
+            repeated = node.runner(&JOIN).await;
+        }
     }
     repeated.expect_code(0);
     assert!(node.has("/etc/kubernetes/manifests/etcd.yaml"));
     plane.assert_voters(&[0, 1, 2]).await;
+    kill.is_some()
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_voter_without_kubeadms_folder_is_repaired_as_the_refusal_says() {
+    lose_folder_and_repair(&start_three_voters().await).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_voter_whose_pod_outlives_kubeadms_folder_is_repaired_as_the_hints_say() {
+    let plane = start_three_voters().await;
+    plane.nodes[2].run("systemctl", &["stop", "kubelet"]).await.expect_code(0);
+    assert!(lose_folder_and_repair(&plane).await, "the old pod has ended by itself");
 }
