@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use etcd_client::{AlarmAction, AlarmOptions, AlarmType};
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -90,9 +91,15 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     await_gauge(&address, "voters", 1).await;
 }
 
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_watcher_does_not_follow_a_recovery_that_the_old_members_have_outlived() {
+async fn raise_space_alarm(node: &Node) {
+    let mut client = node.client().await;
+    let mut options = AlarmOptions::new();
+    options.with_member(client.status().await.unwrap().header().unwrap().member_id());
+    client.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.unwrap();
+}
+
+/// Recovers one node, lets the old members go on, and expects the watcher to refuse the recovered node when that boots again.
+async fn expect_refusal_of_abandoned_recovery(is_database_full: bool) {
     let scratch = Scratch::new();
     let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
     let (watcher, address) = start_watcher(&[&b, &c, &a]).await;
@@ -104,14 +111,61 @@ async fn a_watcher_does_not_follow_a_recovery_that_the_old_members_have_outlived
     recover_with_bump(&a, &[]).await;
     let standby = join_standby(&scratch, &a).await;
     let abandoned = [Off::switch(&a).await, Off::switch(&standby).await];
-    send_signal(&watcher, Signal::CONT);
 
     let booted = pair.each_ref().map(Off::boot);
+    if is_database_full {
+        write_keys(&b, "newer", 1).await;
+        raise_space_alarm(&b).await;
+    }
+    send_signal(&watcher, Signal::CONT);
     await_gauge(&address, "watcher_ready", 1).await;
     drop(booted);
     let _booted = abandoned.each_ref().map(Off::boot);
     write_keys(&a, "abandoned", 1).await;
     expect_refusal(&watcher, 1, &a).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_watcher_does_not_follow_a_recovery_that_the_old_members_have_outlived() {
+    expect_refusal_of_abandoned_recovery(false).await;
+}
+
+/// A full database grants no new lease, so the recovered node still has the watcher's.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_watcher_of_a_full_database_does_not_follow_an_abandoned_recovery() {
+    expect_refusal_of_abandoned_recovery(true).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_watcher_that_has_missed_a_change_does_not_follow_a_forced_copy() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let (watcher, address) = start_watcher(&[&a, &b, &c]).await;
+
+    send_signal(&watcher, Signal::STOP);
+    let d = Node::plan(&scratch, "d", &newest(), Tls::Off);
+    run(d.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
+    // A forced member drops the end of its log, which would be the removal's entry in the history.
+    write_keys(&a, "later", 10).await;
+    let (first, pair) = (Off::switch(&a).await, [Off::switch(&b).await, Off::switch(&d).await]);
+    let forced = first.force_new_cluster();
+    write_keys(&a, "forced", 1).await;
+    drop(forced);
+    let copy = first.boot();
+    write_keys(&a, "copy", 1).await;
+    let standby = join_standby(&scratch, &a).await;
+    send_signal(&watcher, Signal::CONT);
+    expect_refusal(&watcher, 1, &a).await;
+    await_gauge(&address, "watcher_ready", 0).await;
+
+    kill(&standby).await;
+    drop(copy);
+    let _booted = pair.each_ref().map(Off::boot);
+    await_gauge(&address, "watcher_ready", 1).await;
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use crate::clock::{self, Moment};
 use crate::cluster::{Cluster, ClusterError, MemberId, Reason, Result, View};
-use crate::history::{ClusterHistory, EntryKind, HistoryEntry, MemberRequest, MemberRole};
+use crate::history::{ClusterHistory, EntryKind, HistoryEntry, MemberRole, Members};
 use crate::runner;
 
 /// How long a mark is used before a new one replaces it.
@@ -70,19 +70,15 @@ impl Continuity {
     pub(super) async fn follow(&self, cluster: &dyn Cluster, view: &View, tell: &(dyn Fn(String) + Sync)) -> Result<()> {
         let (endpoint, known) = (view.membership_endpoint()?, self.lock().clone());
         let voters: Vec<_> = view.voters().map(|voter| voter.member.id).collect();
-        let gone: Vec<_> = known.voters.iter().copied().filter(|id| !voters.contains(id)).collect();
         let is_marked = match known.mark {
             Some(lease) => cluster.renew_lease(endpoint, lease).await?,
             None => true,
         };
-        // Two clusters cannot both keep a majority of the same voters.
-        let continues_without = |count| is_marked && (count == 0 || 2 * count < known.voters.len());
 
-        if !continues_without(gone.len()) {
+        if !(is_marked && keeps_majority(&known.voters, &voters)) {
             let history = cluster.read_history(endpoint, MAX_HISTORY_KEYS).await?;
-            let unexplained =
-                gone.iter().filter(|id| !history.entries.values().any(|entry| has_removed(entry, **id))).count();
-            if !continues_without(unexplained) && !has_recovered_since(&history, known.confirmed_at) {
+            let is_explained = is_marked && leads_through_runs(&history, &known.voters, &voters);
+            if !is_explained && !has_recovered_since(&history, known.confirmed_at) {
                 self.note_second_cluster();
                 return Err(refuse_cluster(view));
             }
@@ -125,9 +121,36 @@ impl Continuity {
     }
 }
 
-/// Only a run that has ended counts. A second cluster notes its missing voters as unrecorded, or fills them into a killed run's entry.
-fn has_removed(entry: &HistoryEntry, id: MemberId) -> bool {
-    entry.outcome.is_some() && entry.list_changes().contains(&MemberRequest { id, role: MemberRole::Absent })
+/// Two clusters cannot both keep a majority of the same voters.
+fn keeps_majority(earlier: &[MemberId], later: &[MemberId]) -> bool {
+    earlier.is_empty() || 2 * earlier.iter().filter(|id| later.contains(id)).count() > earlier.len()
+}
+
+/// Whether the history leads from the `known` voters to the `present` ones, so that a majority stays outside the finished runs.
+fn leads_through_runs(history: &ClusterHistory, known: &[MemberId], present: &[MemberId]) -> bool {
+    // etcd gives no id twice, so the removal of a known voter is newer than the last look, whatever the clocks say.
+    let removes_known =
+        |(before, after): &(Vec<_>, Vec<_>)| known.iter().any(|id| before.contains(id) && !after.contains(id));
+    let mut voters = known.to_vec();
+    for (before, after) in history.entries.values().filter_map(list_voters_around_run).skip_while(|run| !removes_known(run))
+    {
+        if !keeps_majority(&voters, &before) {
+            return false;
+        }
+        voters = after;
+    }
+    keeps_majority(&voters, present)
+}
+
+/// Returns the voters before and after a finished run that a quorum has agreed to.
+///
+/// A second cluster notes its missing voters as unrecorded or as a recovery, or fills them into a killed run's entry.
+fn list_voters_around_run(entry: &HistoryEntry) -> Option<(Vec<MemberId>, Vec<MemberId>)> {
+    let is_agreed = matches!(entry.operation, EntryKind::Join | EntryKind::Replace | EntryKind::Promote | EntryKind::Remove);
+    let after = entry.members_after.as_ref().filter(|_| is_agreed && entry.outcome.is_some())?;
+    let list_voters =
+        |members: &Members| members.0.iter().filter(|it| it.role == MemberRole::Voter).map(|it| it.id).collect();
+    Some((list_voters(&entry.members_before), list_voters(after)))
 }
 
 fn has_recovered_since(history: &ClusterHistory, time: Timestamp) -> bool {
@@ -150,21 +173,67 @@ fn refuse_cluster(view: &View) -> ClusterError {
 mod tests {
     use super::*;
     use crate::cluster::{Member, MemberList};
-    use crate::history::Members;
+    use EntryKind::{Join, Recover, Remove, Replace, Unrecorded};
+
+    /// Each letter is a voter.
+    fn list_ids(letters: &str) -> Vec<MemberId> {
+        letters.bytes().map(|letter| MemberId(letter.into())).collect()
+    }
+
+    /// Returns a history of finished entries. Each begins with the voters that the entry before it has left.
+    fn write_history(first: &str, changes: &[(EntryKind, &str)]) -> ClusterHistory {
+        let make_voter = |id| Member { id, name: String::new(), peer_urls: vec![], client_urls: vec![], learner: false };
+        let make_list =
+            |letters| MemberList { cluster_id: 1, members: list_ids(letters).into_iter().map(make_voter).collect() };
+        let (mut history, mut before) = (ClusterHistory::default(), first);
+        for (kind, after) in changes {
+            let mut entry = HistoryEntry::of_command(*kind, "done", &make_list(before));
+            entry.members_after = Some(Members::of(&make_list(after).members));
+            history.append(entry);
+            before = after;
+        }
+        history
+    }
+
+    #[test]
+    fn finished_runs_may_change_any_number_of_voters() {
+        for (first, changes, known, present) in [
+            ("ab", &[(Remove, "a")][..], "ab", "a"),
+            ("a", &[(Join, "ab"), (Remove, "b")], "a", "b"),
+            ("abc", &[(Replace, "abd"), (Replace, "ade"), (Replace, "def")], "abc", "def"),
+            ("abc", &[(Replace, "abd"), (Unrecorded, "ad"), (Remove, "d")], "abc", "d"),
+            ("abc", &[(Replace, "abd")], "abc", "ad"),
+            ("a", &[(Join, "ab"), (Join, "abc"), (Recover, "a"), (Join, "ad"), (Remove, "a")], "ad", "a"),
+        ] {
+            assert!(leads_through_runs(&write_history(first, changes), &list_ids(known), &list_ids(present)), "{changes:?}");
+        }
+    }
+
+    #[test]
+    fn nothing_else_may_take_half_of_the_voters() {
+        for (changes, present) in [
+            (&[(Recover, "a")][..], "a"),
+            (&[(Replace, "abd")], "a"),
+            (&[(Replace, "abd"), (Replace, "ade")], "a"),
+            (&[(Replace, "abd"), (Recover, "a")], "a"),
+            (&[(Replace, "abd"), (Unrecorded, "a"), (Join, "as"), (Join, "ast")], "ast"),
+            (&[(Unrecorded, "a"), (Replace, "s")], "s"),
+        ] {
+            assert!(
+                !leads_through_runs(&write_history("abc", changes), &list_ids("abc"), &list_ids(present)),
+                "{changes:?}"
+            );
+        }
+    }
 
     #[test]
     fn only_a_run_that_has_ended_explains_a_missing_voter() {
-        let make_voter =
-            |id| Member { id: MemberId(id), name: String::new(), peer_urls: vec![], client_urls: vec![], learner: false };
-        let list = MemberList { cluster_id: 1, members: vec![make_voter(1), make_voter(2)] };
-        let mut entry = HistoryEntry::of_command(EntryKind::Remove, "removed", &list);
-        entry.requests = vec![MemberRequest { id: MemberId(2), role: MemberRole::Absent }];
-        assert!(!has_removed(&entry, MemberId(2)));
-
-        entry.members_after = Some(Members::of(&list.members[..1]));
-        assert!(has_removed(&entry, MemberId(2)) && !has_removed(&entry, MemberId(1)));
-
-        entry.outcome = None;
-        assert!(!has_removed(&entry, MemberId(2)));
+        let finished = write_history("ab", &[(Remove, "a")]);
+        let unfinish: [fn(&mut HistoryEntry); 2] = [|entry| entry.outcome = None, |entry| entry.members_after = None];
+        for change in unfinish {
+            let mut history = finished.clone();
+            history.entries.values_mut().for_each(change);
+            assert!(!leads_through_runs(&history, &list_ids("ab"), &list_ids("a")));
+        }
     }
 }
