@@ -84,7 +84,10 @@ impl StaticPodLauncher {
                          voters pauses until this etcd is back",
                         runner!("status")
                     ))
-                    .hint(format!("then end etcd with `kill {pid}`: the kubelet starts etcd again, with the new folder")));
+                    .hint(format!(
+                        "then end etcd with `kill {pid}`: the kubelet starts etcd again, with the new folder, which can take more \
+                         than a minute"
+                    )));
             }
         }
         Ok(())
