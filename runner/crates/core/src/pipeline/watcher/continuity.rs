@@ -134,7 +134,8 @@ fn leads_through_runs(history: &ClusterHistory, known: &[MemberId], present: &[M
     let mut voters = known.to_vec();
     for (before, after) in history.entries.values().filter_map(list_voters_around_run).skip_while(|run| !removes_known(run))
     {
-        if !keeps_majority(&voters, &before) {
+        // The last look may have been in the middle of a replacement, when both the old and the new member voted.
+        if !keeps_majority(&voters, &[&before[..], &after].concat()) {
             return false;
         }
         voters = after;
@@ -200,6 +201,8 @@ mod tests {
         for (first, changes, known, present) in [
             ("ab", &[(Remove, "a")][..], "ab", "a"),
             ("a", &[(Join, "ab"), (Remove, "b")], "a", "b"),
+            ("a", &[(Replace, "b")], "a", "b"),
+            ("a", &[(Replace, "b")], "ab", "b"),
             ("abc", &[(Replace, "abd"), (Replace, "ade"), (Replace, "def")], "abc", "def"),
             ("abc", &[(Replace, "abd"), (Unrecorded, "ad"), (Remove, "d")], "abc", "d"),
             ("abc", &[(Replace, "abd")], "abc", "ad"),
