@@ -75,7 +75,8 @@ impl Continuity {
             None => true,
         };
 
-        if !(is_marked && keeps_majority(&known.voters, &voters)) {
+        let is_first_look = known.voters.is_empty();
+        if !(is_first_look || is_marked && keeps_majority(&known.voters, &voters)) {
             let history = cluster.read_history(endpoint, MAX_HISTORY_KEYS).await?;
             let is_explained = is_marked && leads_through_runs(&history, &known.voters, &voters);
             if !is_explained && !has_recovered_since(&history, known.confirmed_at) {
@@ -123,7 +124,7 @@ impl Continuity {
 
 /// Two clusters cannot both keep a majority of the same voters.
 fn keeps_majority(earlier: &[MemberId], later: &[MemberId]) -> bool {
-    earlier.is_empty() || 2 * earlier.iter().filter(|id| later.contains(id)).count() > earlier.len()
+    2 * earlier.iter().filter(|id| later.contains(id)).count() > earlier.len()
 }
 
 /// Whether the history leads from the `known` voters to the `present` ones, so that a majority stays outside the finished runs.
@@ -221,6 +222,7 @@ mod tests {
             (&[(Replace, "abd"), (Recover, "a")], "a"),
             (&[(Replace, "abd"), (Unrecorded, "a"), (Join, "as"), (Join, "ast")], "ast"),
             (&[(Unrecorded, "a"), (Replace, "s")], "s"),
+            (&[(Remove, "")], "s"),
         ] {
             assert!(
                 !leads_through_runs(&write_history("abc", changes), &list_ids("abc"), &list_ids(present)),
