@@ -6,7 +6,6 @@ use runner_harness::ControlPlane;
 use crate::{NEWEST, begun};
 
 const JOIN: [&str; 2] = ["kubeadm-join", "--config=/etc/join.yaml"];
-const STUCK_STATUS: i32 = 16;
 
 /// Copies the files that kubeadm's manual lists for a distribution by hand.
 async fn copy_shared_files(plane: &ControlPlane, number: usize) {
@@ -64,7 +63,8 @@ async fn lose_folder_and_repair(plane: &ControlPlane) -> bool {
         repeated = node.runner(&JOIN).await;
         // The kubelet first tries to create etcd's mirror pod, through an API server that has no etcd. Those requests
         // time out after about a minute, and a join waits for its voter no longer than that.
-        if repeated.status.code() == Some(STUCK_STATUS) {
+        if repeated.stderr.contains("verify: failed") {
+            repeated.expect_code(16);
             repeated = node.runner(&JOIN).await;
         }
     }

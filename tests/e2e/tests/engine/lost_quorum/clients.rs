@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use etcd_client::{AlarmType, GetOptions};
+use etcd_client::{AlarmAction, AlarmOptions, AlarmType, GetOptions};
 use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{CHEAP_LOGIN_FLAG, Node, SOON, Scratch, Stage, Tls, eventually, find_etcdutl, newest};
@@ -12,6 +12,14 @@ use serde_json::Value;
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
 use super::{assert_ends, expect_writes_kept, read_all, recover, run};
+
+/// Raises or disarms the alarm NOSPACE in this node's name.
+pub(super) async fn change_space_alarm(node: &Node, action: AlarmAction) {
+    let mut client = node.client().await;
+    let mut options = AlarmOptions::new();
+    options.with_member(client.status().await.unwrap().header().unwrap().member_id());
+    client.alarm(action, AlarmType::Nospace, Some(options)).await.unwrap();
+}
 
 fn etcdutl_flag() -> String {
     format!("--etcdutl={}", find_etcdutl().display())
@@ -23,9 +31,7 @@ async fn a_lost_members_alarm_is_disarmed_and_an_own_one_is_reported() {
     stage.joined_with(&["--seed=never"]).await.expect_code(0);
     let node = &stage.node;
     let mut client = node.client().await;
-    let mut options = etcd_client::AlarmOptions::new();
-    options.with_member(client.status().await.unwrap().header().unwrap().member_id());
-    client.alarm(etcd_client::AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.unwrap();
+    change_space_alarm(node, AlarmAction::Activate).await;
     stage.cluster.raise_alarm(0, AlarmType::Corrupt).await;
     client.get("any", None).await.unwrap();
     stage.cluster.kill(0);
@@ -38,10 +44,7 @@ async fn a_lost_members_alarm_is_disarmed_and_an_own_one_is_reported() {
     run(node.command("start"), &[]).await.expect_code(0);
     assert_ends(recover(node, &["--yes"]).await, 16, "refuses writes");
 
-    let mut client = node.client().await;
-    let mut options = etcd_client::AlarmOptions::new();
-    options.with_member(client.status().await.unwrap().header().unwrap().member_id());
-    client.alarm(etcd_client::AlarmAction::Deactivate, AlarmType::Nospace, Some(options)).await.unwrap();
+    change_space_alarm(node, AlarmAction::Deactivate).await;
     assert_ends(recover(node, &["--yes"]).await, 0, "recovered already");
     client.put("written", "x", None).await.unwrap();
 }

@@ -2,10 +2,11 @@
 
 use std::fs;
 
-use etcd_client::{AlarmAction, AlarmOptions, AlarmType};
+use etcd_client::AlarmAction;
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::clients::change_space_alarm;
 use super::fence::{Off, recover_with_bump};
 use super::old_members::await_gauge;
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
@@ -91,13 +92,6 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     await_gauge(&address, "voters", 1).await;
 }
 
-async fn raise_space_alarm(node: &Node) {
-    let mut client = node.client().await;
-    let mut options = AlarmOptions::new();
-    options.with_member(client.status().await.unwrap().header().unwrap().member_id());
-    client.alarm(AlarmAction::Activate, AlarmType::Nospace, Some(options)).await.unwrap();
-}
-
 /// Recovers one node, lets the old members go on, and expects the watcher to refuse the recovered node when that boots again.
 async fn expect_refusal_of_abandoned_recovery(is_database_full: bool) {
     let scratch = Scratch::new();
@@ -115,7 +109,7 @@ async fn expect_refusal_of_abandoned_recovery(is_database_full: bool) {
     let booted = pair.each_ref().map(Off::boot);
     if is_database_full {
         write_keys(&b, "newer", 1).await;
-        raise_space_alarm(&b).await;
+        change_space_alarm(&b, AlarmAction::Activate).await;
     }
     send_signal(&watcher, Signal::CONT);
     await_gauge(&address, "watcher_ready", 1).await;
@@ -207,4 +201,29 @@ async fn a_watcher_does_not_take_two_removals_between_its_looks_for_a_second_clu
     send_signal(&watcher, Signal::CONT);
 
     await_gauge(&address, "voters", 1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_watcher_follows_a_replacement_of_the_only_voter() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
+    let (watcher, address) = start_watcher(&[&a, &b]).await;
+    // After a change, the watcher looks often enough to see the moment in which both members vote.
+    let passing = join_standby(&scratch, &a).await;
+    await_gauge(&address, "voters", 2).await;
+    run(passing.command("leave"), &["--yes"]).await.expect_code(0);
+    await_gauge(&address, "voters", 1).await;
+
+    run(b.joining("replace", &[a.client_url()]), &["a", "--yes", "--seed=never"]).await.expect_code(0);
+    let standby = Node::plan(&scratch, "c", &newest(), Tls::Off);
+    run(standby.join(&[b.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
+    let has_two_voters = async || {
+        let list = b.client().await.member_list().await.unwrap();
+        (list.members().iter().filter(|member| !member.is_learner()).count() == 2)
+            .then_some(())
+            .ok_or_else(|| watcher.stderr())
+    };
+    eventually("the watcher to promote the standby", SOON, has_two_voters).await;
 }
