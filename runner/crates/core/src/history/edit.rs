@@ -56,6 +56,11 @@ impl ClusterHistory {
         if let Some((number, earlier)) = own {
             let is_last = self.find_last_change().is_some_and(|(last, _)| last == number);
             let mut renewed = HistoryEntry { time: earlier.time, members_before: earlier.members_before, ..draft.clone() };
+            if draft.outcome.as_deref() != Some(Outcome::Overtaken.name()) {
+                // A killed process announces a removal here before it sends the request, and the resumed one cannot know more.
+                let is_announced = |it: &&MemberRequest| it.role == MemberRole::Absent && !draft.requests.contains(it);
+                renewed.requests.extend(earlier.requests.iter().filter(is_announced));
+            }
             if !is_last {
                 // The next entry begins with these members.
                 renewed.members_after = earlier.members_after;

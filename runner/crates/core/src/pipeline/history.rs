@@ -59,7 +59,7 @@ pub(super) async fn open(run: &mut Run, list: MemberList, request: MemberRequest
 
 /// Whether the run may have changed a member, or has begun its entry.
 pub(super) fn is_due(run: &Run) -> bool {
-    run.history.has_entry || !list_requests(run).is_empty()
+    run.history.has_entry || run.journal.state().replace_intended || !list_requests(run).is_empty()
 }
 
 /// Completes the run's entry. `fresh` is `None` if no voter answers.
@@ -86,7 +86,7 @@ fn describe_run(run: &Run, list: &MemberList) -> HistoryEntry {
     entry
 }
 
-/// Lists what this process or an earlier one of the run may have asked etcd for.
+/// Lists what the run may have asked etcd for. If an earlier process has removed the member that leaves, only its entry says so.
 pub(super) fn list_requests(run: &Run) -> Vec<MemberRequest> {
     let state = run.journal.state();
     let leaving = run.workflow.leaving_member().map(|member| member.id);

@@ -93,7 +93,6 @@ impl Run {
         let unanswered = state.add_intents > usize::from(state.member().is_some());
         let settles_at = unanswered.then(|| Instant::now() + settle(&*services.launcher));
         let promotion_sent = state.promote_intended;
-        let may_have_removed = state.replace_intended || state.promoted;
         let cluster = state.before.as_ref().map(|(before, _)| before.cluster_id);
         let members_before = state.members_at_start();
 
@@ -117,7 +116,7 @@ impl Run {
             seed: SeedState::default(),
             add: AddState { settles_at, ..AddState::default() },
             member: MemberState { promotion_sent, ..MemberState::default() },
-            history: HistoryState { may_have_removed, ..HistoryState::default() },
+            history: HistoryState::default(),
             reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster as _, Reason};
-use runner_core::history::{EntryKind, MemberRole, RecentHistory};
+use runner_core::history::{EntryKind, MemberRequest, MemberRole, RecentHistory};
 use runner_core::pipeline::{JoinLock, Operation, Purpose, Replaced, Verdict};
 use runner_core::terms::Outcome;
 use runner_core::watch::follow_history;
@@ -97,6 +97,51 @@ fn a_run_that_is_killed_at_any_call_loses_no_change() {
             }
         });
     }
+}
+
+/// A watcher trusts a finished run's removal, so a resumed run must not take over one that `--force-new-cluster` has made.
+#[test]
+fn a_resumed_replacement_has_the_removal_only_if_its_entry_had_announced_it() {
+    for is_down in [false, true] {
+        let mut announcements = Vec::new();
+        for call in 1.. {
+            let world = replacing(VERSION, 3, is_down, Faults::none());
+            let removal = MemberRequest { id: world.plan().replaces.as_ref().unwrap().member.id, role: MemberRole::Absent };
+            virtually(begin_history(&world));
+            if virtually(world.run_until_crash(Operation::Join, world.simulation.calls() + call, Moment::After)).is_some() {
+                break;
+            }
+            let list_entries = || world.simulation.read_stored_history().entries.into_values();
+            let is_announced = list_entries().any(|entry| entry.requests.contains(&removal));
+            let ended = virtually(async {
+                sleep(Duration::from_secs(60)).await;
+                if world.simulation.members().get(removal.id).is_some() {
+                    world.cluster().remove(&world.plan().endpoints[0], removal.id).await.ok()?;
+                }
+                Some(world.run(Operation::Resume).await)
+            });
+            if ended.is_some_and(|ended| ended.outcome == Outcome::Joined) {
+                let entry = list_entries().find(|entry| entry.list_changes().contains(&removal)).unwrap();
+                let expected = if is_announced { EntryKind::Replace } else { EntryKind::Unrecorded };
+                assert_eq!(entry.operation, expected, "down: {is_down}, call {call}: {}", show(&world));
+                announcements.push(is_announced);
+            }
+        }
+        assert!(announcements.contains(&true) && announcements.contains(&false), "down: {is_down}");
+    }
+}
+
+#[test]
+fn a_rollback_completes_the_entry_of_a_replacement_that_has_only_removed() {
+    let whole = WORLDS[2]();
+    virtually(whole.run(Operation::Join));
+    let removal = whole.simulation.trace().into_iter().find(|call| call.op == Op::Remove).unwrap();
+
+    let world = WORLDS[2]();
+    virtually(world.run_until_crash(Operation::Join, removal.number, Moment::After));
+    virtually(world.run(Operation::Rollback));
+    let entries = Vec::from_iter(world.simulation.read_stored_history().entries.into_values());
+    assert!(matches!(&entries[..], [it] if it.outcome.is_some() && it.list_changes().len() == 1), "{}", show(&world));
 }
 
 #[test]

@@ -112,7 +112,7 @@ pub(in crate::pipeline) struct HistoryState {
     pub has_entry: bool,
     /// Why that has failed. It must not delay the change again.
     pub failure: Option<String>,
-    /// Whether the removal of the member that leaves may have been requested, also by an earlier process of this run.
+    /// Whether this process may have requested the removal of the member that leaves.
     pub may_have_removed: bool,
 }
 
