@@ -145,6 +145,22 @@ fn a_rollback_completes_the_entry_of_a_replacement_that_has_only_removed() {
 }
 
 #[test]
+fn a_removal_that_another_tool_overtakes_is_unrecorded() {
+    let world = WORLDS[3]();
+    virtually(begin_history(&world));
+    let (id, writes) = (world.plan().replaces.as_ref().unwrap().member.id, world.simulation.count(Op::WriteHistory));
+    let overtake = async {
+        while world.simulation.count(Op::WriteHistory) == writes {
+            sleep(Duration::from_millis(1)).await;
+        }
+        world.cluster().remove(&world.plan().endpoints[0], id).await.unwrap();
+    };
+    let (ended, ()) = virtually(async { tokio::join!(world.run(Operation::Join), overtake) });
+    assert_eq!(ended.outcome, Outcome::Overtaken, "{}", world.story());
+    insta::assert_snapshot!(show(&world), @"unrecorded, -: removed node-4");
+}
+
+#[test]
 fn a_run_that_fails_at_any_call_loses_no_change() {
     try_each_call(async |world, call, op| {
         world.simulation.schedule(When::AnyCall(call as usize), Incident::Refuse(op, Reason::PermissionDenied));
