@@ -54,6 +54,12 @@ groups:
         annotations:
           summary: "{{ $labels.etcd_cluster }} has raised the alarm {{ $labels.alarm }}"
           description: "etcd refuses writes until it is disarmed. `runner status` shows what to do first."
+      - alert: RunnerDataDiffers
+        expr: max without (instance, pod) (runner_data_differs) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The voters of {{ $labels.etcd_cluster }} have different data"
+          description: "Clients may get different keys from different members. `runner status` shows which members differ."
       # A member that the fence stops runs for a moment at each of its restarts.
       - alert: RunnerOldMemberRuns
         expr: max without (instance, pod) (max_over_time(runner_old_members_running[5m])) > 0

@@ -18,10 +18,15 @@ struct Notes {
 
 /// Notes that the default of `method` was called, so that nobody has checked `question`. Does nothing outside a run.
 pub(crate) fn note(method: &'static str, question: &str) {
+    note_because(method, question, &format!("this program does not implement {method}"));
+}
+
+/// Notes that nobody has checked `question` for another reason, such as a call of `method` that has failed.
+pub(crate) fn note_because(method: &'static str, question: &str, reason: &str) {
     let _ = NOTES.try_with(|notes| {
         let mut notes = notes.lock().unwrap_or_else(PoisonError::into_inner);
         if notes.noted_methods.insert(method) {
-            notes.unreported.push(format!("not checked: {question}, because this program does not implement {method}"));
+            notes.unreported.push(format!("not checked: {question}, because {reason}"));
         }
     });
 }

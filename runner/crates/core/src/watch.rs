@@ -15,6 +15,7 @@ pub use self::alert::deliver_alerts;
 pub use self::news::LoadNotifiers;
 pub use self::old_members::{OldMemberCount, follow_old_members};
 pub use self::probes::{ClusterHealth, MemberHealth};
+pub use self::same_data::follow_agreement;
 pub use self::unrecorded::follow_history;
 use self::voters::Sighting;
 use crate::cluster::{Cluster, Member, MemberList, MemberView};
@@ -30,6 +31,7 @@ mod alert;
 mod news;
 mod old_members;
 mod probes;
+mod same_data;
 mod unrecorded;
 mod voters;
 

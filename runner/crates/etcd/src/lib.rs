@@ -299,11 +299,19 @@ impl Cluster for EtcdCluster {
     }
 
     async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
-        self.call(endpoint, READ_TIMEOUT, |client| async move {
-            client.kv_client().get(READ_KEY, Some(GetOptions::new().with_count_only())).await
-        })
-        .await
-        .map(drop)
+        self.read_linearizable_revision(endpoint).await.map(drop)
+    }
+
+    async fn read_revision(&self, endpoint: &str) -> Option<u64> {
+        let status = self.call(endpoint, READ_TIMEOUT, |client| async move { client.maintenance_client().status().await });
+        u64::try_from(status.await.ok()?.header()?.revision()).ok()
+    }
+
+    async fn read_linearizable_revision(&self, endpoint: &str) -> Result<Option<u64>> {
+        let options = GetOptions::new().with_count_only();
+        let read = |client: Client| async move { client.kv_client().get(READ_KEY, Some(options)).await };
+        let answer = self.call(endpoint, READ_TIMEOUT, read).await?;
+        Ok(answer.header().and_then(|header| u64::try_from(header.revision()).ok()))
     }
 
     /// Sends `GET /members` to the peer port, as a joining etcd does (server/etcdserver/api/etcdhttp/peer.go), with a

@@ -53,11 +53,6 @@ impl EtcdCluster {
 
 #[async_trait]
 impl RecoveryClient for EtcdCluster {
-    async fn read_revision(&self, endpoint: &str) -> Option<u64> {
-        let status = self.call(endpoint, READ_TIMEOUT, |client| async move { client.maintenance_client().status().await });
-        u64::try_from(status.await.ok()?.header()?.revision()).ok()
-    }
-
     async fn count_keys(&self, endpoint: &str) -> Option<u64> {
         let options = GetOptions::new().with_all_keys().with_count_only().with_serializable();
         let counted =

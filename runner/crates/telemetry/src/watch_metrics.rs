@@ -62,6 +62,7 @@ struct ClusterState {
     has_unrecorded_change: Option<bool>,
     repairs: Vec<(InitiatorKind, bool)>,
     old_members: Option<OldMemberCount>,
+    has_different_data: Option<bool>,
     run_began: Option<Instant>,
     last_run: Option<LastRun>,
 }
@@ -133,6 +134,11 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().old_members = Some(count);
     }
 
+    /// Takes whether the voters have different revisions or member lists.
+    pub fn set_data_differs(&self, cluster: &'static str, differs: bool) {
+        self.lock().entry(cluster).or_default().has_different_data = Some(differs);
+    }
+
     /// Takes whether a recent change of the members may have got past the cluster's policies.
     pub fn set_unrecorded_change(&self, cluster: &'static str, has_change: bool) {
         self.lock().entry(cluster).or_default().has_unrecorded_change = Some(has_change);
@@ -178,6 +184,7 @@ impl WatchMetrics {
             register("old_members", "Members that a recovery has left behind, and whose nodes nobody has cleaned");
         let old_running = register("old_members_running", "Old members at whose addresses an etcd runs");
         let unrecorded = register("unrecorded_change", "Whether a change in the last hour may have got past the policy");
+        let data_differs = register("data_differs", "Whether the voters have different revisions or member lists");
         let health_gauges = HealthGauges::register(&mut registry);
         let last_run = LastRunGauges::register(&mut registry);
         registry.register("runs", "Promotions and removals that have ended", self.runs.clone());
@@ -208,6 +215,9 @@ impl WatchMetrics {
             }
             if let Some(has_change) = state.has_unrecorded_change {
                 unrecorded.set(&labels, has_change);
+            }
+            if let Some(differs) = state.has_different_data {
+                data_differs.set(&labels, differs);
             }
             if let Some(count) = state.old_members {
                 old_left.set(&labels, count.left as f64);

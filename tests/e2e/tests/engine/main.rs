@@ -28,6 +28,7 @@ mod removal;
 mod renewal;
 mod repeated;
 mod replace;
+mod same_data;
 mod seed;
 mod settings;
 mod silent_learner;

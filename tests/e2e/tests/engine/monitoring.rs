@@ -103,6 +103,8 @@ async fn each_alert_fires_for_its_cause_and_for_no_other() {
         make_case(&[("runner_watcher_blocked_by_policy", 1)], &["WatcherBlockedByPolicy"]),
         make_case(&[("runner_watcher_overloaded", 1)], &["WatcherOverloaded"]),
         make_case(&[("runner_unrecorded_change", 1)], &["UnrecordedChange"]),
+        make_case(&[("runner_data_differs", 1)], &["DataDiffers"]),
+        make_case(&[("runner_data_differs", 0)], &[]),
         make_case(&[("runner_old_members_running", 1)], &["OldMemberRuns"]),
         make_case(&[("runner_old_members_running", 0), ("runner_old_members", 2)], &[]),
         make_case(&[("runner_build_info", -1)], &["WatcherDown"]),

@@ -23,6 +23,7 @@ mod error;
 mod member;
 mod progress;
 pub mod remedy;
+pub(crate) mod same_data;
 pub(crate) mod split;
 mod status;
 mod version;
@@ -68,6 +69,18 @@ pub trait Cluster: Send + Sync {
 
     /// Reads one (absent or present) key linearizably: proves that the endpoint serves clients and reaches a quorum.
     async fn linearizable_read(&self, endpoint: &str) -> Result<()>;
+
+    /// Returns the revision of the endpoint's own keys, or `None` if it does not tell. Needs no quorum, and learners answer too.
+    async fn read_revision(&self, _endpoint: &str) -> Option<u64> {
+        unchecked::note("Cluster::read_revision", "whether the learner has the leader's revision");
+        None
+    }
+
+    /// Returns the revision of a linearizable read at this voter, or `None` if this client cannot tell.
+    async fn read_linearizable_revision(&self, _endpoint: &str) -> Result<Option<u64>> {
+        unchecked::note("Cluster::read_linearizable_revision", "whether the members have the same revision");
+        Ok(None)
+    }
 
     /// Returns the member list as the member at this *peer* URL knows it. Needs no quorum, so the list may be outdated.
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList>;

@@ -21,9 +21,6 @@ pub enum OriginsError {
 /// A client that can also compare members' data, and finish a recovery.
 #[async_trait]
 pub trait RecoveryClient: Cluster {
-    /// Returns the revision of the endpoint's own keys, or `None` if it does not tell. Needs no quorum.
-    async fn read_revision(&self, endpoint: &str) -> Option<u64>;
-
     /// Returns the number of the endpoint's own keys, or `None` if it does not tell. Needs no quorum.
     async fn count_keys(&self, endpoint: &str) -> Option<u64>;
 

@@ -28,6 +28,7 @@ pub(crate) use urls::{find_local_peer_url, is_local};
 
 mod certificates;
 mod client;
+mod disagreement;
 mod fact;
 mod history;
 mod lineage;
@@ -148,6 +149,7 @@ pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Di
     if let Some(view) = View::observe(cluster, &known.endpoints).await.ok().filter(is_well)
         && OldMembers::read_first(cluster, &view.endpoints()).await.is_ok_and(|old| old.list().is_empty())
     {
+        let disagreements = Box::pin(disagreement::find(cluster, &view)).await;
         let (causes, fault_tolerance) =
             (checks::of_members(&view).into_iter().map(Cause::from).collect(), view.fault_tolerance());
         let mut diagnosis = Diagnosis {
@@ -157,6 +159,7 @@ pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Di
             causes,
             ..Diagnosis::default()
         };
+        diagnosis.causes.extend(disagreements);
         diagnosis.causes.extend(certificates::find_expiring(cluster, known, &Survey::default(), &diagnosis).await);
         diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
         return diagnosis;
@@ -198,6 +201,10 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     causes.extend(faults.into_iter().map(|fault| fault.cause));
     causes.extend(wrong_urls.into_iter().filter(|cause| !cause.member.is_some_and(is_explained)));
     causes.extend(links.list_causes(&view));
+    // The members of a second cluster differ, too, and its steps are others.
+    if causes.iter().all(|cause| cause.code != "second-cluster") {
+        causes.extend(disagreement::find(cluster, &view).await);
+    }
     causes.extend(forcing.into_iter().chain(checks::of_members(&view)).map(Cause::from));
 
     let working = view.voters().filter(|seen| seen.healthy() || out_of_reach.contains(&seen.member.id));

@@ -7,8 +7,11 @@ use futures::future::join_all;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use crate::cluster::same_data::describe_other_members;
 use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 use crate::diagnosis::Fact;
+use crate::refusal::{Code, Refusal};
+use crate::{runner, unchecked};
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.
@@ -61,6 +64,8 @@ pub(super) enum Proof {
     OneWay { reason: String },
     /// No voter can take over from the leader. More tries would only disturb the clients.
     Refused { reason: String },
+    /// The learner has the entry, but not the leader's keys or members.
+    Diverged(Refusal),
 }
 
 /// A voter of the future cluster that is healthy now.
@@ -99,12 +104,20 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     let voters = staying.into_iter().filter(|seen| seen.healthy()).filter_map(Voter::of).collect();
     let future = FutureCluster { cluster, view, voters, needed, candidate: change.joins };
 
+    // This read may wait for a closed port, so it comes first.
+    let has_other_members = future.compare_members(leader).await?.is_some();
     let (unreachable, unproved) = future.check_links_to_candidate().await.unwrap_or_default();
     // A learner that is cut off has both faults, and this one says more.
     let mut followers = match future.apply_entry(leader).await? {
         Ok(followers) => followers,
         Err(failed) => return Ok(failed),
     };
+    // Only a learner that has applied the entry must know of every change of the members.
+    if has_other_members && let Some(difference) = future.compare_members(leader).await? {
+        let text = format!("the learner's member list is not the leader's: it {difference}");
+        let hint = "if etcd 3.5 runs on a voter, upgrade it to 3.5.26 or later, which repairs the list in its database";
+        return Ok(Proof::Diverged(Refusal::new(Code::LearnerMembersDiffer, text).hint(hint)));
+    }
     match unreachable {
         Some(reason) => Ok(Proof::OneWay { reason }),
         None if change.leaves == Some(leader.member.id) => {
@@ -124,6 +137,10 @@ impl<'a> FutureCluster<'a> {
         let missing = |reason| Ok(Err(Proof::Missing { reason }));
         let received_before = match self.candidate {
             Some(learner) => self.cluster.received_bytes(leader.endpoint, learner.id).await,
+            None => None,
+        };
+        let revision = match self.candidate {
+            Some(_) => self.cluster.read_linearizable_revision(leader.endpoint).await?,
             None => None,
         };
         self.cluster.propose(leader.endpoint).await?;
@@ -175,8 +192,35 @@ impl<'a> FutureCluster<'a> {
                 "the learner does not apply new entries: it has not applied entry {entry} within {seconds} s"
             ));
         }
+        if let Some(wanted) = revision {
+            match self.cluster.read_revision(&learner.client_url).await {
+                Some(reached) if reached >= wanted => {}
+                Some(reached) => return Ok(Err(Proof::Diverged(refuse_lower_revision(reached, wanted)))),
+                None => return missing("the learner does not tell its revision".to_owned()),
+            }
+        }
         let unheard = "the leader receives nothing from the learner: open the learner's peer port for the voters";
         Ok(if is_heard { Ok(followers) } else { Err(Proof::OneWay { reason: unheard.to_owned() }) })
+    }
+
+    /// Says how the learner's member list differs from the leader's. A learner tells its list only at its peer port.
+    async fn compare_members(&self, leader: Voter<'_>) -> Result<Option<String>> {
+        let learner = self.candidate.and_then(|candidate| self.view.get(candidate.id));
+        let Some(peer_url) = learner.and_then(|seen| seen.member.peer_urls.first()) else { return Ok(None) };
+        match self.cluster.peer_members(peer_url).await {
+            Ok(list) if describe_other_members(&self.view.list(), &list).is_none() => Ok(None),
+            // The view may be older than the learner's list.
+            Ok(list) => Ok(describe_other_members(&self.cluster.member_list(leader.endpoint).await?, &list)),
+            Err(error) => {
+                let question = "whether the learner has the leader's member list";
+                unchecked::note_because(
+                    "Cluster::peer_members",
+                    question,
+                    &format!("its peer port cannot be read: {error}"),
+                );
+                Ok(None)
+            }
+        }
     }
 
     /// Whether this voter applies the entry, and the leader hears it. Others may have committed the
@@ -286,6 +330,15 @@ impl<'a> FutureCluster<'a> {
         }
         disconnected
     }
+}
+
+fn refuse_lower_revision(reached: u64, wanted: u64) -> Refusal {
+    let text = format!(
+        "the learner lacks the cluster's data: it has applied the whole log, but is at revision {reached} instead of {wanted}"
+    );
+    Refusal::new(Code::LearnerDataDiffers, text)
+        .hint(format!("run {}, which compares the voters' data", runner!("status")))
+        .hint("if this cluster was restored, its etcdutl may be newer than its etcd: restore it with the etcdutl of its own version")
 }
 
 /// Whether the condition holds within the limit.

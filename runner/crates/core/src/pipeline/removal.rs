@@ -359,6 +359,7 @@ pub(super) async fn under_lock(
             }
             Ok(Proof::Missing { reason } | Proof::OneWay { reason }) => reason,
             Ok(Proof::Refused { reason }) => return Err(refusals::refuse_unproved(&reason).into()),
+            Ok(Proof::Diverged(refusal)) => return Err(refusal.into()),
             Err(error) => error.to_string(),
         };
         if began.elapsed() >= PATIENCE {

@@ -88,6 +88,10 @@ codes! {
     ApiEndpointWouldStop = "api-endpoint-would-stop",
     SharedCertificatesMissing = "shared-certificates-missing",
 
+    // Refusals of a promotion, also in a join
+    LearnerDataDiffers = "learner-data-differs",
+    LearnerMembersDiffer = "learner-members-differ",
+
     // Refusals of any change
     EndpointsOfTwoClusters = "endpoints-of-two-clusters",
     BackupFailed = "backup-failed",

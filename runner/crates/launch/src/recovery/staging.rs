@@ -11,6 +11,7 @@ use tokio::process::Command;
 use super::{PrivateEtcd, Programs};
 use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, wal_dir};
 use crate::process_table::{self, Process};
+use crate::program::EtcdProgram;
 use crate::{Installation, blocking, flags, log, wal};
 use runner_core::diagnosis::Fence;
 use runner_core::pipeline::{DataDir, MemberSpec};
@@ -21,6 +22,9 @@ const LOG_RESERVE_BYTES: u64 = 128_000_000;
 
 /// The folder of the database and the snapshot files in a data directory.
 const SNAPSHOTS: &str = "member/snap";
+
+/// The last minor version of etcd that starts its raft log from a snapshot file. Later ones read the database instead.
+const LAST_MINOR_WITH_SNAPSHOT_FILES: u32 = 6;
 
 /// The directories of a member, and those in which its new data is prepared. Each pair is on one
 /// file system, so that the exchange only renames.
@@ -200,7 +204,7 @@ impl Staging {
 
         let output = command.output().await.map_err(|error| describe("run", program, &error))?;
         if output.status.success() {
-            return Ok(());
+            return self.check_restored_files(program, &programs.etcd).await;
         }
         let reason =
             log::last(&String::from_utf8_lossy(&output.stderr), 1).pop().unwrap_or_else(|| output.status.to_string());
@@ -208,6 +212,22 @@ impl Staging {
         let reason = if reason.contains("expected sha256") { "its checksum does not match" } else { &reason };
         Err(Problem::new(format!("etcdutl cannot restore {}: {reason}", snapshot.display()))
             .hint("if the file is damaged, fetch it again, or use an older snapshot"))
+    }
+
+    /// Fails if the restored data lacks its snapshot file, and this etcd needs one. Such an etcd starts all the same, but
+    /// then sends only its log to a new member, which lacks every restored key.
+    async fn check_restored_files(&self, etcdutl: &Path, etcd: &Path) -> Result<(), Problem> {
+        let folder = self.staged.data.join(SNAPSHOTS);
+        let entries = folder.read_dir().map_err(|error| describe("read", &folder, &error))?;
+        if entries.flatten().any(|entry| entry.path().extension().is_some_and(|extension| extension == "snap")) {
+            return Ok(());
+        }
+        let version = EtcdProgram::new(etcd).version().await?;
+        if version.minor > LAST_MINOR_WITH_SNAPSHOT_FILES {
+            return Ok(());
+        }
+        Err(Problem::new(format!("{} has written no .snap file, which etcd {version} needs", etcdutl.display()))
+            .hint(format!("pass the etcdutl of etcd 3.{} as --etcdutl", version.minor)))
     }
 
     /// Replaces the prepared data by a restore of its own database: etcd has no other way to raise a revision.

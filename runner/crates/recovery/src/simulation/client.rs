@@ -154,14 +154,18 @@ impl Cluster for Client {
     async fn metrics(&self, url: &str) -> Result<MemberMetrics> {
         Err(ClusterError::new(Reason::Unreachable, "no metrics", url))
     }
-}
 
-#[async_trait]
-impl RecoveryClient for Client {
     async fn read_revision(&self, endpoint: &str) -> Option<u64> {
         self.read(endpoint, false, |data| data.revision).await.ok()
     }
 
+    async fn read_linearizable_revision(&self, endpoint: &str) -> Result<Option<u64>> {
+        self.read(endpoint, true, |data| Some(data.revision)).await
+    }
+}
+
+#[async_trait]
+impl RecoveryClient for Client {
     async fn count_keys(&self, endpoint: &str) -> Option<u64> {
         self.read(endpoint, false, |data| data.writes).await.ok()
     }

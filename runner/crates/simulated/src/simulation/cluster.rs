@@ -192,6 +192,18 @@ impl Cluster for SimulatedCluster {
             .await
     }
 
+    /// Every entry counts as a write.
+    async fn read_revision(&self, endpoint: &str) -> Option<u64> {
+        self.caller.shared.with(|s| {
+            let node = s.node_at(endpoint).map(|node| &s.nodes[node]).filter(|node| node.client_open && !node.hidden)?;
+            Some(if s.nodes_without_keys.contains(&node.name) { 1 } else { node.applied as u64 })
+        })
+    }
+
+    async fn read_linearizable_revision(&self, endpoint: &str) -> Result<Option<u64>> {
+        self.read_revision(endpoint).await.map(Some).ok_or_else(|| answers::refused(endpoint))
+    }
+
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
         let begun = self.caller.begin(Op::PeerMembers).await;
         sleep(begun.latency).await;
@@ -199,7 +211,7 @@ impl Cluster for SimulatedCluster {
             Some(Fault::Fail(reason)) => Err(answers::of(reason, peer_url)),
             _ => self.caller.shared.with(|s| {
                 let peer = s.nodes.iter().find(|n| n.peer_urls.iter().any(|url| url == peer_url) && n.raft() && !n.hidden);
-                peer.map(|_| s.list()).ok_or_else(|| answers::refused(peer_url))
+                peer.map(|node| s.list_at_peer_port(&node.name)).ok_or_else(|| answers::refused(peer_url))
             }),
         };
         self.caller.end(&begun, Op::PeerMembers, peer_url, told.as_ref().err().map(|e| e.reason)).await;
@@ -262,6 +274,15 @@ impl Cluster for SimulatedCluster {
 }
 
 impl State {
+    fn list_at_peer_port(&self, node: &String) -> MemberList {
+        let mut list = self.list();
+        if self.nodes_with_removed_voter.contains(node) {
+            let removed = Member { id: MemberId(0xdead), name: "removed".to_owned(), ..list.members[0].clone() };
+            list.members.push(removed);
+        }
+        list
+    }
+
     /// The status of a member, as the member itself sees it.
     fn status(&self, node: usize) -> MemberStatus {
         let target = &self.nodes[node];

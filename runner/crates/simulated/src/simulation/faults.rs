@@ -167,6 +167,10 @@ pub enum Incident {
     Miscopies(Miscopy),
     /// This node's data silently differs from that of the other members.
     Diverges(String),
+    /// This node's member is at revision 1, whatever it has applied.
+    LacksKeys(String),
+    /// This node's member lists a further voter at its peer port.
+    ListsRemovedVoter(String),
     /// Every later call of this kind fails with this reason before anything is done.
     Refuse(Op, Reason),
     /// Calls that were refused by [`Incident::Refuse`] are accepted again.

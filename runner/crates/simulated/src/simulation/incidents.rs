@@ -110,6 +110,8 @@ impl State {
             Incident::Diverges(name) => {
                 self.nodes.iter_mut().filter(|n| n.name == name).for_each(|n| n.miscopy = Some(Miscopy::Data));
             }
+            Incident::LacksKeys(name) => self.nodes_without_keys.push(name),
+            Incident::ListsRemovedVoter(name) => self.nodes_with_removed_voter.push(name),
             Incident::Refuse(op, reason) => self.refused.push((op, reason)),
             Incident::Accept => self.refused.clear(),
         }

@@ -119,6 +119,10 @@ pub(super) struct State {
     pub(super) newcomer: Option<usize>,
     /// The defect of every copy that is made, if any.
     pub(super) miscopy: Option<Miscopy>,
+    /// The names of the nodes that [`Incident::LacksKeys`] has befallen.
+    pub(super) nodes_without_keys: Vec<String>,
+    /// The same for [`Incident::ListsRemovedVoter`].
+    pub(super) nodes_with_removed_voter: Vec<String>,
     /// Runs that lost their lease in the join lock.
     pub(super) lost: Vec<String>,
     /// Members that another operator put on a machine: the machine's name and the member's id.
@@ -170,6 +174,8 @@ impl State {
             baseline: MemberList::default(),
             newcomer: None,
             miscopy: None,
+            nodes_without_keys: Vec::new(),
+            nodes_with_removed_voter: Vec::new(),
             lost: Vec::new(),
             rejoined: Vec::new(),
             settings,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use runner_core::cluster::Reason;
 use runner_core::event::EventKind;
 use runner_core::pipeline::{Operation, Verdict};
+use runner_core::refusal::Code;
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Incident, MutationKind, Op, Simulation, When};
 
@@ -101,6 +102,25 @@ fn a_leader_that_hands_over_undoes_nothing() {
                     assert!(world.must_be_whole(&context));
                 }
             }
+        }
+    }
+}
+
+#[test]
+fn a_learner_with_other_keys_or_members_gets_no_vote() {
+    let faults = [
+        (Incident::LacksKeys(NODE.to_owned()), Code::LearnerDataDiffers),
+        (Incident::ListsRemovedVoter(NODE.to_owned()), Code::LearnerMembersDiffer),
+    ];
+    for (incident, expected) in faults {
+        for voters in [1, 3] {
+            let world = World::of("3.5.35", voters, Faults::none());
+            world.simulation.incident(incident.clone());
+            let end = virtually(world.run(Operation::Join));
+            assert_eq!(end.outcome, Outcome::CheckRefused, "{incident:?}: {end:?}");
+            assert!(!world.must_be_whole("the learner differs"));
+            let has_code = |kind: &EventKind| matches!(kind, EventKind::Finding { code, .. } if code == expected.name());
+            assert!(world.events().iter().any(|event| has_code(&event.kind)), "{incident:?}: {end:?}");
         }
     }
 }

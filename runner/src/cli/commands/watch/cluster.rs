@@ -13,7 +13,7 @@ use runner_core::history::{HistoryEntry, Members};
 use runner_core::overload::Overload;
 use runner_core::pipeline::Continuity;
 use runner_core::watch::{
-    LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_history,
+    LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_agreement, follow_history,
     follow_old_members, watch,
 };
 use runner_node::policy::cluster_policies::ClusterPolicies;
@@ -169,7 +169,13 @@ impl Watched {
             (client, self.list_endpoints())
         };
         let count = |count| self.metrics.set_old_members(self.health.cluster, count);
+        let connect_to_voters = || {
+            let (client, endpoints) = connect();
+            (client as Arc<dyn crate::cluster::Cluster>, endpoints)
+        };
+        let note_difference = |differs| self.metrics.set_data_differs(self.health.cluster, differs);
         tokio::select! {
+            never = follow_agreement(connect_to_voters, note_difference, |text| self.say(text)) => match never {},
             never = follow_old_members(connect, count, |text| self.say(text)) => match never {},
             ended = self.repeat_loop(&client, changed_settings, &stop) => ended,
             never = self.follow_policy(&client, &settings, &trouble) => match never {},

@@ -304,6 +304,9 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
                 return Err(ClusterError::new(Reason::UnhealthyCluster, reason, String::new()));
             }
             Proof::Refused { reason } => return Err(ClusterError::new(Reason::Other, reason, String::new())),
+            Proof::Diverged(refusal) => {
+                return Err(ClusterError::new(Reason::Other, refusal.message.clone(), String::new()));
+            }
         }
     };
     let answer = run.services.cluster.remove(&endpoint, id).await;

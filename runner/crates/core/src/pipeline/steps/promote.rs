@@ -134,6 +134,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
                 }
                 leader
             }
+            Ok(Proof::Diverged(refusal)) => return Err(findings::report(run, refusal)),
             Ok(Proof::OneWay { reason }) if one_way_since.get_or_insert_with(Instant::now).elapsed() >= ONE_WAY_TIMEOUT => {
                 return Err(Failure::new(Outcome::CheckRefused, reason));
             }

@@ -1,0 +1,48 @@
+//! Explains voters that have different keys or different member lists.
+
+use super::Cause;
+use crate::cluster::same_data::{Agreement, Disagreement, compare_voters};
+use crate::cluster::{Cluster, View};
+use crate::runner;
+use crate::terms::Severity;
+
+pub(super) async fn find(cluster: &dyn Cluster, view: &View) -> Vec<Cause> {
+    match compare_voters(cluster, view).await {
+        Agreement::Different(found) => found.iter().map(explain).collect(),
+        Agreement::Same => Vec::new(),
+        Agreement::Unknown => {
+            let message =
+                "the voters' data was not compared, because a voter did not answer or the members have just changed";
+            vec![Cause::new(Severity::Info, "data-not-compared", message.to_owned())]
+        }
+    }
+}
+
+/// No step names a member that is to leave: the member with the lower revision may be the one with the right data.
+fn explain(disagreement: &Disagreement) -> Cause {
+    let replace = runner!("replace MEMBER").elsewhere();
+    match disagreement {
+        Disagreement::Revisions { ahead: (ahead, higher), behind: (behind, lower) } => {
+            let message = format!(
+                "{} and {} have different data: the first is at revision {higher}, and the second at revision {lower}",
+                ahead.label(),
+                behind.label()
+            );
+            Cause::new(Severity::Error, "data-differs", message)
+                .then("save each voter's database, and find out which voters have the keys that your clients expect")
+                .then(format!(
+                    "if most voters have those keys, stop the etcd of another voter, and run {replace} for it on a new node"
+                ))
+                .then(format!(
+                    "otherwise stop every other voter, and run {} on a node that has those keys",
+                    runner!("recover").elsewhere()
+                ))
+        }
+        Disagreement::Members { first, other, difference } => {
+            let message = format!("the member lists differ: unlike {}, {} {difference}", first.label(), other.label());
+            Cause::new(Severity::Error, "members-differ", message)
+                .then("if etcd 3.5 runs on a node, upgrade it to 3.5.26 or later, which repairs the list in its database")
+                .then(format!("then run {replace} on a new node for each voter whose list is still wrong"))
+        }
+    }
+}
