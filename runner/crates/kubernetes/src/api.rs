@@ -1,6 +1,7 @@
 //! runner's own requests to the Kubernetes API. Each has a short deadline, and an API that has just failed to answer is
 //! not asked again for a while.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -29,6 +30,8 @@ const LARGEST: usize = 8 << 20;
 /// The Kubernetes API of this cluster. Reads no file and does not connect before the first request.
 pub struct Api {
     kubeconfig: Option<PathBuf>,
+    /// The API server to ask in the place of the kubeconfig's.
+    server: Option<SocketAddr>,
     client: OnceCell<client::Connection>,
     /// When the API last failed to answer, and the error.
     silent: Mutex<Option<(Instant, ApiError)>>,
@@ -45,7 +48,36 @@ pub enum Change<T> {
 impl Api {
     /// The API that this kubeconfig leads to; without one, [`client::connect`] finds it.
     pub fn new(kubeconfig: Option<PathBuf>) -> Self {
-        Self { kubeconfig, client: OnceCell::new(), silent: Mutex::default() }
+        Self { kubeconfig, server: None, client: OnceCell::new(), silent: Mutex::default() }
+    }
+
+    /// The API server at this address, with the credentials of this kubeconfig.
+    #[doc(hidden)]
+    pub fn at(kubeconfig: PathBuf, server: SocketAddr) -> Self {
+        Self { server: Some(server), ..Self::new(Some(kubeconfig)) }
+    }
+
+    /// Returns the names of the checks of `/readyz` that fail. The server is ready if there are none.
+    #[doc(hidden)]
+    pub async fn list_failed_readiness_checks(&self) -> Result<Vec<String>, ApiError> {
+        let what = "its readiness";
+        let request =
+            http::Request::get("/readyz").body(Vec::new()).map_err(|_| ApiError::Garbage { what: what.to_owned() })?;
+        let answer = retry::send(&self.connect().await?.client, &request, LARGEST).await;
+        let answer = answer.unwrap_or_else(|| Err(TransportError::Unreachable("no answer in time".to_owned())));
+        if let Ok((500, body)) = &answer {
+            let text = String::from_utf8_lossy(body);
+            let failed = text.split("[-]").skip(1).filter_map(|check| check.split_whitespace().next());
+            let failed: Vec<String> = failed.map(str::to_owned).collect();
+            if !failed.is_empty() {
+                return Ok(failed);
+            }
+        }
+        judge(answer, what).map(|_| Vec::new())
+    }
+
+    async fn connect(&self) -> Result<&client::Connection, ApiError> {
+        self.client.get_or_try_init(|| client::open(self.kubeconfig.as_deref(), self.server)).await
     }
 
     /// Forgets that the API was silent, so that the next request is sent in any case.
@@ -141,7 +173,7 @@ impl Api {
 
     /// Returns the host and the port of the kubeconfig's server, or `None` if the kubeconfig cannot be used.
     pub async fn read_server(&self) -> Option<(String, u16)> {
-        let server = &self.client.get_or_try_init(|| client::open(self.kubeconfig.as_deref())).await.ok()?.server;
+        let server = &self.connect().await.ok()?.server;
         let default_port = if server.scheme_str() == Some("http") { 80 } else { 443 };
         Some((server.host()?.trim_matches(['[', ']']).to_owned(), server.port_u16().unwrap_or(default_port)))
     }
@@ -157,7 +189,7 @@ impl Api {
         if let Some(silent) = self.still_silent() {
             return Err(silent);
         }
-        let connection = self.client.get_or_try_init(|| client::open(self.kubeconfig.as_deref())).await?;
+        let connection = self.connect().await?;
         let answer = retry::send(&connection.client, &request, LARGEST).await.unwrap_or_else(|| {
             let limit = humantime::format_duration(retry::REQUEST_TIMEOUT);
             let program = connection.program.as_ref().map(|name| format!(" from it or the credential program `{name}`"));

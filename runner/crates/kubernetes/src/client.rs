@@ -1,6 +1,7 @@
 //! The client for the Kubernetes API: which kubeconfig it uses, and its time limits.
 
 use std::env;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -36,7 +37,7 @@ pub fn forbid_programs() {
 /// # Errors
 /// [`ApiError::NoWay`] if none of them exists, [`ApiError::Unusable`] if the first that exists cannot be used.
 pub async fn connect(kubeconfig: Option<&Path>) -> Result<Client, ApiError> {
-    Ok(open(kubeconfig).await?.client)
+    Ok(open(kubeconfig, None).await?.client)
 }
 
 /// A client, and the program that renews its credentials during requests.
@@ -46,8 +47,8 @@ pub(super) struct Connection {
     pub(super) server: http::Uri,
 }
 
-/// Like [`connect`].
-pub(super) async fn open(kubeconfig: Option<&Path>) -> Result<Connection, ApiError> {
+/// Like [`connect`]. With `server`, it asks that API server directly, and not the kubeconfig's.
+pub(super) async fn open(kubeconfig: Option<&Path>, server: Option<SocketAddr>) -> Result<Connection, ApiError> {
     let unusable = |source: &str, e: &dyn std::fmt::Display| ApiError::Unusable {
         source_name: source.to_owned(),
         reason: e.to_string(),
@@ -70,6 +71,12 @@ pub(super) async fn open(kubeconfig: Option<&Path>) -> Result<Connection, ApiErr
         }
         None => return Err(ApiError::NoWay { admin: ADMIN.into() }),
     };
+    if let Some(server) = server {
+        config.cluster_url = format!("https://{server}").parse().map_err(|e| unusable(&source, &e))?;
+        // Every API server's certificate has this name, whichever address the server listens at.
+        config.tls_server_name = Some("kubernetes".to_owned());
+        config.proxy_url = None;
+    }
     (config.connect_timeout, config.read_timeout, config.write_timeout) = (Some(CONNECT), Some(SILENCE), Some(SILENCE));
     // Even without certificate checks, the client would load the system's CAs, and fail if there are none.
     if config.cluster_url.scheme_str() == Some("http") || config.accept_invalid_certs {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use runner_core::pipeline::{Failure, Interrupt, JoinPlan, Journal, Operation, Outcome};
+use runner_core::pipeline::{Failure, Finding, Interrupt, JoinPlan, Journal, Operation, Outcome};
 use runner_core::plain_record::PlainRecord;
 
 use crate::defaults::Defaults;
@@ -22,6 +22,9 @@ pub trait Host: Signals + Sync {
     fn say_cleaned(&self, text: &str);
 
     fn warn(&self, text: &str);
+
+    /// Reports findings that belong to no run.
+    fn report_findings(&self, findings: &[Finding]);
 
     /// Returns a function that says things from another task.
     fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync>;

@@ -15,5 +15,6 @@ pub mod paths;
 pub mod policy;
 pub mod setup;
 pub mod state;
+pub mod successor;
 pub mod urls;
 pub mod workflows;

@@ -103,7 +103,14 @@ impl JoinArgs {
         self.seed.check(limits.seed, &launcher)?;
         notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
-        let found = self.cluster.found(kubernetes.as_ref()).await?;
+        let mut found = self.cluster.found(kubernetes.as_ref()).await;
+        // Kubernetes may know only the pod of the member that this node's has replaced.
+        if !self.cluster.has_endpoints() && state.has_voter() && self.member.data_dir(defaults).join("member").is_dir() {
+            let mut with_own = found.unwrap_or_default();
+            with_own.endpoints.extend(member.planned.client_urls.iter().cloned());
+            found = Ok(with_own);
+        }
+        let found = found?;
         // All that the arguments name was read: only now is something written.
         if let Some(pki) = pki.as_ref().filter(|pki| !external && (joins || certificates.is_some() || pki.has_given_files()))
         {

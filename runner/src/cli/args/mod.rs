@@ -2,6 +2,7 @@
 
 pub(crate) mod certificate;
 pub(crate) mod cluster;
+pub(crate) mod departure;
 pub(crate) mod join;
 pub(crate) mod kubeadm;
 pub(crate) mod kubeadm_line;

@@ -106,6 +106,9 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         runner: &own,
     };
     if args.print {
+        if args.purpose.replace.is_some() {
+            context.print_warning("these commands remove the old member without a proof that this node works");
+        }
         return Ok(print(
             &Plan::documented(&input).with_kubeadm_arguments(&arguments),
             args.purpose.standby,

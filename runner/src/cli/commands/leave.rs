@@ -7,6 +7,7 @@ use runner_node::workflows::leave::{Departure, Leaving, Parting};
 
 use super::remove;
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -48,6 +49,8 @@ pub(crate) struct Args {
     plugins: PluginArgs,
     #[command(flatten)]
     state: StateArgs,
+    #[command(flatten)]
+    departure: DepartureArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -83,7 +86,8 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
 
     args.cluster.trust.fall_back_to(leaving.trust());
     let has_endpoints = args.cluster.has_endpoints();
-    let cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.apply_waiver(args.departure);
     let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
     Ok(leaving.run(&mut cluster, parting, context).await?.into())
 }

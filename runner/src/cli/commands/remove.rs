@@ -9,6 +9,7 @@ use runner_node::host::Host as _;
 
 use super::plan::{is_listed, member};
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -42,6 +43,8 @@ pub(crate) struct Args {
     plugins: PluginArgs,
     #[command(flatten)]
     state: StateArgs,
+    #[command(flatten)]
+    departure: DepartureArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -60,6 +63,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
     args.cluster.use_own_member(&args.state, context).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.is_dry_run = args.dry_run;
+    cluster.apply_waiver(args.departure);
     cluster.find().await?;
     let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
     if !is_listed(&view, &args.member) {

@@ -5,6 +5,7 @@ use runner_core::refusal::CommandError;
 use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
+use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirm_departure;
@@ -34,6 +35,8 @@ pub(crate) struct Args {
     for_other_node: bool,
     #[command(flatten)]
     join: JoinArgs,
+    #[command(flatten)]
+    departure: DepartureArgs,
 }
 
 const EXAMPLES: &str = "\
@@ -51,6 +54,10 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandE
         true => args.join.prepare_for_other_node(context).await?,
         false => args.join.prepare(!args.dry_run, context).await.inspect(|_| warn_unsupervised(&args.join, context))?,
     };
+    // The endpoint can be moved between a dry run for another node and its join.
+    if args.departure.ignore_api_endpoint || args.for_other_node {
+        prepared.run_config.endpoint_check = None;
+    }
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
     if args.if_present && has_left(&prepared, &view, &args.old)? {
         context.printer.say(&context.printer.stderr.style.clean(&format!("there is no {} to replace", args.old)));

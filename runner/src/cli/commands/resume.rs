@@ -4,6 +4,7 @@ use runner_core::refusal::CommandError;
 use runner_node::workflows::recover;
 use runner_node::workflows::resume::{self, WhichRun};
 
+use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::policy::ResumedPolicyArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -22,6 +23,8 @@ pub(crate) struct Args {
     /// Client URLs of the cluster to try first, before those that the run began with and those that it has found since
     #[arg(long, value_delimiter = ',', value_name = "URL", help_heading = "Cluster")]
     endpoints: Vec<String>,
+    #[command(flatten)]
+    departure: DepartureArgs,
 }
 
 /// Arguments of `runner resume`.
@@ -35,7 +38,12 @@ pub(crate) struct ResumeArgs {
 
 impl Args {
     fn resolve(self, context: &Context) -> Result<WhichRun, Failure> {
-        Ok(WhichRun { folder: self.state.resolve(&context.defaults)?, name: self.name, endpoints: self.endpoints })
+        Ok(WhichRun {
+            folder: self.state.resolve(&context.defaults)?,
+            name: self.name,
+            endpoints: self.endpoints,
+            ignores_api_endpoint: self.departure.ignore_api_endpoint,
+        })
     }
 }
 

@@ -95,7 +95,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     reading.failure.map_or(Ok(ExitStatus::Success), Err)
 }
 
-fn describe_run(Run { member, run, is_recovery }: &Run) -> String {
+fn describe_run(Run { member, run, is_recovery, .. }: &Run) -> String {
     match is_recovery {
         true => {
             format!(

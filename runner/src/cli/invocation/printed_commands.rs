@@ -34,12 +34,13 @@ const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume
 const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 15] = [
+const DROPPED_FLAGS: [&str; 16] = [
     "yes",
     "dry-run",
     "for-other-node",
     "after-removal",
     "ignore-newer",
+    "ignore-api-endpoint",
     "override-policy",
     "if-present",
     "replace",

@@ -11,6 +11,7 @@ use super::failure::FailureObserver;
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::invocation::printed_commands::PrintedCommands;
 use crate::event::{Event, EventKind, EventSink};
+use crate::pipeline::Finding;
 use crate::pipeline::{Outcome, Severity};
 use crate::report::{Background, Fanout, Json, RunRecord};
 
@@ -78,6 +79,20 @@ pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, 
             hints: Vec::new(),
             duration: Duration::ZERO,
         }));
+    }
+}
+
+/// Reports findings that belong to no run. In JSON they are the same events as a run's.
+pub(crate) fn print_findings(findings: &[Finding], context: &Context) {
+    for Finding { severity, code, message, remedy, member } in findings.iter().cloned() {
+        if context.global.output == Output::Text {
+            let remedy = remedy.map(|remedy| format!("; {remedy}")).unwrap_or_default();
+            context.print_warning(&context.printer.stderr.style.clean(&format!("{message}{remedy} [{code}]")));
+            continue;
+        }
+        let source = "runner".to_owned();
+        let kind = EventKind::Finding { source, severity, code, message, remedy, member, waived: None, monitored: false };
+        Json::stdout().emit(Event::now(kind));
     }
 }
 

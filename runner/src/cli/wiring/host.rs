@@ -12,6 +12,8 @@ use super::policy_status::OwnPolicy;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
+use crate::cli::print::output::print_findings;
+use crate::pipeline::Finding;
 use crate::pipeline::{Failure, Interrupt, Outcome};
 use crate::report::RunRecord;
 
@@ -31,6 +33,10 @@ impl Host for Context {
 
     fn warn(&self, text: &str) {
         self.print_warning(text);
+    }
+
+    fn report_findings(&self, findings: &[Finding]) {
+        print_findings(findings, self);
     }
 
     fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync> {

@@ -22,6 +22,7 @@ use runner_node::state::MemberState;
 use super::execution::execute_until;
 use super::trial::try_plan;
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::limit::LimitArgs;
 use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
@@ -163,6 +164,12 @@ impl PromotionArgs {
 impl Promotions {
     pub(crate) fn has_policy(&self) -> bool {
         self.run_config.has_policy()
+    }
+
+    pub(crate) fn apply_waiver(&mut self, departure: DepartureArgs) {
+        if departure.ignore_api_endpoint {
+            self.run_config.endpoint_check = None;
+        }
     }
 
     /// Finds the cluster's endpoints. Asks Kubernetes for them only if none were given.

@@ -18,6 +18,7 @@ mod printed_line;
 mod recovery;
 mod rolling;
 mod standins;
+mod successor;
 
 use runner_harness::{ControlPlane, Parts};
 

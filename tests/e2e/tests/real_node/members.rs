@@ -95,17 +95,14 @@ async fn a_continued_replacement_keeps_the_node_behind_the_endpoint() {
     run.event("step-finished", "add-learner", SOON).await;
     run.kill();
 
-    let file = "/etc/kubernetes/admin.conf";
-    let kubeconfig = new.read(file);
-    let server = kubeconfig.split_whitespace().find(|word| word.starts_with("https://")).unwrap();
-    new.write(file, &kubeconfig.replace(server, &plane.nodes[1].peer_url().replace(":2380", ":6443")));
+    plane.route_endpoint(1);
     new.runner(&line).await.expect_refusal(Code::ApiEndpointWouldStop);
     assert!(plane.members(0).await.contains(&(plane.nodes[1].peer_url(), false)));
     // The playbook shows the lines that have these words.
     let prepared = new.runner(&[line.as_slice(), &["--prepare-only"]].concat()).await.expect_code(0);
     assert!(prepared.stderr.contains("not checked:"));
 
-    new.write(file, &kubeconfig);
+    plane.route_endpoint(0);
     new.runner(&line).await.expect_code(0);
     plane.assert_voters(&[0, 2]).await;
 }

@@ -157,6 +157,7 @@ pub struct Journal {
     store: Box<dyn Store>,
     state: JournalState,
     place: String,
+    has_paused: bool,
 }
 
 /// The content of a journal that was only read.
@@ -210,6 +211,9 @@ pub enum JournalError {
 #[derive(Serialize, Deserialize)]
 struct Line {
     at: Timestamp,
+    /// Whether the run has paused here, as the operator asked. [`Record`] is released, so it gets no further variant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    paused: bool,
     #[serde(flatten)]
     record: Record,
 }
@@ -258,12 +262,13 @@ impl Journal {
         check_size(path, MAX_JOURNAL_BYTES).map_err(failed)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(failed)?;
-        let (state, good) = read(&bytes, &path.display().to_string())?;
+        let Content { state, has_paused, good } = read(&bytes, &path.display().to_string())?;
         if good < bytes.len() {
             file.set_len(good as u64).map_err(failed)?;
             file.seek(SeekFrom::End(0)).map_err(failed)?;
         }
-        Ok(Self { store: Box::new(FileStore::new(file, path, good as u64)), state, place: path.display().to_string() })
+        let store = Box::new(FileStore::new(file, path, good as u64));
+        Ok(Self { store, state, place: path.display().to_string(), has_paused })
     }
 
     /// Reads the journal in this file without changing it, for commands that do not write to it. Returns `None` if
@@ -284,7 +289,7 @@ impl Journal {
         check_size(path, MAX_JOURNAL_BYTES).map_err(failed)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(failed)?;
-        let (state, _) = read(&bytes, &path.display().to_string())?;
+        let state = read(&bytes, &path.display().to_string())?.state;
         Ok(Some(Peeked { state, busy }))
     }
 
@@ -297,7 +302,7 @@ impl Journal {
             File::open(path).ok()?.read_exact_at(&mut end, start).ok()?;
             // Only the first record can be this long.
             if let Some(at) = end.iter().position(|byte| *byte == b'\n').filter(|at| *at > end.len() / 2) {
-                return read(&end[at + 1..], "").ok().map(|(state, _)| state);
+                return read(&end[at + 1..], "").ok().map(|content| content.state);
             }
         }
         Some(Self::peek(path).ok()??.state)
@@ -308,10 +313,10 @@ impl Journal {
     pub fn in_memory(lines: &Arc<Mutex<Vec<u8>>>) -> Result<Self, JournalError> {
         let place = "(memory)".to_owned();
         let mut held = lines.lock().unwrap_or_else(PoisonError::into_inner);
-        let (state, good) = read(&held, &place)?;
+        let Content { state, has_paused, good } = read(&held, &place)?;
         held.truncate(good);
         drop(held);
-        Ok(Self { store: Box::new(MemoryStore(Arc::clone(lines))), state, place })
+        Ok(Self { store: Box::new(MemoryStore(Arc::clone(lines))), state, place, has_paused })
     }
 
     /// Returns the state of the run.
@@ -321,7 +326,22 @@ impl Journal {
 
     /// Writes one record and waits until it is on the disk.
     pub fn write(&mut self, record: Record) -> Result<(), JournalError> {
-        let line = encode(&Line { at: clock::now(), record: record.clone() });
+        self.append(record, false)
+    }
+
+    /// Whether the run has paused between its promotion and the removal of the member that it replaces.
+    #[doc(hidden)]
+    pub fn has_paused(&self) -> bool {
+        self.has_paused
+    }
+
+    /// Records such a pause.
+    pub(super) fn write_pause(&mut self) -> Result<(), JournalError> {
+        self.append(Record::Promoted, true)
+    }
+
+    fn append(&mut self, record: Record, paused: bool) -> Result<(), JournalError> {
+        let line = encode(&Line { at: clock::now(), paused, record: record.clone() });
         let failed = |error| JournalError::Io { path: self.place.clone(), error };
         // The run's other records must fit, too.
         let (size, limit) = (line.len() as u64, MAX_JOURNAL_BYTES - KEPT);
@@ -331,6 +351,7 @@ impl Journal {
         }
         self.store.append(&line).map_err(failed)?;
         self.state.apply(record);
+        self.has_paused |= paused;
         Ok(())
     }
 }
@@ -413,9 +434,19 @@ fn encode(line: &Line) -> Vec<u8> {
     format!("{:08x} {json}\n", crc32fast::hash(json.as_bytes())).into_bytes()
 }
 
-/// Reads all records. Returns the state of the run, and the length of all complete lines in bytes.
-fn read(bytes: &[u8], path: &str) -> Result<(JournalState, usize), JournalError> {
+/// What a journal's lines say.
+#[derive(Debug)]
+struct Content {
+    state: JournalState,
+    has_paused: bool,
+    /// The length of all complete lines in bytes.
+    good: usize,
+}
+
+/// Reads all records.
+fn read(bytes: &[u8], path: &str) -> Result<Content, JournalError> {
     let mut state = JournalState::default();
+    let mut has_paused = false;
     let mut good = 0;
     let mut number = 0;
     while good < bytes.len() {
@@ -423,12 +454,15 @@ fn read(bytes: &[u8], path: &str) -> Result<(JournalState, usize), JournalError>
         let rest = &bytes[good..];
         let Some(end) = rest.iter().position(|b| *b == b'\n') else { break };
         match decode(&rest[..end]) {
-            Ok(line) => state.apply(line.record),
+            Ok(line) => {
+                has_paused |= line.paused;
+                state.apply(line.record);
+            }
             Err(what) => return Err(JournalError::Damaged { path: path.to_owned(), line: number, what }),
         }
         good += end + 1;
     }
-    Ok((state, good))
+    Ok(Content { state, has_paused, good })
 }
 
 fn decode(line: &[u8]) -> Result<Line, String> {

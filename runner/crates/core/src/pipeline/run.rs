@@ -13,7 +13,7 @@ use super::findings;
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::{DataDir, Failure, Gate, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services};
+use super::{DataDir, Failure, Gate, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services, SuccessorNode};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::summary::StoredRules;
@@ -156,8 +156,13 @@ impl Run {
     }
 
     /// Whether the policy's checks still have a say: the run has something to change, and has not changed the voters yet.
+    /// After a pause, which may last for days, they have a say again.
     pub(super) fn is_judged(&self, view: &View) -> bool {
         let state = self.journal.state();
+        if self.journal.has_paused() {
+            let is_listed = self.leaves_last().is_some_and(|old| view.get(old.id).is_some());
+            return is_listed && !state.undo_intended && !self.pauses();
+        }
         let has_left = |old: &Member| state.replace_intended && old.voter() && view.get(old.id).is_none();
         !self.checks.is_redundant && !state.promoted && !self.workflow.leaving_member().is_some_and(has_left)
     }
@@ -363,6 +368,17 @@ impl Run {
             Replacement::Last(old) if !self.journal.state().replace_given_up => Some(old),
             _ => None,
         }
+    }
+
+    /// Returns this node if it must work before that member leaves.
+    pub(super) fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        self.leaves_last()?;
+        self.services.platform.as_ref()?.successor()
+    }
+
+    /// Whether this process leaves the removal of that member to a later one.
+    pub(super) fn pauses(&self) -> bool {
+        self.successor().is_some_and(|node| node.pauses())
     }
 
     /// Returns the cluster that this node's member joins: without the one that leaves before.

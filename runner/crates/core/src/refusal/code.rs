@@ -86,6 +86,7 @@ codes! {
     OldStarterRemains = "old-starter-remains",
     DataDirSealed = "data-dir-sealed",
     ApiEndpointWouldStop = "api-endpoint-would-stop",
+    ApiServerFileMissing = "api-server-file-missing",
     SharedCertificatesMissing = "shared-certificates-missing",
 
     // Refusals of a promotion, also in a join

@@ -28,6 +28,14 @@ pub(super) struct Nodes {
     warnings: WarningLog,
 }
 
+/// Returns why the Node of this name is not Ready, or `None` if it is.
+///
+/// # Errors
+/// [`ApiError::NotFound`] if there is no such Node.
+pub async fn explain_unready_node(api: &Api, name: &str) -> Result<Option<String>, ApiError> {
+    Ok(facts::not_ready(&api.get(None, name).await?))
+}
+
 impl Nodes {
     /// `node` is the node that is to join. `marks`: once it has joined, it gets a control-plane node's labels and these
     /// taints. `required`: the join is refused if the nodes cannot be checked.

@@ -5,6 +5,7 @@
 //! (kubernetes/kubeadm#3262). It runs a whole join and names the phases to skip.
 
 pub use address::DefaultAddress;
+pub use api_server_log::explain_api_server_exit;
 pub use drive::{DO_NOT_RESET, Driver, KubeadmError};
 pub use parts::{Done, Folder, Part};
 pub use phases::{Known, NEWEST, OLDEST};
@@ -13,6 +14,7 @@ pub use program::{Program, Version};
 pub use secrets::Secrets;
 
 mod address;
+mod api_server_log;
 mod drive;
 mod parts;
 mod phases;

@@ -160,11 +160,7 @@ impl StaticPodLauncher {
         mounts(&self.config.member)?;
         if !self.config.patches.is_empty() || self.config.member.wal_dir().is_some() {
             // Whether a patch can be applied, and what the pod mounts, depends on the number of flags, but not on the URLs.
-            let member = self.config.member.clone();
-            let urls = |listen: Option<Vec<String>>| listen.unwrap_or_else(|| vec!["https://127.0.0.1:1".to_owned()]);
-            let (peer_urls, client_urls) = (urls(member.listen_peer_urls), urls(member.listen_client_urls));
-            let spec = MemberSpec { peer_urls, client_urls, existing: true, ..MemberSpec::default() };
-            let pod = manifest::patched(&spec, &self.config, &etcd)?;
+            let pod = manifest::patched(&self.make_trial_spec(), &self.config, &etcd)?;
             let directories = self.config.member.directories();
             if data_dir::are_new(&directories)? {
                 log_dir::needs_its_disk(&pod, &directories)?;
@@ -172,6 +168,21 @@ impl StaticPodLauncher {
         }
         preflight::member(&self.config.member, Vec::new())?;
         self.folder()?.writable()
+    }
+
+    /// Returns the command of the member's container, with a placeholder for the member's name and URLs.
+    #[doc(hidden)]
+    pub fn preview_command(&self) -> Option<Vec<String>> {
+        let pod = manifest::patched(&self.make_trial_spec(), &self.config, &self.etcd().ok()?).ok()?;
+        let container = pod.spec?.containers.into_iter().next()?;
+        Some(container.command.into_iter().chain(container.args).flatten().collect())
+    }
+
+    fn make_trial_spec(&self) -> MemberSpec {
+        let member = self.config.member.clone();
+        let urls = |listen: Option<Vec<String>>| listen.unwrap_or_else(|| vec!["https://127.0.0.1:1".to_owned()]);
+        let (peer_urls, client_urls) = (urls(member.listen_peer_urls), urls(member.listen_client_urls));
+        MemberSpec { peer_urls, client_urls, existing: true, ..MemberSpec::default() }
     }
 
     fn refuse_foreign(&self, folder: &Folder, what: &str) -> Problem {

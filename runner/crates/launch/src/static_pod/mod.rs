@@ -13,7 +13,7 @@ mod launcher;
 mod log_dir;
 pub(crate) mod manifest;
 mod patches;
-mod pod_log;
+pub(crate) mod pod_log;
 mod pod_removal;
 mod probes;
 mod yaml;

@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use super::kubelet::Kubelet;
 use crate::log;
 
 /// The logs of one container's starts since a certain time.
@@ -57,6 +58,16 @@ impl Starts {
         let bytes = self.newest.as_ref().and_then(|path| log::end_of(path).ok()).unwrap_or_default();
         log::last(&plain(&String::from_utf8_lossy(&bytes)), lines)
     }
+}
+
+/// Returns the end of each log of this control-plane container, with the newest log first.
+pub(crate) fn read_logs(kubelet_config: &Path, container: &str) -> Vec<String> {
+    let Ok(kubelet) = Kubelet::read(kubelet_config) else { return Vec::new() };
+    let mut files: Vec<PathBuf> =
+        children(&kubelet.pod_logs()).iter().flat_map(|pod| children(&pod.join(container))).collect();
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "log"));
+    files.sort_by_cached_key(|file| std::cmp::Reverse(file.metadata().and_then(|about| about.modified()).ok()));
+    files.iter().filter_map(|file| log::end_of(file).ok()).map(|bytes| plain(&String::from_utf8_lossy(&bytes))).collect()
 }
 
 fn children(folder: &Path) -> Vec<PathBuf> {

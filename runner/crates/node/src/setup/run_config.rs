@@ -8,8 +8,8 @@ use runner_config::policy::Backup;
 use runner_core::cluster::Member;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
-    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, PolicyEngine, Seeder,
-    Services,
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, Platform, PolicyEngine,
+    Seeder, Services,
 };
 use runner_core::requirement::AppliedPolicy;
 use runner_core::runner;
@@ -33,6 +33,9 @@ use crate::policy::chosen_plugin::ChosenPlugin;
 use crate::policy::policy_source::PolicySource;
 use crate::policy::{builtins, large_settings};
 use crate::state::MemberState;
+use crate::successor::endpoint::EndpointCheck;
+use crate::successor::platform::ControlPlane;
+use crate::successor::proof::OwedProof;
 
 /// How many backups of a cluster are usually kept.
 const BACKUPS: usize = 3;
@@ -89,6 +92,12 @@ pub struct RunConfig {
     /// The settings for Kubernetes, or `None` if the API is not used.
     #[serde(default)]
     pub kubernetes: Option<KubernetesSettings>,
+    /// The check before a working member leaves, or `None` if there is no API to ask or the operator has waived the check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint_check: Option<EndpointCheck>,
+    /// The proof of this node that must come before the replaced member leaves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_proof: Option<OwedProof>,
     /// Findings from the preparation of the run. A resumed run does not need them.
     #[serde(skip)]
     pub notes: Vec<Finding>,
@@ -133,6 +142,8 @@ impl RunConfig {
             backup: None,
             more_backups: Vec::new(),
             kubernetes: None,
+            endpoint_check: None,
+            node_proof: None,
             notes: Vec::new(),
             certificates: None,
         }
@@ -247,7 +258,11 @@ impl RunConfig {
         self.notes.iter().chain(&certificates).for_each(|finding| tell(&*sink, finding));
         let version_file = self.plugin_cache.as_deref().and_then(Path::parent).map(|cache| cache.join("etcd-version.json"));
         let launcher = self.launcher.build(version_file, announce);
-        let platform = session.map(KubernetesSession::platform);
+        let platform: Option<Arc<dyn Platform>> = Some(Arc::new(ControlPlane {
+            nodes: session.map(KubernetesSession::platform),
+            endpoint: self.endpoint_check.clone(),
+            successor: self.node_proof.as_ref().map(|proof| proof.open(&plan.run)),
+        }));
         let seeder = self.seeder(&cluster, &*launcher);
         let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
         Ok(Services { cluster, launcher, seeder, backups, lock, policy, monitors, platform, sink })
@@ -347,6 +362,8 @@ pub fn run_config(
         policy_source: Some(chosen.source),
         overrides: chosen.overrides,
         kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
+        endpoint_check: kubernetes.as_ref().map(|settings| EndpointCheck { kubeconfig: settings.kubeconfig.clone() }),
+        node_proof: None,
         kubernetes,
         notes: Vec::new(),
         profile: defaults.profile.as_ref().map(|profile| profile.title()),

@@ -174,6 +174,11 @@ impl MemberState {
         self.journal().map_or(true, |journal| journal.state().unfinished())
     }
 
+    /// Whether the last run has given this node's member a vote, and has not taken that member out again.
+    pub fn has_voter(&self) -> bool {
+        self.peek().ok().flatten().is_some_and(|seen| seen.state.promoted && !seen.state.undo_intended)
+    }
+
     /// Fails if a recovery is unfinished: the member may be stopped on purpose, with its data on the move.
     pub(crate) fn refuse_during_recovery(&self) -> Result<(), Failure> {
         Recovery::find_unfinished(&self.folder)?.map_or(Ok(()), |recovery| Err(recovery.refuse_other_command()))

@@ -1,10 +1,13 @@
 //! Finds the runs that wait for an operator.
 
-use runner_core::pipeline::Failure;
+use runner_core::cluster::{MemberId, View};
+use runner_core::pipeline::{Failure, Finding, JournalState, Severity};
+use runner_core::runner;
 use runner_recovery::Recovery;
 use serde::Serialize;
 
 use super::StateDir;
+use crate::setup::run_config::RunConfig;
 
 /// An unfinished run of this node.
 #[derive(Serialize)]
@@ -13,6 +16,42 @@ pub struct Run {
     pub member: String,
     pub run: String,
     pub is_recovery: bool,
+    /// The member that is still to leave, although this run's member already votes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<ReplacedMember>,
+}
+
+/// A member that waits for a proof of its successor's node.
+#[derive(Serialize)]
+pub struct ReplacedMember {
+    pub id: MemberId,
+    pub name: String,
+}
+
+impl Run {
+    /// Returns the warning about a replacement that has left both members in this cluster.
+    pub fn warn_of_replacement(&self, view: &View) -> Option<Finding> {
+        let old = view.get(self.replaces.as_ref()?.id)?.member.label();
+        let mut message = format!("the replacement of {old} by {} is unfinished, and both vote", self.member);
+        if view.voters().count() == 2 {
+            message.push_str("; with two voters, the cluster stops if either node is switched off");
+        }
+        let remedy = format!(
+            "to remove {old}, repeat {} without --pause-before-removal; to take this node out instead, run {}",
+            runner!("kubeadm-join").mentioned(),
+            runner!("rollback")
+        );
+        let code = "replacement-unfinished".to_owned();
+        Some(Finding { severity: Severity::Warning, code, message, remedy: Some(remedy), member: None })
+    }
+}
+
+fn find_replaced_member(state: &JournalState) -> Option<ReplacedMember> {
+    let (plan, config) = RunConfig::of_state(state).ok()?;
+    if !state.promoted || state.undo_intended || config.node_proof.is_none() {
+        return None;
+    }
+    plan.replaces.map(|old| ReplacedMember { id: old.member.id, name: old.member.name })
 }
 
 /// Returns this node's unfinished recoveries and the joins that no process is working on, and the errors of journals that cannot be read.
@@ -22,7 +61,13 @@ pub fn find_unfinished(folder: &StateDir) -> (Vec<Run>, Vec<Failure>) {
     for name in folder.members() {
         match folder.member(&name).peek() {
             Ok(Some(seen)) if !seen.busy && seen.state.unfinished() => {
-                found.extend(seen.state.begun.map(|(plan, _)| Run { member: name, run: plan.run, is_recovery: false }));
+                let replaces = find_replaced_member(&seen.state);
+                found.extend(seen.state.begun.map(|(plan, _)| Run {
+                    member: name,
+                    run: plan.run,
+                    is_recovery: false,
+                    replaces,
+                }));
             }
             Ok(_) => {}
             Err(failure) => unreadable.push(failure),
@@ -30,7 +75,9 @@ pub fn find_unfinished(folder: &StateDir) -> (Vec<Run>, Vec<Failure>) {
     }
     for name in folder.members_with_recoveries() {
         match Recovery::find_unfinished(folder.member(&name).folder()) {
-            Ok(recovery) => found.extend(recovery.map(|it| Run { member: name, run: it.plan.run, is_recovery: true })),
+            Ok(recovery) => {
+                found.extend(recovery.map(|it| Run { member: name, run: it.plan.run, is_recovery: true, replaces: None }))
+            }
             Err(failure) => unreadable.push(failure),
         }
     }

@@ -22,6 +22,8 @@ pub struct WhichRun {
     pub name: Option<String>,
     /// Client URLs to try first.
     pub endpoints: Vec<String>,
+    /// Whether a member may leave although the cluster's endpoint needs it.
+    pub ignores_api_endpoint: bool,
 }
 
 /// Closes the run without undoing it.
@@ -59,6 +61,13 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
     let (mut plan, mut run_config) = RunConfig::of_unfinished(&journal, &state, |text| host.warn(text))?;
     let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
     plan.endpoints.splice(0..0, given?);
+    if args.ignores_api_endpoint {
+        run_config.endpoint_check = None;
+    }
+    // A run pauses once. Only `kubeadm-join` can ask for that again.
+    if let Some(proof) = &mut run_config.node_proof {
+        proof.terms.pauses &= !journal.has_paused();
+    }
     let judged = journal.state().promoted || journal.state().undo_intended;
     if operation == Operation::Resume && !judged {
         profile_rules::check_resumed(host.defaults(), &run_config.plugins)?;

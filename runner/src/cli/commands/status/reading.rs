@@ -39,6 +39,9 @@ impl Reading {
     /// A rehearsal loads the plugins, which is too much for a look every second.
     pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, rehearses: bool, context: &Context) -> Self {
         let mut diagnosis = diagnose(&*inquiry.client, &inquiry.known).await;
+        let replacements = runs.iter().filter_map(|run| run.warn_of_replacement(diagnosis.view.as_ref()?));
+        let replacements: Vec<Cause> = replacements.map(Cause::from).collect();
+        diagnosis.causes.extend(replacements);
         let (mut requirement, mut stored, mut rehearsal) = (None, Vec::new(), None);
         if let Some((view, endpoint)) =
             diagnosis.view.as_ref().and_then(|view| Some((view, view.endpoints().into_iter().next()?)))

@@ -3,7 +3,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use super::*;
 
 fn written(records: &[Record]) -> Vec<u8> {
-    records.iter().flat_map(|r| encode(&Line { at: Timestamp::UNIX_EPOCH, record: r.clone() })).collect()
+    records.iter().flat_map(|r| encode(&Line { paused: false, at: Timestamp::UNIX_EPOCH, record: r.clone() })).collect()
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn a_torn_tail_is_dropped_at_every_length() {
     let whole = written(&records);
     let first = written(&records[..1]).len();
     for length in first..whole.len() {
-        let (state, good) = read(&whole[..length], "j").unwrap();
+        let Content { state, good, .. } = read(&whole[..length], "j").unwrap();
         assert_eq!((state.start_intended, state.promote_intended, good), (true, false, first), "cut at {length}");
     }
 }
@@ -114,12 +114,12 @@ fn a_torn_tail_is_dropped_at_every_length() {
 #[test]
 fn a_flipped_bit_is_never_misread() {
     let whole = written(&[Record::StartIntended { running: false }, Record::PromoteIntended, Record::Promoted]);
-    let (honest, _) = read(&whole, "j").unwrap();
+    let honest = read(&whole, "j").unwrap().state;
     for place in 0..whole.len() {
         for bit in 0..8 {
             let mut damaged = whole.clone();
             damaged[place] ^= 1 << bit;
-            if let Ok((state, _)) = read(&damaged, "j") {
+            if let Ok(Content { state, .. }) = read(&damaged, "j") {
                 // A flipped bit may make a hex digit upper case (the same checksum), or remove the last newline (an
                 // incomplete line).
                 let promoted_lost = JournalState { promoted: false, ..honest.clone() };

@@ -7,3 +7,4 @@ pub(super) mod platform;
 pub(super) mod policy_engine;
 pub(super) mod seeder;
 pub(super) mod services;
+pub(crate) mod successor;

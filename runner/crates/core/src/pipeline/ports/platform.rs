@@ -1,9 +1,11 @@
 //! The platform that the members run on, as a trait: the nodes of a Kubernetes cluster, if there is one.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 
-use crate::cluster::View;
-use crate::pipeline::{Finding, Newcomer};
+use crate::cluster::{Member, View};
+use crate::pipeline::{Finding, Newcomer, SuccessorNode};
 
 /// The platform that the members run on. Its calls never fail: whatever goes wrong becomes a finding. Every answer
 /// comes within seconds. So only a finding that is an error, or an objection, can refuse a join, and a rollback never
@@ -23,4 +25,16 @@ pub trait Platform: Send + Sync {
     /// Does what the platform was asked to do after the join, once the new member is a verified voter. May be called
     /// again for the same voter.
     async fn joined(&self) -> Vec<Finding>;
+
+    /// Checks whether the platform can do without this working voter. Changes nothing.
+    #[doc(hidden)]
+    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// Returns the new member's node if that node must work before the replaced voter leaves.
+    #[doc(hidden)]
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        None
+    }
 }

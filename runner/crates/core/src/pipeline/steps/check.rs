@@ -18,7 +18,7 @@ use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::choice;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Finding, backup, checks, findings, notices, peer_ports, redundant, versions};
+use crate::pipeline::{Failure, Finding, backup, checks, departure, findings, notices, peer_ports, redundant, versions};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -96,6 +96,10 @@ impl Action for Check {
         let mut built_in = built_in?;
         let answers = plugin_checks::require_usable(run, answers)?;
         built_in.extend(of_platform);
+        // The operator asks for a pause in order to move the clients away from the old node.
+        if let Some(old) = run.leaves_last().filter(|_| !run.pauses()) {
+            built_in.extend(departure::examine(run, old).await?);
+        }
         if is_redundant {
             redundant::soften(&mut built_in);
         }

@@ -81,7 +81,7 @@ pub(super) async fn acquire(run: &mut Run, step: Step) -> Result<bool, Failure> 
 
 /// Makes sure, right before a change, that this run still holds the lock. Returns whether another run was ahead of it
 /// or may have been: the cluster may then differ from the one that was checked.
-pub(super) async fn ensure_held(run: &mut Run, step: Step) -> Result<bool, Failure> {
+pub(in crate::pipeline) async fn ensure_held(run: &mut Run, step: Step) -> Result<bool, Failure> {
     let mut backoff = Backoff::new(step, run.plan.timeouts.add);
     loop {
         run.check_interrupt()?;

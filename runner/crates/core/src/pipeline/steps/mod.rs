@@ -6,8 +6,9 @@ pub(super) use backup::{BackupBeforeAdd, BackupBeforePromotion, BackupBeforeRemo
 pub(super) use check::{Check, CheckFor, joined};
 pub(super) use copy::Copy;
 pub(super) use discover::Discover;
-pub(super) use lock::Lock;
+pub(super) use lock::{Lock, ensure_held};
 pub(super) use promote::Promote;
+pub(super) use prove_node::{ProveNode, is_refusal, keep_open};
 pub(super) use remove::{CheckRemoval, Remove};
 pub(super) use replace::{ReplaceBeforeAdd, ReplaceBeforePromotion, ReplaceLast};
 pub(super) use start_member::StartMember;
@@ -28,6 +29,7 @@ mod patience;
 mod plugin_checks;
 mod policy;
 mod promote;
+mod prove_node;
 mod remove;
 mod replace;
 mod seeded;

@@ -85,7 +85,9 @@ pub(super) async fn repeat(run: &mut Run, view: &View) -> Result<(), Failure> {
 fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
     let mut view = View::clone(&run.joined_cluster(&Arc::new(view.clone())));
     let added = run.ours(&view.list()).filter(|_| run.journal.state().adopted.is_none());
-    view.members.retain(|seen| seen.member.voter() || Some(seen.member.id) != added);
+    // After a pause that member votes. A view without its leader would look like a cluster that has none.
+    let is_hidden_voter = run.journal.has_paused() && view.leader != added;
+    view.members.retain(|seen| Some(seen.member.id) != added || (seen.member.voter() && !is_hidden_voter));
 
     let newcomer = match run.workflow.adds_member() {
         true => run.plan.newcomer(run.services.launcher.version().filter(|_| !run.checks.is_for_worker)),

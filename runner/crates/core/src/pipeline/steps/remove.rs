@@ -13,7 +13,7 @@ use crate::pipeline::removal::{Removal, While, check_removal, locked};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Interrupt, Services, backup, notices};
+use crate::pipeline::{Failure, Interrupt, Services, backup, departure, notices};
 use crate::runner;
 use crate::terms::{Outcome, Step};
 
@@ -49,6 +49,9 @@ impl Action for CheckRemoval<'_> {
             check_removal(&view, member.id).map_err(|refusal| findings::report(run, refusal))?;
         }
 
+        if member.voter() && !run.workflow.is_leaving_as_down() {
+            departure::check(run, member).await?;
+        }
         backup::preflight(run, &view).await?;
 
         policy::admit(run, &view).await?;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::promote::approved_again;
+use super::prove_node::{keep_open, wait_for_node};
 use super::verify::Verify;
 use super::{check, lock, policy};
 use crate::cluster::{Member, View};
@@ -24,7 +25,7 @@ use crate::pipeline::plan::workflow::{Initiator, Replacement};
 use crate::pipeline::removal::{Removal, While, makes_way, under_lock};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Services};
+use crate::pipeline::{Failure, Services, departure};
 use crate::terms::{Outcome, Step};
 
 /// Removes a member that is down, right before the new one is added. There is no undo: a removed
@@ -154,14 +155,21 @@ impl Action for ReplaceLast {
             // have died or gone.
             if lock::ensure_held(run, self.name()).await? {
                 Verify.run(run).await?;
+                wait_for_node(run).await?;
+            }
+            if observed(run, self.name()).await?.get(old.id).is_some_and(|seen| seen.healthy()) {
+                departure::check(run, old).await?;
             }
             let condition = run.journal.state().member().map_or(While::Chosen, |successor| While::Replaced { successor });
-            remove_member(run, old, condition).await
+            remove_member(run, old, condition).await.map_err(|failure| match failure.outcome {
+                // The cluster cannot do without the old member, which an operator must look into.
+                Outcome::CheckRefused if !run.checks.is_unadmitted => Failure { outcome: Outcome::Stuck, ..failure },
+                _ => failure,
+            })
         };
-        removal.await.map_err(|failure| {
-            let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-            let text = format!("{} is a voter, but {} was not removed: {}", run.plan.name, old.label(), failure.message);
-            Failure::new(outcome, text)
+        let removed: Result<String, Failure> = removal.await;
+        removed.map_err(|failure| {
+            keep_open(failure, &format!("{} is a voter, but {} was not removed", run.plan.name, old.label()))
         })
     }
 }

@@ -33,7 +33,7 @@ pub(in crate::pipeline) async fn run(run: &mut Run, initiator: Initiator, interr
         return fail(run, failure, initiator).await;
     }
     match voter::settle(run).await {
-        Ok(()) => voter::succeed(run),
+        Ok(_) => voter::succeed(run),
         Err(failure) => fail(run, failure, initiator).await,
     }
 }

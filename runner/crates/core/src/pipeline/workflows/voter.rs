@@ -1,14 +1,21 @@
 //! What follows the promotion, in a join and in a promotion alike. Nothing here can be undone.
 
 use super::ending::Ending;
-use crate::pipeline::run::Run;
+use crate::pipeline::run::{Run, journal_failure};
 use crate::pipeline::seed::removal::tidy;
 use crate::pipeline::step::{run_steps, undo_step};
 use crate::pipeline::{Failure, steps};
 use crate::terms::Outcome;
 
+/// How far a run has come after its promotion.
+pub(super) enum Settled {
+    Done,
+    /// The member that it replaces stays for now, as the operator has asked.
+    Paused,
+}
+
 /// Verifies the new voter, removes the working member that it replaces, and releases the lock.
-pub(super) async fn settle(run: &mut Run) -> Result<(), Failure> {
+pub(super) async fn settle(run: &mut Run) -> Result<Settled, Failure> {
     tidy(run).await;
     let result = verify_and_replace(run).await;
     // The lock is held until the end, so that the next join begins with a cluster that has settled.
@@ -16,13 +23,19 @@ pub(super) async fn settle(run: &mut Run) -> Result<(), Failure> {
     result
 }
 
-async fn verify_and_replace(run: &mut Run) -> Result<(), Failure> {
+async fn verify_and_replace(run: &mut Run) -> Result<Settled, Failure> {
     run_steps(run, &[&steps::Verify]).await?;
     steps::joined(run).await;
-    match run.leaves_last().cloned() {
-        Some(old) => run_steps(run, &[&steps::ReplaceLast(old)]).await,
-        None => Ok(()),
+    let Some(old) = run.leaves_last().cloned() else { return Ok(Settled::Done) };
+    run_steps(run, &[&steps::ProveNode(&old)]).await?;
+
+    let has_left = run.view.as_ref().is_some_and(|view| view.get(old.id).is_none());
+    if run.pauses() && !has_left {
+        run.journal.write_pause().map_err(|error| Failure { outcome: Outcome::Stuck, ..journal_failure(&error) })?;
+        return Ok(Settled::Paused);
     }
+    run_steps(run, &[&steps::ReplaceLast(old)]).await?;
+    Ok(Settled::Done)
 }
 
 /// Ends a run whose member is a verified voter.

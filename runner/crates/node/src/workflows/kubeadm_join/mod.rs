@@ -1,19 +1,20 @@
 //! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
 use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::KUBELET_CONFIG;
-use runner_launch::kubeadm::{
-    CommandLine, DO_NOT_RESET, Done, Driver, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
-};
+use runner_launch::kubeadm::{CommandLine, DO_NOT_RESET, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell};
 use tokio_util::sync::CancellationToken;
 
 use self::arguments::JoinArguments;
+use self::inspection::PlannedNode;
 use self::own_cluster::OwnCluster;
+use self::phases::Phases;
 use self::purpose::NodePurpose;
 use super::join::{Prepared, execute_run};
 use super::reset;
@@ -25,12 +26,14 @@ use crate::setup::resumed_policy::{self, GivenPolicy};
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
+use crate::successor::proof::has_run_remaining_phases;
 
 pub mod arguments;
-mod endpoint;
 mod hidden_phases;
 mod input;
+mod inspection;
 mod own_cluster;
+mod phases;
 mod preflight;
 pub mod purpose;
 mod same_cluster;
@@ -86,6 +89,8 @@ struct NodeJoin<'a> {
     has_config_map: bool,
     /// The replacement to which the operator has agreed.
     confirmed: Option<Replaced>,
+    /// `None` until the member's check has run, and if an earlier run has made that check needless.
+    planned: Option<PlannedNode>,
     typed: Vec<String>,
     defaults: Defaults,
     host: &'a dyn Host,
@@ -169,6 +174,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         api_port,
         has_config_map: false,
         confirmed: None,
+        planned: None,
         typed,
         defaults,
         host,
@@ -202,6 +208,9 @@ impl NodeJoin<'_> {
         let all = plan.lines.len();
         for (i, line) in plan.lines.iter().enumerate() {
             self.host.check_interrupt()?;
+            if line.part == Part::Finish && self.has_finished_within_run()? {
+                break;
+            }
             self.host.say(&format!("[{}/{all}] {}", i + 1, line.part.title()));
             // A part that fails may leave the files of two inputs.
             self.warn_if_unrecorded(self.folder.record_input(line.part, None));
@@ -215,7 +224,9 @@ impl NodeJoin<'_> {
                     Outcome::Accepted => {}
                     refused => return Ok(refused),
                 },
-                Part::Member => match self.member().await? {
+                Part::Member => match self.member(plan).await? {
+                    // The run has said how a replacement goes on that has paused, or whose node does not work.
+                    outcome if self.owes_removal()? => return Ok(outcome),
                     Outcome::Joined => {}
                     Outcome::StandingBy => {
                         self.say_what_completes_the_node();
@@ -229,6 +240,11 @@ impl NodeJoin<'_> {
             }
             let recorded = self.folder.record_input(line.part, Some(&self.digest));
             self.warn_if_unrecorded(recorded.and_then(|()| self.folder.finished(line.part)));
+            let is_last_preparation =
+                line.part <= Part::Check && plan.lines.get(i + 1).is_none_or(|next| next.part > Part::Check);
+            if is_last_preparation {
+                self.inspect().await?;
+            }
         }
         if self.purpose.prepares_only {
             return Ok(Outcome::Accepted);
@@ -236,6 +252,18 @@ impl NodeJoin<'_> {
         self.folder.forget();
         self.host.say("the node has joined the control plane, and its etcd member is a voter");
         Ok(Outcome::Joined)
+    }
+
+    /// Whether the member's run has already run kubeadm's remaining phases, to prove the node.
+    fn has_finished_within_run(&self) -> Result<bool, Failure> {
+        let begun = self.state.peek()?.and_then(|seen| seen.state.begun);
+        Ok(begun.is_some_and(|(plan, _)| has_run_remaining_phases(&self.folder, &plan.run)))
+    }
+
+    /// Whether this node's member votes, and the member that it replaces waits for a proof of this node.
+    fn owes_removal(&self) -> Result<bool, Failure> {
+        let state = self.state.peek()?.map(|seen| seen.state).filter(|state| state.unfinished() && state.promoted);
+        Ok(state.is_some_and(|state| RunConfig::of_state(&state).is_ok_and(|(_, config)| config.node_proof.is_some())))
     }
 
     fn warn_if_unrecorded(&self, recorded: std::io::Result<()>) {
@@ -251,16 +279,22 @@ impl NodeJoin<'_> {
     async fn kubeadm(&self, line: &CommandLine) -> Result<(), Failure> {
         let interrupt = CancellationToken::new();
         let listener = tokio::spawn(listen(interrupt.clone(), self.host.announcer()));
-        let (secrets, announce) = (self.secrets, self.host.announcer());
-        let tell = move |words: &str| announce(format!("kubeadm: {}", secrets.redact(words)));
-        let driver = Driver { tell: &tell, interrupt };
-        let mut ended = driver.run(line).await;
+        let mut ended = self.prepare_phases(line).drive(interrupt.clone()).await;
         if let Some(retry) = ended.as_ref().err().and_then(|error| self.excuse_leftovers(line, error)) {
-            ended = driver.run(&retry).await;
+            ended = self.prepare_phases(&retry).drive(interrupt).await;
         }
         listener.abort();
         let again = format!("runner kubeadm-join {}", shell(&self.typed));
         ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
+    }
+
+    fn prepare_phases(&self, line: &CommandLine) -> Phases {
+        Phases {
+            line: line.clone(),
+            secrets: self.secrets.clone(),
+            typed: self.typed.clone(),
+            announce: self.host.announcer(),
+        }
     }
 
     async fn check(&mut self) -> Result<Outcome, CommandError> {
@@ -275,11 +309,7 @@ impl NodeJoin<'_> {
             self.undo_what_was_reset().await?;
         }
         self.state.peek()?.map_or(Ok(()), |seen| self.purpose.continues(&seen.state))?;
-        if let Some(earlier) = self.state.peek()?.map(|seen| seen.state).filter(|state| self.has_changed_members(state)) {
-            let may_remove = earlier.unfinished() && !earlier.undo_intended && !earlier.replace_given_up;
-            if let Some((plan, _)) = earlier.begun.filter(|_| may_remove) {
-                self.check_endpoint_outlasts(&plan).await?;
-            }
+        if self.state.peek()?.is_some_and(|seen| self.has_changed_members(&seen.state)) {
             self.host.say("an earlier run has already changed the members: the member's own run makes the checks");
             if self.purpose.prepares_only {
                 self.host.warn("not checked: the cluster and the policy, because this node's join has already begun");
@@ -288,7 +318,11 @@ impl NodeJoin<'_> {
         }
         let mut prepared = self.join.prepare(false, &self.defaults).await?;
         self.choose_purpose(&mut prepared).await?;
-        self.check_endpoint_outlasts(&prepared.plan).await?;
+        // The operator can move the endpoint after the preparation, and during a pause.
+        if self.purpose.prepares_only || self.purpose.proof.pauses {
+            prepared.run_config.endpoint_check = None;
+        }
+        self.planned = Some(PlannedNode::of(&prepared));
         let checked = self.join.check(prepared).await;
         self.host.end_run();
         Ok(checked?)
@@ -307,13 +341,13 @@ impl NodeJoin<'_> {
     }
 
     /// Joins the member, or resumes an interrupted join.
-    async fn member(&mut self) -> Result<Outcome, CommandError> {
-        let joined = self.joined().await;
+    async fn member(&mut self, plan: &Plan) -> Result<Outcome, CommandError> {
+        let joined = self.joined(plan.lines.iter().find(|line| line.part == Part::Finish)).await;
         self.host.end_run();
         joined
     }
 
-    async fn joined(&mut self) -> Result<Outcome, CommandError> {
+    async fn joined(&mut self, remaining_phases: Option<&CommandLine>) -> Result<Outcome, CommandError> {
         self.load_cluster_settings().await?;
         let mut prepared = self.join.prepare(true, &self.defaults).await?;
         self.host.check_interrupt()?;
@@ -329,6 +363,9 @@ impl NodeJoin<'_> {
                 override_reason: prepared.run_config.plugin_input.override_reason.clone(),
             };
             resumed_policy::apply(given, &mut run_config, journal.state(), &self.defaults)?;
+            run_config.endpoint_check =
+                prepared.run_config.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
+            self.complete_proof(&mut run_config, remaining_phases);
             let ended = execute_run(Operation::Resume, plan, &run_config, journal, &prepared.state, self.host).await?;
             if ended != Outcome::StandingBy || self.purpose.standby {
                 return Ok(ended);
@@ -339,7 +376,19 @@ impl NodeJoin<'_> {
             drop(journal);
         }
         self.choose_purpose(&mut prepared).await?;
+        if let Some(old) = prepared.plan.replaces.as_ref().filter(|old| !old.first) {
+            prepared.run_config.node_proof = Some(self.plan_proof(&prepared, &old.member).await?);
+        }
+        self.complete_proof(&mut prepared.run_config, remaining_phases);
         prepared.join(self.host).await
+    }
+
+    /// Gives a proof that the run owes this command's terms, and the phases that come before the proof.
+    fn complete_proof(&self, run_config: &mut RunConfig, remaining_phases: Option<&CommandLine>) {
+        if let (Some(proof), Some(line)) = (&mut run_config.node_proof, remaining_phases) {
+            proof.terms = self.purpose.proof.clone();
+            proof.remaining_phases = Some(Arc::new(self.prepare_phases(line)));
+        }
     }
 
     /// Adds to the plan what becomes of the member, and whom it replaces.

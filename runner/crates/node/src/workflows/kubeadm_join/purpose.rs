@@ -6,6 +6,7 @@ use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, conti
 
 use super::arguments::JoinArguments;
 use crate::host::Host;
+use crate::successor::proof::ProofTerms;
 use crate::workflows::join::Prepared;
 
 /// The member's place in the cluster.
@@ -18,6 +19,10 @@ pub struct NodePurpose {
     pub yes: bool,
     /// Whether the command ends after the checks.
     pub prepares_only: bool,
+    /// What this node must prove before a working member leaves for it.
+    pub proof: ProofTerms,
+    /// Whether that member may leave although the cluster's endpoint needs it.
+    pub ignores_api_endpoint: bool,
 }
 
 impl NodePurpose {
@@ -37,6 +42,9 @@ impl NodePurpose {
         arguments: &dyn JoinArguments,
         host: &dyn Host,
     ) -> Result<(), Failure> {
+        if self.ignores_api_endpoint {
+            prepared.run_config.endpoint_check = None;
+        }
         if self.standby {
             prepared.plan = plan_standby(prepared.plan.clone());
         }

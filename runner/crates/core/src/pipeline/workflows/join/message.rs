@@ -1,10 +1,13 @@
 //! The last message of a join.
 
-use crate::pipeline::Failure;
+use crate::Problem;
+use crate::cluster::Member;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
+use crate::pipeline::steps::is_refusal;
 use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
 use crate::pipeline::workflows::voter;
+use crate::pipeline::{Conclusion, Failure};
 use crate::runner;
 use crate::terms::Outcome;
 
@@ -12,6 +15,8 @@ use crate::terms::Outcome;
 pub(super) enum JoinEnd {
     /// The member has its role.
     Done,
+    /// The member is a voter, and the member that it replaces stays until the run is resumed.
+    Paused,
     /// It failed, and nothing of it is left in the cluster or on this node.
     Undone(Failure),
     /// It failed, and what it has done is left as it is.
@@ -33,6 +38,7 @@ impl JoinEnd {
         match self {
             Self::Done if run.workflow.is_join_as(Role::Standby) && !run.journal.state().promoted => describe_standby(run),
             Self::Done => voter::succeed(run),
+            Self::Paused => describe_pause(run),
             Self::Undone(failure) => describe_undone(run, failure, process).await,
             Self::Left(failure) => describe_left(run, failure).await,
         }
@@ -46,6 +52,15 @@ fn describe_standby(run: &Run) -> Ending {
         runner!("promote {}", name_in_command(run).unwrap_or_default())
     );
     Ending::succeed(run, Outcome::StandingBy, message, run.workflow.leaving_member())
+}
+
+fn describe_pause(run: &Run) -> Ending {
+    let old = run.leaves_last().map(Member::label).unwrap_or_default();
+    let message = format!("paused: {} is a voter and its node works; {old} is still a member", run.plan.name);
+    let mut problem =
+        Problem::new(message).hint(format!("now move the cluster's endpoint away from {old}, and drain that node"));
+    problem.hints.extend(offer_removal(run));
+    Ending { conclusion: Conclusion { outcome: Outcome::Joined, problem }, is_changed: true, stays_open: true }
 }
 
 async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) -> Ending {
@@ -64,7 +79,10 @@ async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) 
         Outcome::RolledBackOnRequest => failure.message = undone,
         _ => failure.message.push_str(&format!("; {undone}")),
     }
-    failure.hints.extend(offer_removal(run));
+    if run.successor().is_some() && run.journal.state().promote_intended {
+        let name = &run.plan.name;
+        failure.hints.push(format!("next, run `kubeadm reset` on this node, and delete the Node {name}"));
+    }
     if loss.is_some() {
         failure.hints.push(format!("{} adds this node", runner!("join")));
     }
@@ -89,7 +107,8 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
 
     failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
     failure.hints.extend(offer_removal(run));
-    if failure.outcome == Outcome::Interrupted {
+    let owes_removal = state.promoted && run.successor().is_some();
+    if failure.outcome == Outcome::Interrupted && !owes_removal {
         failure.message.push_str("; the run can be resumed");
         failure.hints.push(match state.promoted {
             true => format!("continue it with {}", runner!("resume")),
@@ -98,12 +117,30 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
     }
 
     let is_changed = loss.is_some() || state.before.is_some();
-    let stays_open = matches!(failure.outcome, Outcome::Stuck | Outcome::Interrupted);
+    let is_refused = run.leaves_last().is_some() && is_refusal(failure.outcome);
+    let stays_open = is_refused || matches!(failure.outcome, Outcome::Stuck | Outcome::Interrupted);
     Ending { conclusion: failure.conclude(), is_changed, stays_open }
 }
 
 /// Says what becomes of a replaced member that is still there although its successor votes.
-fn offer_removal(run: &Run) -> Option<String> {
-    let old = run.leaves_last().filter(|_| run.journal.state().promoted)?;
-    Some(format!("{} also removes {}, and {} keeps it", runner!("resume"), old.label(), runner!("rollback")))
+fn offer_removal(run: &Run) -> Vec<String> {
+    let state = run.journal.state();
+    let Some(old) = run.leaves_last().filter(|_| state.promoted).map(Member::label) else { return Vec::new() };
+    let Some(node) = run.successor() else {
+        return vec![format!("{} also removes {old}, and {} keeps it", runner!("resume"), runner!("rollback"))];
+    };
+    if state.undo_intended {
+        return Vec::new();
+    }
+    let mut hints = vec![
+        format!("to prove this node again and remove {old}, run {}", node.name_finishing_command()),
+        format!(
+            "to keep {old} and take this node out, run {}; do not `kubeadm reset` this node before that",
+            runner!("rollback")
+        ),
+    ];
+    if run.view.as_ref().is_some_and(|view| view.voters().count() == 2) {
+        hints.push("until then the cluster has two voters, and stops if either node is switched off".to_owned());
+    }
+    hints
 }

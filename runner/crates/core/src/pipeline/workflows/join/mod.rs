@@ -1,11 +1,12 @@
 //! The join of this node's member, also in the place of another member.
 //!
 //! The promotion is the point of no return. Only an [`Unpromoted`] join can be undone, and what
-//! follows the promotion consumes it.
+//! follows the promotion consumes it. One exception is a replacement that owes a proof of its node:
+//! while the old voter is still there, the operator can take the new voter out again.
 
 use self::message::JoinEnd;
 use super::ending::Ending;
-use super::voter;
+use super::voter::{self, Settled};
 use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
@@ -95,7 +96,11 @@ impl Unpromoted<'_> {
 
     /// Finishes the join of a member that is known to be a voter.
     async fn finish(self) -> JoinEnd {
-        voter::settle(self.run).await.map_or_else(JoinEnd::Left, |()| JoinEnd::Done)
+        match voter::settle(self.run).await {
+            Ok(Settled::Done) => JoinEnd::Done,
+            Ok(Settled::Paused) => JoinEnd::Paused,
+            Err(failure) => JoinEnd::Left(failure),
+        }
     }
 
     /// Records the learner while the run still holds the lock. Returns `false` if somebody else has promoted the member. If that

@@ -43,6 +43,7 @@ impl Unpromoted<'_> {
                 }
                 self.leave(end).await
             }
+            Ok(Claim::Voter(id)) if undoing && self.can_take_out(id) => self.undo(describe_request()).await,
             Ok(Claim::Voter(id)) => self.resume_as_voter(id).await,
             Ok(Claim::Open | Claim::Shared(..)) if undoing => self.undo(describe_request()).await,
             Ok(Claim::Shared(id, shows)) if self.run.journal.state().seed_undoing => {

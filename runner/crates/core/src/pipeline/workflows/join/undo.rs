@@ -4,9 +4,12 @@ use super::{JoinEnd, Unpromoted};
 use crate::Problem;
 use crate::cluster::MemberId;
 use crate::cluster::remedy::{Only, Remedy};
+use crate::pipeline::backoff::observed;
 use crate::pipeline::claim::{Claim, claim, overtaken, shared};
+use crate::pipeline::removal::check_removal;
 use crate::pipeline::step::{Reversible, UndoError, undo_step};
-use crate::pipeline::{Failure, Record, findings, steps};
+use crate::pipeline::steps::keep_open;
+use crate::pipeline::{Failure, Record, departure, findings, steps};
 use crate::runner;
 use crate::terms::{Outcome, Step};
 
@@ -40,6 +43,11 @@ impl Unpromoted<'_> {
                         end.message = format!("{}; {}", failure.message, end.message);
                     }
                     return self.leave(end).await;
+                }
+                Ok(Claim::Voter(id)) if failure.outcome == Outcome::RolledBackOnRequest && self.can_take_out(id) => {
+                    if let Err(refused) = self.prepare_to_take_out(id).await {
+                        return self.leave(keep_open(refused, "the new voter stays a member")).await;
+                    }
                 }
                 Ok(Claim::Voter(id)) => {
                     // Recorded so that a later process of this run knows that the member is a voter, and only verifies
@@ -91,6 +99,31 @@ impl Unpromoted<'_> {
             Some(stuck) => JoinEnd::Left(stuck),
             None => JoinEnd::Undone(failure),
         }
+    }
+
+    /// Whether the undo removes this voter: the run has promoted it, and owes a proof of its node to a voter that is still there.
+    pub(super) fn can_take_out(&self, id: MemberId) -> bool {
+        let (run, state) = (&*self.run, self.run.journal.state());
+        let is_listed = |old: MemberId| run.view.as_ref().is_some_and(|view| view.get(old).is_some());
+        run.successor().is_some()
+            && state.added == Some(id)
+            && state.promote_intended
+            && run.leaves_last().is_some_and(|old| is_listed(old.id))
+    }
+
+    /// Takes the lock, and fails unless the cluster can do without the new voter. No policy is asked.
+    async fn prepare_to_take_out(&mut self, id: MemberId) -> Result<(), Failure> {
+        steps::ensure_held(self.run, Step::Undo).await?;
+        let view = observed(self.run, Step::Undo).await?;
+        if !self.can_take_out(id) {
+            return Err(Failure::new(Outcome::Stuck, "the member that it replaces has left meanwhile"));
+        }
+        let Some(seen) = view.get(id) else { return Ok(()) };
+        check_removal(&view, id).map_err(|refusal| findings::report(self.run, refusal))?;
+        if seen.healthy() {
+            departure::check(self.run, &seen.member).await?;
+        }
+        Ok(())
     }
 
     /// Returns the failure of a run that cannot be undone because its member votes.

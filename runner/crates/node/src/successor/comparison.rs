@@ -1,0 +1,116 @@
+//! Compares this node's static pods with those of an old node, before the join changes anything.
+
+use runner_core::pipeline::{Finding, Severity};
+use runner_core::text::one_line;
+use runner_kubernetes::static_pods::{API_SERVER, ETCD, Flags};
+
+use super::old_node::OldNode;
+use super::own_node::OwnManifests;
+
+/// The flags whose values belong to one node.
+const NODE_FLAGS: &str = "advertise-address name initial-cluster initial-cluster-state initial-cluster-token \
+    initial-advertise-peer-urls advertise-client-urls listen-peer-urls listen-client-urls";
+
+/// The flags of etcd that kubeadm sets by itself. They differ between its versions, and say nothing about the cluster.
+const KUBEADM_ETCD_FLAGS: &str = "experimental-initial-corrupt-check experimental-watch-progress-notify-interval feature-gates \
+    snapshot-count watch-progress-notify-interval";
+
+/// How much of a flag's value is shown, in characters.
+const MAX_VALUE_LENGTH: usize = 120;
+
+/// Returns a warning for each difference. `etcd_flags` are those of the planned member, if they are known.
+pub fn compare(own: &OwnManifests, etcd_flags: Option<&Flags>, old: &OldNode, ignored_pods: &[String]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for pod in &old.pods {
+        if pod.name != ETCD && !ignored_pods.contains(&pod.name) && own.pods.iter().all(|own| own.name != pod.name) {
+            let message = format!("{} runs the static pod {}, and this node has no manifest for it", old.name, pod.name);
+            let remedy =
+                format!("copy its manifest from /etc/kubernetes/manifests of {}, and adapt it to this node", old.name);
+            findings.push(warn("static-pod-missing", message, remedy));
+        }
+    }
+
+    if let (Some(own), Some(theirs)) = (own.find_api_server(), old.find_pod(API_SERVER)) {
+        let address_of = |flags: &Flags| flags.get("advertise-address").cloned().unwrap_or_default();
+        let (own_address, their_address) = (address_of(&own.flags), address_of(&theirs.flags));
+        let mut expected = theirs.flags.clone();
+        // A patch may put each node's own address into a flag.
+        for (name, value) in &mut expected {
+            if !their_address.is_empty() && own.flags.get(name) != Some(value) {
+                *value = value.replace(&their_address, &own_address);
+            }
+        }
+        let names = expected.keys().chain(own.flags.keys().filter(|name| !expected.contains_key(*name)));
+        findings.extend(warn_of_flags("the API server", &old.name, names, &expected, &own.flags));
+    }
+    // runner sets further flags of etcd, so only the old member's flags are compared.
+    if let (Some(own), Some(theirs)) = (etcd_flags, old.find_pod(ETCD)) {
+        let names = theirs.flags.keys().filter(|name| !is_listed(KUBEADM_ETCD_FLAGS, name));
+        findings.extend(warn_of_flags("etcd", &old.name, names, &theirs.flags, own));
+    }
+    findings
+}
+
+fn warn_of_flags<'a>(
+    program: &str,
+    old_node: &str,
+    names: impl Iterator<Item = &'a String>,
+    theirs: &Flags,
+    own: &Flags,
+) -> Option<Finding> {
+    let mut differences = Vec::new();
+    for name in names.filter(|name| !is_listed(NODE_FLAGS, name) && theirs.get(*name) != own.get(*name)) {
+        let show = |flags: &Flags| flags.get(name).map_or("not set".to_owned(), |value| one_line(value, MAX_VALUE_LENGTH));
+        differences.push(format!("--{name} is {} there, and {} here", show(theirs), show(own)));
+    }
+    if differences.is_empty() {
+        return None;
+    }
+    let message = format!("the flags of {program} differ from those on {old_node}: {}", differences.join("; "));
+    let remedy =
+        "if that node's manifest was edited by hand, put the flags into the ConfigMap kubeadm-config or into a patch";
+    Some(warn("flags-differ", message, remedy.to_owned()))
+}
+
+fn is_listed(list: &str, name: &str) -> bool {
+    list.split_whitespace().any(|listed| listed == name)
+}
+
+fn warn(code: &str, message: String, remedy: String) -> Finding {
+    Finding { severity: Severity::Warning, code: code.to_owned(), message, remedy: Some(remedy), member: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use runner_kubernetes::static_pods::{StaticPod, parse_flags};
+
+    use super::*;
+
+    fn make_pod(name: &str, flags: &str) -> StaticPod {
+        let mut pod = StaticPod::default();
+        (pod.name, pod.flags) = (name.to_owned(), parse_flags(&Vec::from_iter(flags.split(' ').map(str::to_owned))));
+        pod
+    }
+
+    #[test]
+    fn only_what_does_not_belong_to_one_node_is_reported() {
+        let pods = vec![
+            make_pod(API_SERVER, "--advertise-address=10.0.0.1 --bind-address=10.0.0.1 --profiling=false"),
+            make_pod(ETCD, "--name=cp-1 --snapshot-count=10000 --election-timeout=5000"),
+            make_pod("kube-vip", ""),
+            make_pod("waived", ""),
+        ];
+        let old = OldNode { name: "cp-1".to_owned(), is_ready: true, pods };
+        let own =
+            OwnManifests { pods: vec![make_pod(API_SERVER, "--advertise-address=10.0.0.4 --bind-address=10.0.0.4 --v=2")] };
+        let etcd = make_pod(ETCD, "--name=cp-4 --log-outputs=stderr").flags;
+
+        let findings = compare(&own, Some(&etcd), &old, &["waived".to_owned()]);
+
+        insta::assert_snapshot!(Vec::from_iter(findings.iter().map(|finding| finding.message.as_str())).join("\n"), @r"
+        cp-1 runs the static pod kube-vip, and this node has no manifest for it
+        the flags of the API server differ from those on cp-1: --profiling is false there, and not set here; --v is not set there, and 2 here
+        the flags of etcd differ from those on cp-1: --election-timeout is 5000 there, and not set here
+        ");
+    }
+}

@@ -1,0 +1,8 @@
+//! What a kubeadm node needs around its etcd member, so that it can take the place of another node.
+
+pub mod comparison;
+pub mod endpoint;
+pub mod old_node;
+pub mod own_node;
+pub(crate) mod platform;
+pub mod proof;

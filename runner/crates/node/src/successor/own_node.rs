@@ -1,0 +1,113 @@
+//! What kubeadm's manifests on this node say.
+
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use runner_config::document::MAX_SIZE;
+use runner_core::user_file;
+use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
+
+const DEFAULT_API_PORT: u16 = 6443;
+
+/// How the names of the API server's flags end if their value is a file that the server reads.
+const INPUT_SUFFIXES: [&str; 7] = ["file", "config", "-certificate", "-authority", "-key", "-cert", "-keyfile"];
+
+/// The only output among those flags.
+const LOG_FLAG: &str = "log-file";
+
+/// The static pods that this node has manifests for.
+pub struct OwnManifests {
+    pub(super) pods: Vec<StaticPod>,
+}
+
+/// A file that the API server needs, and that this node lacks.
+pub struct MissingFile {
+    pub flag: String,
+    pub path: PathBuf,
+}
+
+impl OwnManifests {
+    /// Reads the manifests in this directory. Like the kubelet, it skips hidden files and files that hold no pod.
+    pub fn read(directory: &Path) -> Self {
+        let mut pods = Vec::new();
+        for entry in directory.read_dir().into_iter().flatten().flatten() {
+            if !entry.file_name().to_string_lossy().starts_with('.')
+                && let Ok(text) = user_file::read_text(&entry.path(), MAX_SIZE)
+            {
+                pods.extend(StaticPod::parse(&text));
+            }
+        }
+        Self { pods }
+    }
+
+    pub fn find_api_server(&self) -> Option<&StaticPod> {
+        self.pods.iter().find(|pod| pod.name == API_SERVER)
+    }
+
+    /// Returns the address at which this node's API server listens.
+    pub(super) fn find_api_address(&self) -> Option<SocketAddr> {
+        let server = self.find_api_server()?;
+        let read = |flag: &str| server.flags.get(flag)?.parse::<IpAddr>().ok().filter(|address| !address.is_unspecified());
+        Some(SocketAddr::new(read("bind-address").or_else(|| read("advertise-address"))?, read_api_port(server)))
+    }
+
+    /// Lists the API server's input files that this node lacks. A file of the image cannot be seen, and is skipped.
+    pub fn list_missing_files(&self) -> Vec<MissingFile> {
+        let Some(server) = self.find_api_server() else { return Vec::new() };
+        let mut missing = Vec::new();
+        for (flag, value) in &server.flags {
+            if flag == LOG_FLAG || !INPUT_SUFFIXES.iter().any(|suffix| flag.ends_with(suffix)) {
+                continue;
+            }
+            // `--tls-sni-cert-key` has host names after a colon.
+            let paths = value.split([',', ':']).filter_map(|path| server.locate_on_node(Path::new(path)));
+            for path in paths {
+                // For a missing volume, the kubelet creates an empty file or a directory.
+                if !path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) {
+                    missing.push(MissingFile { flag: flag.clone(), path });
+                }
+            }
+        }
+        missing
+    }
+}
+
+/// Says which files are missing, or returns `None` if none is.
+pub fn describe_missing_files(files: &[MissingFile]) -> Option<String> {
+    let names: Vec<_> = files.iter().map(|file| format!("{} (--{})", file.path.display(), file.flag)).collect();
+    (!names.is_empty()).then(|| format!("this node lacks a file that its API server needs: {}", names.join(", ")))
+}
+
+pub(super) fn read_api_port(server: &StaticPod) -> u16 {
+    server.flags.get("secure-port").and_then(|port| port.parse().ok()).unwrap_or(DEFAULT_API_PORT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_missing_or_empty_inputs_count() {
+        let node = tempfile::tempdir().unwrap();
+        let manifest = format!(
+            "metadata: {{name: kube-apiserver}}
+spec:
+  containers:
+  - name: kube-apiserver
+    command: [kube-apiserver, --client-ca-file=/k/ca, --encryption-provider-config=/k/absent, --audit-policy-file=/k/empty,
+      --audit-log-path=/k/log, --log-file=/k/log, --oidc-ca-file=/in/the/image, --cert-dir=/k/certs]
+    volumeMounts: [{{name: k, mountPath: /k}}]
+  volumes: [{{name: k, hostPath: {{path: {}}}}}]
+",
+            node.path().display()
+        );
+        for (name, text) in [("kube-apiserver.yaml", manifest.as_str()), ("ca", "text"), ("empty", "")] {
+            std::fs::write(node.path().join(name), text).unwrap();
+        }
+        let missing = OwnManifests::read(node.path()).list_missing_files();
+        assert_eq!(
+            Vec::from_iter(missing.iter().map(|file| &file.flag)),
+            ["audit-policy-file", "encryption-provider-config"]
+        );
+    }
+}

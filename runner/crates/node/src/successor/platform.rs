@@ -1,0 +1,48 @@
+//! Adds the endpoint's check and the proof of the node to a run's platform.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use runner_core::cluster::{Member, View};
+use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
+
+use super::endpoint::EndpointCheck;
+
+/// A removal has no `nodes`, and a plain join has no `successor`.
+pub(crate) struct ControlPlane {
+    pub(crate) nodes: Option<Arc<dyn Platform>>,
+    pub(crate) endpoint: Option<EndpointCheck>,
+    pub(crate) successor: Option<Arc<dyn SuccessorNode>>,
+}
+
+#[async_trait]
+impl Platform for ControlPlane {
+    async fn check(&self, view: &View, newcomer: &Newcomer) -> Vec<Finding> {
+        match &self.nodes {
+            Some(nodes) => nodes.check(view, newcomer).await,
+            None => Vec::new(),
+        }
+    }
+
+    async fn objection(&self) -> Option<String> {
+        self.nodes.as_ref()?.objection().await
+    }
+
+    async fn joined(&self) -> Vec<Finding> {
+        match &self.nodes {
+            Some(nodes) => nodes.joined().await,
+            None => Vec::new(),
+        }
+    }
+
+    async fn check_departure(&self, leaving: &Member) -> Vec<Finding> {
+        match &self.endpoint {
+            Some(endpoint) => Vec::from_iter(endpoint.run(leaving).await),
+            None => Vec::new(),
+        }
+    }
+
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        self.successor.clone()
+    }
+}

@@ -1,0 +1,90 @@
+//! Says before any change what this node lacks of a working control-plane node.
+
+use runner_core::cluster::Member;
+use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_kubernetes::Api;
+use runner_kubernetes::static_pods::{Flags, parse_flags};
+use runner_launch::StaticPodLauncher;
+
+use super::NodeJoin;
+use crate::setup::launcher::ChosenLauncher;
+use crate::successor::comparison::compare;
+use crate::successor::old_node::OldNode;
+use crate::successor::own_node::{OwnManifests, describe_missing_files};
+use crate::successor::proof::OwedProof;
+use crate::workflows::join::Prepared;
+
+const COPY_HINT: &str = "copy each such file from another control-plane node; kubeadm copies only certificates";
+
+/// What the member's check has found out about this node.
+pub(super) struct PlannedNode {
+    /// The name of its Node.
+    name: String,
+    /// `None` unless the member will be a static pod.
+    etcd_flags: Option<Flags>,
+}
+
+impl PlannedNode {
+    pub(super) fn of(prepared: &Prepared) -> Self {
+        let command = match &prepared.run_config.launcher {
+            ChosenLauncher::StaticPod(config) => StaticPodLauncher::new(config.clone()).preview_command(),
+            _ => None,
+        };
+        Self { name: name_node(prepared), etcd_flags: command.map(|command| parse_flags(&command)) }
+    }
+}
+
+impl NodeJoin<'_> {
+    /// Looks at the manifests that kubeadm has written. Only the replacement of a working member is refused.
+    pub(super) async fn inspect(&self) -> Result<(), CommandError> {
+        // The member of a repeated or a continued join is beyond this check.
+        let Some(PlannedNode { name, etcd_flags }) = self.planned.as_ref().filter(|_| !self.has_member) else {
+            return Ok(());
+        };
+        let own = OwnManifests::read(&self.folder.kubernetes.join("manifests"));
+        let mut findings = Vec::new();
+
+        let member = self.confirmed.as_ref().map(|replaced| &replaced.member);
+        // The run itself reports an API that does not answer.
+        if let Some(api) = self.join.api()?
+            && let Ok(Some(old)) = OldNode::read(&api, member, name).await
+        {
+            findings = compare(&own, etcd_flags.as_ref(), &old, &self.purpose.proof.ignored_pods);
+        }
+
+        let missing = describe_missing_files(&own.list_missing_files());
+        let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
+        if let (Some(message), false) = (missing.clone(), is_strict) {
+            let (code, remedy) = (Code::ApiServerFileMissing.name().to_owned(), Some(COPY_HINT.to_owned()));
+            findings.push(Finding { severity: Severity::Warning, code, message, remedy, member: None });
+        }
+        self.host.report_findings(&findings);
+        match missing {
+            Some(message) if is_strict => Err(Refusal::new(Code::ApiServerFileMissing, message)
+                .hint(COPY_HINT)
+                .hint("then run the same command again; the cluster was not changed")
+                .into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the proof that this node owes before the working member `old` may leave.
+    pub(super) async fn plan_proof(&self, prepared: &Prepared, old: &Member) -> Result<OwedProof, Failure> {
+        let node = name_node(prepared);
+        let api = Api::new(Some(self.folder.kubernetes.join("admin.conf")));
+        let old_node = OldNode::read(&api, Some(old), &node).await.map_err(|error| {
+            let text = format!("cannot read the static pods of {}, which this node must have: {error}", old.label());
+            Failure::new(Outcome::Unreachable, text).hint(error.hint())
+        })?;
+        if old_node.is_none() {
+            let label = old.label();
+            self.host.warn(&format!("not checked: this node's static pods and its readiness, because {label} has no Node"));
+        }
+        Ok(OwedProof::new(node, old_node.as_ref(), &self.folder, self.purpose.proof.clone()))
+    }
+}
+
+fn name_node(prepared: &Prepared) -> String {
+    prepared.run_config.kubernetes.as_ref().map_or(&prepared.plan.name, |settings| &settings.node).clone()
+}

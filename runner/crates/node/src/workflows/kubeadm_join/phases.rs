@@ -1,0 +1,53 @@
+//! Runs kubeadm's phases, and passes on their output without the secrets.
+
+use std::fmt;
+
+use async_trait::async_trait;
+use runner_core::pipeline::Failure;
+use runner_core::runner;
+use runner_launch::kubeadm::{CommandLine, Driver, KubeadmError, Secrets, shell};
+use tokio_util::sync::CancellationToken;
+
+use crate::successor::proof::RemainingPhases;
+
+const PAUSE_FLAG: &str = "--pause-before-removal";
+
+/// One of kubeadm's commands.
+pub(super) struct Phases {
+    pub(super) line: CommandLine,
+    pub(super) secrets: Secrets,
+    /// The arguments with which `runner kubeadm-join` goes on.
+    pub(super) typed: Vec<String>,
+    pub(super) announce: Box<dyn Fn(String) + Send + Sync>,
+}
+
+impl Phases {
+    pub(super) async fn drive(&self, interrupt: CancellationToken) -> Result<(), KubeadmError> {
+        let tell = |words: &str| (self.announce)(format!("kubeadm: {}", self.secrets.redact(words)));
+        Driver { tell: &tell, interrupt }.run(&self.line).await
+    }
+}
+
+#[async_trait]
+impl RemainingPhases for Phases {
+    async fn run(&self, cancel: &CancellationToken) -> Result<(), Failure> {
+        (self.announce)(self.line.part.title().to_owned());
+        self.drive(cancel.clone()).await.map_err(|error| {
+            let failure = error.failure(&self.line, "", true);
+            // The run names the ways on.
+            Failure::new(failure.outcome, self.secrets.redact(&failure.message))
+        })
+    }
+
+    fn name_finishing_command(&self) -> String {
+        let arguments: Vec<String> = self.typed.iter().filter(|argument| *argument != PAUSE_FLAG).cloned().collect();
+        runner!("kubeadm-join {}", self.secrets.redact(&shell(&arguments))).to_string()
+    }
+}
+
+/// Leaves out the command line, which has the secrets.
+impl fmt::Debug for Phases {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Phases").field("part", &self.line.part).finish_non_exhaustive()
+    }
+}
