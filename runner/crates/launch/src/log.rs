@@ -57,11 +57,11 @@ const MEANINGS: &[(&str, &str)] = &[
     ("couldn't find local name", "the member's name is not in the member list that it was given"),
     (
         "cannot fetch cluster info from peer urls",
-        "no member of the cluster answered at its peer URL: check the address, the port and the certificates",
+        "no member of the cluster answered at its peer URL: check the address, the port, the certificates, and the network's MTU",
     ),
     (
         "could not retrieve cluster information from the given URLs",
-        "no member of the cluster answered at its peer URL: check the address, the port and the certificates",
+        "no member of the cluster answered at its peer URL: check the address, the port, the certificates, and the network's MTU",
     ),
     (
         "found data inconsistency with peers",

@@ -1,9 +1,14 @@
 //! Finds etcd through the Kubernetes API.
 
+use std::io::ErrorKind;
+
 use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::runner;
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
 
 use crate::urls::check_url;
+
+const KUBERNETES_DIR: &str = "/etc/kubernetes";
 
 /// What Kubernetes knows about etcd.
 #[derive(Debug, Default)]
@@ -19,8 +24,7 @@ pub struct Found {
 /// Finds the endpoints through etcd's pods, if the operator gave none.
 pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -> Result<Found, Failure> {
     let Some(settings) = settings else {
-        return Err(Failure::bad_input("--endpoints is not given, and runner cannot find etcd without the Kubernetes API")
-            .hint("give --endpoints, or --kubeconfig to find etcd as kubeadm does"));
+        return Err(explain_missing_api());
     };
     let api = Api::new(settings.kubeconfig.clone());
     let pods = discover(&api, &settings.node).await.map_err(|error| not_found(&error))?;
@@ -62,6 +66,24 @@ pub async fn answers(settings: &KubernetesSettings) -> Result<(), Failure> {
     version
         .map(drop)
         .map_err(|error| Failure::new(Outcome::Unreachable, format!("--kubernetes require: {error}")).hint(error.hint()))
+}
+
+fn explain_missing_api() -> Failure {
+    let failure = match std::fs::read_dir(KUBERNETES_DIR) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            Failure::bad_input(format!("this user may not read {KUBERNETES_DIR}, so runner cannot find etcd"))
+                .hint("run runner as root")
+        }
+        listing => {
+            let failure =
+                Failure::bad_input("--endpoints is not given, and runner cannot find etcd without the Kubernetes API");
+            match listing {
+                Ok(_) => failure.hint(format!("a new kubeadm node joins with {}", runner!("kubeadm-join").mentioned())),
+                Err(_) => failure,
+            }
+        }
+    };
+    failure.hint("give --endpoints, or --kubeconfig to find etcd as kubeadm does")
 }
 
 fn not_found(error: &ApiError) -> Failure {

@@ -1,9 +1,7 @@
 //! The arguments of a join, and how they become a run.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures::future::join_all;
 use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::discovery::Found;
@@ -13,12 +11,12 @@ use runner_node::policy::choice::Chosen;
 use runner_node::policy::effective::Flags;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{Planned, RunLimits, plan};
+use runner_node::setup::route::{check_route, list_sources};
 use runner_node::setup::run_config::{Certificates, RunConfig, run_config};
+use runner_node::setup::stale_certificates;
 use runner_node::setup::trust::pki_failure;
 use runner_node::urls::host;
 use runner_node::workflows::join::Prepared;
-use tokio::net::lookup_host;
-use tokio::time::timeout;
 
 use super::cluster::{ClusterArgs, aside};
 use super::kubeadm::KubeadmArgs;
@@ -31,12 +29,9 @@ use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
 use crate::config::kubeadm::NodeKind;
 use crate::kubernetes::Api;
-use crate::launch::{ClusterQuota, UnmanagedLauncher, source_toward};
+use crate::launch::{ClusterQuota, UnmanagedLauncher};
 use crate::pipeline::Failure;
 use crate::terms::{LauncherKind, Seed};
-
-/// How long to look up an endpoint's host name for its certificate.
-const LOOKUP: Duration = Duration::from_secs(2);
 
 /// Arguments of `runner join` and `runner check`.
 #[derive(Debug, clap::Args)]
@@ -60,6 +55,9 @@ pub(crate) struct JoinArgs {
     /// Once the member is a verified voter, label and taint this node as a control-plane node, as kubeadm does
     #[arg(long, help_heading = "Kubernetes")]
     mark_control_plane: bool,
+    /// Whether the command is `kubeadm-join`.
+    #[arg(skip)]
+    pub(crate) is_for_kubeadm: bool,
 }
 
 pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
@@ -104,18 +102,30 @@ impl JoinArgs {
         notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
         let mut found = self.cluster.found(kubernetes.as_ref()).await;
+        let has_data = member.data_dir.join("member").is_dir();
         // Kubernetes may know only the pod of the member that this node's has replaced.
-        if !self.cluster.has_endpoints() && state.has_voter() && self.member.data_dir(defaults).join("member").is_dir() {
+        if !self.cluster.has_endpoints() && state.has_voter() && has_data {
             let mut with_own = found.unwrap_or_default();
             with_own.endpoints.extend(member.planned.client_urls.iter().cloned());
             found = Ok(with_own);
         }
         let found = found?;
+        if let Some(chosen) = member.chosen_address.as_ref().filter(|_| !has_data) {
+            check_route(chosen, &found.endpoints, self.name_address_setting()).await?;
+        }
         // All that the arguments name was read: only now is something written.
+        if let Some(pki) = pki.as_ref().filter(|_| joins && !external && !has_data && state.knows_no_member()) {
+            let hosts = |urls: &[String]| urls.iter().map(|url| host(url).to_owned()).collect::<Vec<_>>();
+            let Planned { client_urls, peer_urls, .. } = &member.planned;
+            if let Some(note) = stale_certificates::set_aside_own(pki, &hosts(client_urls), &hosts(peer_urls))? {
+                context.printer.say(&note);
+            }
+        }
         if let Some(pki) = pki.as_ref().filter(|pki| !external && (joins || certificates.is_some() || pki.has_given_files()))
         {
             let mut names = member.planned.node_names();
-            names.peer.extend(sources(&found.endpoints).await);
+            // A member accepts a peer only from an address that the peer's certificate names.
+            names.peer.extend(list_sources(&found.endpoints).await.iter().map(ToString::to_string));
             pki.issue_node(&names).map_err(|e| pki_failure(&e))?;
         } else if let Some(pki) = pki.as_ref().filter(|pki| pki.ca_cert().exists()) {
             // Even if runner does not start the member, the certificates must fit before the cluster is changed.
@@ -138,6 +148,15 @@ impl JoinArgs {
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
         Ok(Prepared { plan: plan(member.planned, found.endpoints, limits), run_config, state })
+    }
+
+    /// Returns the flag or the key with which this command is told the node's address.
+    pub(crate) fn name_address_setting(&self) -> &'static str {
+        match (self.kubeadm.config.is_some(), self.is_for_kubeadm) {
+            (true, _) => "`localAPIEndpoint.advertiseAddress` in --config",
+            (false, true) => "--apiserver-advertise-address",
+            (false, false) => "--advertise-address",
+        }
     }
 
     /// Whether the etcd to join is known to be that of the Kubernetes cluster.
@@ -200,17 +219,6 @@ impl JoinArgs {
         let limits = chosen.combine(&flags, defaults)?.limits;
         Ok((chosen, limits))
     }
-}
-
-/// Returns the addresses that this node connects from to reach the endpoints. A member accepts a peer only from an address
-/// that the peer's certificate names, which need not be the one that the new member advertises.
-async fn sources(endpoints: &[String]) -> Vec<String> {
-    let source = async |url: &String| {
-        let addresses = timeout(LOOKUP, lookup_host((host(url), 0))).await.ok()?.ok()?;
-        Some(addresses.filter_map(|address| source_toward(address.ip()).ok()).map(|ip| ip.to_string()).collect())
-    };
-    let found: Vec<Option<Vec<String>>> = join_all(endpoints.iter().map(source)).await;
-    found.into_iter().flatten().flatten().collect()
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
 use runner_node::setup::trust::Trust;
+use runner_node::urls::host;
 use runner_node::workflows::join::Prepared;
 use runner_node::workflows::kubeadm_join::arguments::{Agrees, JoinArguments};
 use runner_node::workflows::kubeadm_join::{self, NodeOrder, image};
@@ -60,6 +61,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<Comm
 
 async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult<CommandError> {
     args.line.check(args.join.kubeadm.config.is_some())?;
+    args.join.is_for_kubeadm = true;
     let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     args.join.cluster.trust.check_user()?;
@@ -136,6 +138,14 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         has_endpoints: !args.join.cluster.endpoints.is_empty(),
         needs_image: !named_image && context.defaults.node.image.is_none(),
         api_port: args.line.read_api_port(),
+        hosts: member
+            .planned
+            .peer_urls
+            .iter()
+            .map(|url| host(url).to_owned())
+            .chain([member.planned.name.clone()])
+            .collect(),
+        chosen_address: member.chosen_address.clone().map(|chosen| (chosen, args.join.name_address_setting())),
     };
     let outcome = kubeadm_join::run(order, &Arguments { join: &args.join, context: &context }, &context).await?;
     if outcome == Outcome::Accepted {

@@ -15,6 +15,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::pipeline::Severity;
 
+mod kubeadm_steps;
 mod list;
 mod reading;
 mod watch;

@@ -24,6 +24,8 @@ pub(crate) struct Inquiry {
     /// The names of the members that are set up on this node.
     pub(crate) local_members: Vec<String>,
     pub(crate) kubernetes: Option<KubernetesSettings>,
+    /// Whether kubeadm sets up the members' nodes.
+    pub(crate) is_kubeadms: bool,
     /// Why there are no endpoints, on a node whose members serve no clients. Their peer ports may still answer.
     pub(crate) unreached: Option<Failure>,
 }
@@ -44,6 +46,8 @@ impl Inquiry {
         };
 
         let is_discovered = args.own.is_none() && !args.has_endpoints();
+        let has_api_server = defaults.kubeconfig.with_file_name("manifests").join("kube-apiserver.yaml").exists();
+        let is_kubeadms = is_discovered || (args.own.is_some() && has_api_server);
         let trust = args.trust.trust(defaults);
         let mut files = vec![(trust.ca.clone(), true), (trust.cert.clone(), false)];
         let mut folders: Vec<_> = members.iter().filter_map(|member| member.locate_pki(defaults)).collect();
@@ -69,6 +73,6 @@ impl Inquiry {
         });
         let known = Known { endpoints, is_discovered, faults, certificates: certificates.collect(), ..known };
         let local_members = members.into_iter().map(|member| member.plan.name).collect();
-        Ok(Self { client, trust, known, local_members, kubernetes, unreached })
+        Ok(Self { client, trust, known, local_members, kubernetes, is_kubeadms, unreached })
     }
 }

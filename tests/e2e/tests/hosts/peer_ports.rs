@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::process::Command;
 
 use runner_harness::{
     Family, Finished, Host, Network, Node, SOON, Scratch, Spawned, Tls, in_a_network_of_its_own, newest, write_node,
@@ -17,7 +18,7 @@ struct Scene {
     node: Node,
     host: Host,
     _hosts: (Host, Network),
-    _scratch: Scratch,
+    scratch: Scratch,
 }
 
 impl Scene {
@@ -28,7 +29,7 @@ impl Scene {
         let voter = Node::on(&first, &scratch, &newest(), Tls::On);
         Spawned::start(first.command(&voter.init())).finish(SOON).await.expect_code(0);
         let node = Node::on(&host, &scratch, &newest(), Tls::On).with_ca_of(&voter.pki_dir);
-        Self { voter, node, host, _hosts: (first, network), _scratch: scratch }
+        Self { voter, node, host, _hosts: (first, network), scratch }
     }
 
     async fn joined(&self) -> Finished {
@@ -97,4 +98,40 @@ async fn a_voter_listed_as_localhost_is_not_taken_for_a_firewall() {
     let said = scene.joined().await.expect_code(10).stderr;
     let update = format!("`etcdctl member update {id:x} --peer-urls={}", scene.voter.peer_url());
     assert!(said.contains(&update) && !said.contains("open the members' peer ports"), "{said}");
+}
+
+/// The default route is on a public network, and the members use a private one.
+#[tokio::test]
+async fn a_node_with_two_networks_joins_at_the_members_one() {
+    if !in_a_network_of_its_own() {
+        return;
+    }
+    let scene = Scene::set().await;
+    for change in ["link add public up type bridge", "address add 192.0.2.4/24 dev public", "route add default dev public"] {
+        Spawned::start(scene.host.command(Command::new("ip").args(change.split(' ')))).finish(SOON).await.expect_code(0);
+    }
+    let join = async |address: &str| {
+        let mut command = scene.node.command("join");
+        command.args(["--name=cp-2", "--endpoints", &scene.voter.client_url(), "--advertise-address", address]);
+        command.arg("--etcd").arg(&scene.node.binary.path);
+        command.arg("--data-dir").arg(&scene.node.data_dir).arg("--pki-dir").arg(&scene.node.pki_dir);
+        Spawned::start(scene.host.command(&command)).finish(SOON).await
+    };
+    let private = scene.node.address.to_string();
+    let certificate = scene.node.pki_dir.join("etcd/peer.crt");
+
+    let config = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\ncontrolPlane: {}\n";
+    let mut command = scene.node.command("join");
+    command.args(["--name=cp-2", "--endpoints", &scene.voter.client_url(), "--etcd"]).arg(&scene.node.binary.path);
+    command.arg("--data-dir").arg(&scene.node.data_dir).arg("--pki-dir").arg(&scene.node.pki_dir);
+    command.arg("--config").arg(scene.scratch.write("join.yaml", config));
+    let refused = Spawned::start(scene.host.command(&command)).finish(SOON).await.expect_code(2);
+    assert!(refused.stderr.contains(&private) && !certificate.exists(), "{}", refused.stderr);
+
+    // A mistyped address leaves certificates that do not fit the right one.
+    join("10.77.0.200").await.expect_code(10);
+    assert!(certificate.exists());
+    let ca = fs::read(scene.node.pki_dir.join("etcd/ca.crt")).unwrap();
+    join(&private).await.expect_code(0);
+    assert_eq!((scene.members().await, fs::read(scene.node.pki_dir.join("etcd/ca.crt")).unwrap()), (2, ca));
 }

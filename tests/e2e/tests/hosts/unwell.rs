@@ -8,7 +8,7 @@ use runner::pipeline::JoinLock as _;
 use runner_core::refusal::Code;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
-    eventually, find_etcdutl, in_a_network_of_its_own, newest, of_minor,
+    eventually, find_etcdutl, in_a_network_of_its_own, newest, note, of_minor,
 };
 use serde_json::Value;
 
@@ -158,12 +158,14 @@ fn a_leader_stays_if_the_others_cannot_reach_each_other() {
     });
 }
 
-async fn assert_gets_no_vote(site: &Site) {
+async fn assert_gets_no_vote(site: &Site) -> Finished {
     let join = site.spawn(site.node.join(&site.cluster.endpoints()), &[]);
     let cause = format!("m1 cannot connect to the learner's peer URL {}", site.node.peer_url());
-    let end = join.finish(SOON).await.expect_code(10).events().pop().expect("events");
+    let ended = join.finish(SOON).await.expect_code(10);
+    let end = ended.events().pop().expect("events");
     assert!(end["message"].as_str().is_some_and(|message| message.contains(&cause)), "{end}");
     site.assert_works_with(&["m1"]).await;
+    ended
 }
 
 #[test]
@@ -183,6 +185,31 @@ fn a_learner_behind_a_dropping_firewall_gets_no_vote() {
         let site = Site::start(1, &binary).await;
         site.node_host.ignore_connections(2380);
         assert_gets_no_vote(&site).await;
+    });
+}
+
+/// The leader can send a snapshot only over a connection of its own.
+#[test]
+fn a_closed_peer_port_is_named_if_the_leader_must_send_a_snapshot() {
+    on_both_versions(async |binary| {
+        let site = Site::start_with(1, &binary, |member, _| member.add_flag("--snapshot-count=100".to_owned())).await;
+        // etcd keeps 5000 entries before its last snapshot.
+        site.cluster.write_entries(5500).await;
+        site.node_host.ignore_connections(2380);
+
+        let ended = assert_gets_no_vote(&site).await;
+        let progress = ended.events_of("sync-progress");
+        assert!(
+            !progress.is_empty() && progress.iter().all(|event| event["bytes"].as_u64() < Some(100_000)),
+            "{progress:?}"
+        );
+        assert!(ended.events_of("step-failed").iter().all(|event| event["step"] == "sync"));
+        assert!(!site.node.data_dir.exists());
+        note(&format!(
+            "etcd {}: a closed peer port was named after {} ms",
+            binary.minor(),
+            ended.events().pop().unwrap()["durationMs"]
+        ));
     });
 }
 

@@ -2,7 +2,9 @@
 
 use runner_core::refusal::Code;
 use runner_harness::{ControlPlane, Finished, Parts, RealNode, SOON, eventually};
+use serde_json::Value;
 
+use crate::guide::{find_join_arguments, type_commands};
 use crate::{NEWEST, begun};
 
 const PAUSE: &str = "--pause-before-removal";
@@ -170,4 +172,40 @@ async fn the_old_member_waits_for_a_static_pod_and_a_ready_node() {
 #[ignore = "cargo xtask node"]
 async fn the_old_member_waits_for_a_static_pod_without_a_network_plugin() {
     replace_a_node_with_a_further_static_pod(false).await;
+}
+
+/// The operator follows what `status` prints for a dead voter, on a node whose default route is on another network.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn a_node_with_two_networks_replaces_a_dead_one_as_status_says() {
+    let mut plane = begun(NEWEST, 4).await;
+    plane.kubeadm_join(1).await;
+    plane.kubeadm_join(2).await;
+    plane.nodes[2].switch_off();
+    let (first, new) = (&plane.nodes[0], &plane.nodes[3]);
+    plane.add_public_network(0).await;
+    plane.add_public_network(3).await;
+
+    let read_steps = async || {
+        let status: Value = serde_json::from_str(&first.runner(&["status", "--output=json"]).await.stdout).unwrap();
+        let down = status["problems"].as_array().unwrap().iter().find(|problem| problem["code"] == "member-down");
+        down.map(|problem| problem["nextSteps"].to_string()).ok_or(status.to_string())
+    };
+    let steps = eventually("the dead voter", SOON, read_steps).await;
+    let find_command = |start: &str| steps.split('`').find(|text| text.starts_with(start)).expect(&steps);
+    let arguments = find_join_arguments(&type_commands(first, find_command("kubeadm token")).await).unwrap();
+    let line = find_command("runner kubeadm-join").replace("JOIN_ARGUMENTS", &arguments);
+    let join =
+        async |more: &str| new.runner(&Vec::from_iter(format!("{line} --yes {more}").split_whitespace().skip(1))).await;
+
+    let refused = join("").await.expect_code(2);
+    assert!(
+        refused.stderr.contains(&new.address().to_string()) && !new.has("/etc/kubernetes/pki/ca.crt"),
+        "{}",
+        refused.stderr
+    );
+    join("--apiserver-advertise-address=192.0.2.4").await.expect_code(10);
+    join(&format!("--apiserver-advertise-address={}", new.address())).await.expect_code(0);
+    plane.assert_voters(&[0, 1, 3]).await;
+    assert!(!new.read("/etc/kubernetes/scheduler.conf").contains("192.0.2.4"));
 }

@@ -143,6 +143,14 @@ impl ControlPlane {
         self.nodes[number].run("ip", &["route", "add", "default", "via", &gateway]).await.expect_code(0);
     }
 
+    /// Gives a node a default route on a second network, on which it reaches no other node. The first node is 192.0.2.1 there.
+    pub async fn add_public_network(&self, number: usize) {
+        let address = format!("address add 192.0.2.{}/32 dev public", number + 1);
+        for change in ["link add public up type bridge", &address, "route add default dev public"] {
+            self.nodes[number].run("ip", &change.split(' ').collect::<Vec<_>>()).await.expect_code(0);
+        }
+    }
+
     /// Leads the cluster's endpoint to this node, as a load balancer would. All nodes must be on.
     pub fn route_endpoint(&self, number: usize) {
         self.nodes.iter().for_each(|node| node.write("/etc/hosts", &self.hosts(number)));

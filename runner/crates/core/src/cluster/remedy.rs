@@ -75,7 +75,7 @@ impl Only {
             Self::GoneForGood => {
                 "if the member's machine or data is permanently lost, not just unreachable from this host: "
             }
-            Self::NobodyJoins => "if no join is in progress for it, and `etcdctl member list` still shows it as a learner: ",
+            Self::NobodyJoins => "if no join is in progress for it, and it is still a learner: ",
             Self::NotStarted => {
                 "if no operator or tool is about to start it, and `etcdctl member list` still shows it as unstarted: "
             }
@@ -106,7 +106,7 @@ impl fmt::Display for Remedy {
             Self::Rollback => runner!("rollback").fmt(f),
             Self::Start => runner!("start").fmt(f),
             Self::Abandon { only } => write!(f, "{}{}", only.clause(), runner!("rollback --abandon")),
-            Self::RemoveMember { id, only: only @ Only::GoneForGood } => {
+            Self::RemoveMember { id, only: only @ (Only::GoneForGood | Only::NobodyJoins) } => {
                 write!(f, "{}{}", only.clause(), runner!("remove {id}"))
             }
             Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), etcdctl!("member remove {id}").bare()),
@@ -135,8 +135,8 @@ impl Remedy {
         for (at, _) in text.match_indices(ABANDON) {
             found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));
         }
-        let of_lost = text.match_indices(REMOVE_WITH_PROOF).filter(|(at, _)| Only::said(&text[..*at]) == Only::GoneForGood);
-        for (at, command) in text.match_indices(REMOVE).chain(of_lost) {
+        let with_proof = text.match_indices(REMOVE_WITH_PROOF).filter(|(at, _)| Only::said(&text[..*at]) != Only::Always);
+        for (at, command) in text.match_indices(REMOVE).chain(with_proof) {
             let rest = &text[at + command.len()..];
             let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
             if let Ok(id) = rest[..end].parse() {

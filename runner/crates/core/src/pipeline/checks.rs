@@ -167,7 +167,12 @@ fn silent_voters(view: &View) -> String {
 /// that advice: whether the member is permanently lost.
 fn remove_silent(view: &View) -> String {
     let silent = view.voters().filter(|m| !m.healthy());
-    let remedies: Vec<String> = silent.map(|m| Remedy::remove(m.member.id, Only::GoneForGood).to_string()).collect();
+    let mut remedies: Vec<String> = silent.map(|m| Remedy::remove(m.member.id, Only::GoneForGood).to_string()).collect();
+    remedies.push(format!(
+        "to put this node in a lost member's place, use {} instead, or add --replace MEMBER to {}",
+        runner!("replace MEMBER").mentioned(),
+        runner!("kubeadm-join").mentioned()
+    ));
     remedies.join("; ")
 }
 

@@ -58,6 +58,7 @@ mod forecast;
 mod gate;
 mod history;
 mod journal;
+mod learner_link;
 mod liveness;
 mod monitor;
 mod notices;

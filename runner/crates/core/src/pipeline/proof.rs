@@ -7,6 +7,7 @@ use futures::future::join_all;
 use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::learner_link;
 use crate::cluster::same_data::describe_other_members;
 use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 use crate::diagnosis::Fact;
@@ -248,11 +249,7 @@ impl<'a> FutureCluster<'a> {
             if !has_dialled {
                 sleep_until(candidate.dial_deadline).await;
             }
-            match self.cluster.connected(voter.endpoint, learner.id).await {
-                Ok(connected) => Fact::from(connected.unwrap_or(has_dialled)),
-                Err(_) if self.cluster.lacks_connection_from(voter.member, learner, list).await => Fact::No,
-                Err(_) => Fact::Unknown,
-            }
+            learner_link::read(self.cluster, voter.endpoint, voter.member, learner, list, has_dialled).await
         });
         let links = join_all(checks.collect::<Vec<_>>()).await;
         let select = |wanted: Fact| -> Vec<String> {
@@ -264,15 +261,7 @@ impl<'a> FutureCluster<'a> {
                 .collect()
         };
         let blocked = select(Fact::No);
-        // etcd's gauge changes only on events, and can stay down after the connection is back.
-        let reason = (!blocked.is_empty()).then(|| {
-            format!(
-                "{} cannot connect to the learner's peer URL {}, or has missed that it can again: if that port is open, restart the \
-                 learner's etcd; otherwise check that address, and open its port for the voters",
-                blocked.join(", "),
-                learner.peer_urls.join(", ")
-            )
-        });
+        let reason = (!blocked.is_empty()).then(|| learner_link::describe_blocked(&blocked, learner));
         Some((reason, select(Fact::Unknown)))
     }
 

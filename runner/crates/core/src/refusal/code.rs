@@ -87,6 +87,7 @@ codes! {
     DataDirSealed = "data-dir-sealed",
     ApiEndpointWouldStop = "api-endpoint-would-stop",
     ApiServerFileMissing = "api-server-file-missing",
+    NodeNameTaken = "node-name-taken",
     SharedCertificatesMissing = "shared-certificates-missing",
 
     // Refusals of a promotion, also in a join

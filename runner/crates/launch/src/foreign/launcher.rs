@@ -66,12 +66,7 @@ impl ForeignUnit {
     /// Returns what systemd says of the unit. Fails unless its next start, and the etcd that it runs, use this member's data.
     pub(crate) async fn check_files(&self) -> Result<UnitReading, Problem> {
         let (unit, data) = (&self.config.unit, self.data_dir_name());
-        let mut reading = UnitReading::take(unit).await?;
-        // A start would reload them.
-        if reading.has_changed_files() {
-            systemctl::reload().await?;
-            reading = UnitReading::take(unit).await?;
-        }
+        let reading = UnitReading::take_as_written(unit).await?;
         if matches!(&reading.next, Some(Ok((_, next))) if next.member.directories() != self.config.member.directories()) {
             return Err(Problem::new(format!("the files of {unit} no longer start etcd from {data}")).hint(format!(
                 "see `systemctl cat {}`; if they were edited by mistake, undo that before any restart, which might found an empty cluster",

@@ -59,15 +59,10 @@ pub(super) async fn find_units(known: &[String]) -> Vec<Starter> {
     starters
 }
 
-/// Returns the options of the unit's next start. Returns `None` if they cannot be read, or if systemd has not loaded the present files.
+/// Returns the options of the unit's next start. Returns `None` if they cannot be read.
 pub(crate) async fn read_next_options(name: &str) -> Option<Described> {
-    let reading = UnitReading::take(name).await.ok().filter(|reading| !reading.has_changed_files())?;
+    let reading = UnitReading::take_as_written(name).await.ok()?;
     reading.next?.ok().map(|(_, described)| described)
-}
-
-/// Whether systemd answers, and has loaded the unit's present files.
-pub(crate) async fn is_loaded_as_written(name: &str) -> bool {
-    UnitReading::take(name).await.is_ok_and(|reading| !reading.has_changed_files())
 }
 
 /// Any user can name a control group, and the name becomes an argument of systemctl.
@@ -89,8 +84,15 @@ impl UnitReading {
         Ok(Self { next: read_next_start(&properties), running, properties })
     }
 
-    pub(super) fn has_changed_files(&self) -> bool {
-        self.properties.get("NeedDaemonReload") == "yes"
+    /// Lets systemd load the present files first, as a start would. From systemd 255, `NeedDaemonReload` is also set if
+    /// only another unit was enabled (systemd#29347).
+    pub(super) async fn take_as_written(name: &str) -> Result<Self, Problem> {
+        let reading = Self::take(name).await?;
+        if reading.properties.get("NeedDaemonReload") != "yes" {
+            return Ok(reading);
+        }
+        systemctl::reload().await?;
+        Self::take(name).await
     }
 
     /// Whether each start forces a new cluster. Of a script, only its variables and the etcd that it has started tell.

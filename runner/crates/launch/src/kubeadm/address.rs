@@ -50,6 +50,14 @@ impl DefaultAddress {
         chosen.ok_or_else(|| fail("this node has no default route with an address to choose".to_owned()))
     }
 
+    /// Whether this address of the node is on another interface than the default route's and the chosen address.
+    #[doc(hidden)]
+    pub fn is_on_other_interface(&self, address: IpAddr) -> bool {
+        let all = if_addrs::get_if_addrs().unwrap_or_default();
+        let find_interface = |ip: IpAddr| all.iter().find(|own| own.ip() == ip).and_then(|own| own.name.split(':').next());
+        find_interface(address).is_some_and(|other| other != self.interface && Some(other) != find_interface(self.ip))
+    }
+
     /// Returns the note that reports the choice.
     pub fn to_finding(&self) -> Finding {
         let Self { ip, interface } = self;

@@ -18,7 +18,7 @@ pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
     if let Some(path) = installation.find_starter_of_other_data().await {
         let text = format!("{} does not start etcd from {}, as it did at the join", path.display(), data_dir.display());
         return Err(Problem::new(text)
-            .hint("after an edit of a unit, run `systemctl daemon-reload`; if a disk is not mounted, mount it")
+            .hint("if a disk is not mounted, mount it")
             .hint(format!("if the unit itself is lost, run {} first", runner!("start --from-data DIR"))));
     }
     let files = match installation {

@@ -89,7 +89,18 @@ impl StaticPodLauncher {
     }
 
     fn etcd(&self) -> Result<EtcdVersion, Problem> {
-        image::version(&self.config.image, self.config.etcd_version.as_deref())
+        image::version(&self.find_image(), self.config.etcd_version.as_deref())
+    }
+
+    /// Returns the image that the pod runs, which a patch may have changed. The checks report a patch that cannot be applied.
+    fn find_image(&self) -> String {
+        let StaticPodConfig { image, etcd_version, patches, .. } = &self.config;
+        let find_patched = || {
+            let version = image::version(image, None).or_else(|_| image::version(image, etcd_version.as_deref())).ok()?;
+            let containers = manifest::patched(&self.make_trial_spec(), &self.config, &version).ok()?.spec?.containers;
+            containers.into_iter().find(|container| container.name == "etcd")?.image
+        };
+        if patches.is_empty() { image.clone() } else { find_patched().unwrap_or_else(|| image.clone()) }
     }
 
     fn kubelet(&self) -> Result<Kubelet, Problem> {
@@ -409,7 +420,7 @@ impl Launcher for StaticPodLauncher {
                 ));
                 hints.push(format!(
                     "check that this node has the image: `crictl images`; if not, `crictl pull {}`",
-                    self.config.image
+                    self.find_image()
                 ));
             }
         }

@@ -144,9 +144,6 @@ fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (String, &'static st
     if named(before) != named(after) || network(before) != network(after) {
         return Err(("change the pod's name or network".to_owned(), OMIT));
     }
-    if old.image != new.image {
-        return Err(("change etcd's image".to_owned(), "use `etcd.local.imageRepository` and `imageTag`, or --image"));
-    }
     if !mounts::are_kept((before, &old), (after, &new)) {
         return Err((
             "change the volume of etcd's data or certificates".to_owned(),

@@ -161,7 +161,7 @@ pub(crate) fn list_endpoints(data_dir: &Path, known: &[String]) -> Vec<String> {
 pub(crate) fn refuse_other_data_dir(starter: &Path, data_dir: &Path) -> Refusal {
     let text = format!("{} does not start etcd from {}, and runner keeps that file", starter.display(), data_dir.display());
     Refusal::new(Code::StarterHasOtherData, text)
-        .hint("after an edit of a unit, run `systemctl daemon-reload`; if a disk is not mounted, mount it")
+        .hint("if a disk is not mounted, mount it")
         .hint(format!("if that file names the current data, run {} with that directory", runner!("start --from-data DIR")))
         .hint("if a snapshot was restored into that directory, add --restored")
         .hint("if the file is wrong, correct it")
@@ -223,7 +223,7 @@ mod tests {
         hint: otherwise run the same command with the flags that `pgrep -a etcd` shows
 
         /etcd.yaml does not start etcd from /data, and runner keeps that file [starter-has-other-data]
-        hint: after an edit of a unit, run `systemctl daemon-reload`; if a disk is not mounted, mount it
+        hint: if a disk is not mounted, mount it
         hint: if that file names the current data, run `runner start --from-data DIR` with that directory
         hint: if a snapshot was restored into that directory, add --restored
         hint: if the file is wrong, correct it

@@ -8,6 +8,8 @@ pub mod planned;
 pub mod policy_notes;
 pub mod rehearsal;
 pub mod resumed_policy;
+pub mod route;
 pub mod run_config;
 pub mod run_plugins;
+pub mod stale_certificates;
 pub mod trust;

@@ -74,6 +74,11 @@ impl MemberState {
         Ok(self.member_runs()?.first().and_then(|run| run.state.member()))
     }
 
+    /// Whether the state folder knows no member of this node, under any name.
+    pub fn knows_no_member(&self) -> bool {
+        self.others().iter().chain([self]).all(|state| matches!(state.read_member_id(), Ok(None)))
+    }
+
     /// Whether a run in this folder has started a member itself.
     pub(crate) fn has_started_member(&self) -> bool {
         let paths = self.list_journals(&[ARCHIVED_PREFIX]).into_iter();

@@ -68,6 +68,9 @@ impl Reading {
         if let Some(supervisor) = context.commands.supervisor() {
             diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
         }
+        if inquiry.is_kubeadms {
+            diagnosis.causes.iter_mut().for_each(super::kubeadm_steps::amend);
+        }
         let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
         let commands = context.commands.for_run(&diagnosis.choose_endpoints(&inquiry.known.endpoints), &inquiry.trust);
         for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {

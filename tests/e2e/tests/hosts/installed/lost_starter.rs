@@ -218,6 +218,22 @@ async fn a_member_on_moved_data_is_no_copy() {
 }
 
 #[tokio::test]
+async fn a_drop_in_with_a_script_starts_although_systemd_asks_for_a_reload() {
+    let scratch = Scratch::new();
+    let mut first = Machine::found(&scratch, &newest(), Kind::Unit).await;
+    first.power_off().await;
+    let unit = first.locate_starter(Kind::Unit);
+    let text = fs::read_to_string(&unit).unwrap();
+    let command = text.lines().find_map(|line| line.strip_prefix("ExecStart=")).unwrap();
+    let script = scratch.write("start.sh", format!("exec {command}\n"));
+    fs::create_dir(unit.with_added_extension("d")).unwrap();
+    let drop_in = format!("[Service]\nExecStart=\nExecStart=/bin/sh {}\n", script.display());
+    fs::write(unit.with_added_extension("d").join("script.conf"), drop_in).unwrap();
+
+    assert!(run(first.command("start", &[]), 0).await.stderr.contains("not checked"));
+}
+
+#[tokio::test]
 async fn a_drop_in_decides_where_a_units_data_is() {
     let scratch = Scratch::new();
     let mut first = Machine::found(&scratch, &newest(), Kind::Unit).await;
@@ -232,14 +248,12 @@ async fn a_drop_in_decides_where_a_units_data_is() {
     let text = format!("[Service]\nExecStart=\n{line}\n").into_bytes();
     // An editor may save a comment in Latin-1.
     let in_latin_1 = [b"# f\xfcr die SSD\n", &text[..]].concat();
-    for text in [b"[Service]\nExecStart=\nExecStart=/usr/bin/false --config-file=/etc/etcd.yaml\n", &in_latin_1[..], &text] {
+    for text in [in_latin_1, text] {
         fs::write(unit.with_added_extension("d").join("data.conf"), text).unwrap();
-        assert_refuses(first.command("start", &[]), Code::StarterHasOtherData).await;
+        assert_refuses(first.command("start", &[&old_data]), Code::StarterHasOtherData).await;
     }
-    first.systemd.systemctl(&["daemon-reload"]);
 
-    assert_refuses(first.command("start", &[&old_data]), Code::StarterHasOtherData).await;
-    run(first.command("start", &[&first.name_data()]), 0).await;
+    run(first.command("start", &[]), 0).await;
     first.assert_has_newer_key().await;
 }
 

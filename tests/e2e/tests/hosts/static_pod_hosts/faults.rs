@@ -169,8 +169,7 @@ async fn a_learner_that_other_hands_start_by_now_is_theirs() {
     let ended = site.on(joiner, "rollback").await.expect_code(17);
     assert!(ended.stderr.contains("another operator or tool is joining this run's learner"), "{}", ended.stderr);
     // kubeadm may finish a moment later, and then the member is a voter. So the advice has a condition.
-    let only =
-        "if no join is in progress for it, and `etcdctl member list` still shows it as a learner: etcdctl member remove";
+    let only = "if no join is in progress for it, and it is still a learner: `runner remove";
     assert!(ended.stderr.contains(only), "{}", ended.stderr);
     assert_eq!(site.list().await, with_theirs);
     assert!(with_theirs.contains(&(machine.node.peer_url(), true)), "{with_theirs:?}");

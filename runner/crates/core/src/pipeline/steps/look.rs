@@ -9,6 +9,9 @@ use crate::pipeline::findings::warn;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Failure, Sample};
 
+/// The size of the database that etcd creates at its first start: bbolt's `AllocSize`, and a few pages.
+const EMPTY_DATABASE_BYTES: u64 = (16 << 20) + (64 << 10);
+
 /// One observation of the learner and its leader.
 pub(super) struct Seen {
     pub(super) sample: Sample,
@@ -22,6 +25,19 @@ pub(super) struct Seen {
 }
 
 impl Seen {
+    /// Whether the learner hears the leader, is far behind, and neither gets a snapshot nor has got one.
+    pub(super) fn waits_for_data(&self, max_lag: u64) -> bool {
+        let has_snapshot = self.metrics.snapshot_in_flight == Some(true) || self.metrics.snapshots_received > Some(0);
+        self.metrics.has_leader == Some(true) && self.sample.lag() > max_lag && !has_snapshot
+    }
+
+    /// Returns how much of the cluster's data the learner has. etcd counts a snapshot only at its end, so the files count, too.
+    pub(super) fn count_arrived_bytes(&self, has_copy: bool) -> u64 {
+        let has_data = has_copy || self.sample.applied_index > 0;
+        let on_disk = if has_data { self.data_size } else { self.data_size.saturating_sub(EMPTY_DATABASE_BYTES) };
+        self.metrics.received_bytes.unwrap_or(0).max(on_disk)
+    }
+
     /// Checks that the learner makes progress beyond its copy. It may stand still for a while if a snapshot is on its
     /// way or has arrived, or if there is no leader.
     pub(super) fn moves(&self, run: &mut Run) -> Result<(), Failure> {

@@ -18,6 +18,7 @@ use crate::event::{EventKind, Progress};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::warn;
 use crate::pipeline::gate::{GateDecision, Window};
+use crate::pipeline::learner_link::LinkWatch;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
@@ -116,6 +117,7 @@ impl Action for Sync {
                     if run.plan.gate != run.own_gate {
                         super::stored_policies::follow(run).await;
                     }
+                    watch.link.check(run, id, seen.waits_for_data(run.plan.gate.max_lag)).await?;
                     watch.check_stall(run, &seen, &reason).await?;
                     watch.write_for(run, &seen, id).await;
                     watch.wake(run, &seen, id).await?;
@@ -165,6 +167,7 @@ async fn ask(run: &mut Run, id: MemberId, watch: &mut Watch) -> Result<bool, Fai
 /// The state that is kept between two samples.
 struct Watch {
     patience: Patience,
+    link: LinkWatch,
     /// The wait while the leader's status cannot be read.
     troubled: Backoff,
     /// Since when the leader has not answered.
@@ -200,6 +203,7 @@ impl Watch {
     fn new(run: &Run) -> Self {
         Self {
             patience: Patience::new(run.workflow.is_promotion()),
+            link: LinkWatch::default(),
             troubled: Backoff::new(Step::Sync, run.plan.timeouts.stall),
             unknown: None,
             unseen: Backoff::new(Step::Sync, run.plan.timeouts.stall),
@@ -351,7 +355,7 @@ impl Watch {
 
     fn tell(&mut self, run: &mut Run, seen: &Seen) {
         let now = Instant::now();
-        let bytes = seen.metrics.received_bytes.unwrap_or(0).max(seen.data_size);
+        let bytes = seen.count_arrived_bytes(run.journal.state().seeded.is_some());
         if self.told.is_some_and(|at| now - at < TELL_EVERY) {
             return;
         }

@@ -328,6 +328,19 @@ fn patches_are_applied_as_kubeadm_applies_them() {
     }
 }
 
+#[test]
+fn the_version_is_that_of_the_patched_image() {
+    let folder = tempfile::tempdir().unwrap();
+    for (image, version) in [("mirror.example/etcd:3.5.21-0", Some("3.5.21")), ("mirror.example/etcd:latest", None)] {
+        std::fs::write(folder.path().join("etcd.yaml"), format!("spec: {{containers: [{{name: etcd, image: '{image}'}}]}}"))
+            .unwrap();
+        let config = StaticPodConfig { patches: PodPatch::read_all(folder.path()).unwrap(), ..config("3.6.5") };
+        assert!(written(&config, "3.5.21", true).unwrap().contains(image));
+        let launcher = crate::StaticPodLauncher::new(config);
+        assert_eq!(runner_core::pipeline::Launcher::version(&launcher).as_deref(), version);
+    }
+}
+
 /// Writes one patch, and returns why it is refused.
 fn refused(name: &str, patch: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
@@ -345,7 +358,6 @@ fn a_patch_leaves_the_member_to_runner() {
     // runner knows whose data is on the node by the log, so it must know where that is.
     insta::assert_snapshot!(etcd("args: [--wal-dir=/var/lib/etcd/wal]"), @"the patches in DIR change etcd's argument --wal-dir");
     insta::assert_snapshot!(etcd("env: [{name: ETCD_WAL_DIR, value: /var/lib/etcd/wal}]"), @"the patches in DIR cannot be used: the variable ETCD_WAL_DIR is not allowed: runner reads this directory from the flag");
-    insta::assert_snapshot!(etcd("image: 'etcd:3.5.0'"), @"the patches in DIR change etcd's image");
     insta::assert_snapshot!(etcd("volumeMounts: [{mountPath: /var/lib/etcd, name: other}]"), @"the patches in DIR change the volume of etcd's data or certificates");
     insta::assert_snapshot!(refused("etcd+merge.yaml", "metadata: {name: other}"), @"the patches in DIR change the pod's name or network");
     insta::assert_snapshot!(refused("etcd+json.yaml", "[{op: remove, path: /spec/nothing}]"), @"the patch DIR/etcd+json.yaml cannot be applied to etcd's pod: operation '/0' failed at path '/spec/nothing': path is invalid");

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::SystemdLauncher;
 use crate::data_dir::{self, Claim};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
-use crate::foreign::units::{is_loaded_as_written, read_next_options};
+use crate::foreign::units::read_next_options;
 use crate::installation::{OwnFile, quote, warn_kept};
 use crate::systemd::drop_ins::{DataSettings, names_data_dir, uses_only};
 use crate::systemd::edit::set_option;
@@ -41,12 +41,9 @@ impl SystemdLauncher {
         if let Some(folders) = self.read_folders().await {
             return (data_dir::resolved(&folders.data_dir) != data_dir::resolved(own)).then_some(unit?.path);
         }
-        // systemd cannot answer for a script. Nor can it for files that it has not loaded, and a start would load them.
+        // systemd cannot answer for a script.
         let DataSettings { command, variables } = DataSettings::read(&self.unit()).await;
-        let starter = match command {
-            Some(drop_in) if names_data_dir(&drop_in) || !is_loaded_as_written(&self.unit()).await => Some(drop_in),
-            _ => unit,
-        };
+        let starter = command.filter(names_data_dir).or(unit);
         starter.into_iter().chain(variables).find(|file| !uses_only(file, own)).map(|file| file.path)
     }
 

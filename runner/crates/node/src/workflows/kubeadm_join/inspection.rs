@@ -3,8 +3,8 @@
 use runner_core::cluster::Member;
 use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
 use runner_core::refusal::{Code, CommandError, Refusal};
-use runner_kubernetes::Api;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
+use runner_kubernetes::{Api, explain_unready_node};
 use runner_launch::StaticPodLauncher;
 
 use super::NodeJoin;
@@ -53,6 +53,9 @@ impl NodeJoin<'_> {
             findings = compare(&own, etcd_flags.as_ref(), &old, &self.purpose.proof.ignored_pods);
         }
 
+        if self.purpose.prepares_only && !self.folder.is_kubelet_bootstrapped() {
+            self.check_name_is_free(name).await?;
+        }
         let missing = describe_missing_files(&own.list_missing_files());
         let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
         if let (Some(message), false) = (missing.clone(), is_strict) {
@@ -67,6 +70,18 @@ impl NodeJoin<'_> {
                 .into()),
             _ => Ok(()),
         }
+    }
+
+    /// Fails if kubeadm will refuse to start the kubelet, which a mere preparation does not come to.
+    async fn check_name_is_free(&self, name: &str) -> Result<(), CommandError> {
+        let Some(api) = self.join.api()? else { return Ok(()) };
+        if explain_unready_node(&api, name).await != Ok(None) {
+            return Ok(());
+        }
+        let text = format!("the cluster already has a Ready Node named {name}, so kubeadm would refuse this node");
+        Err(Refusal::new(Code::NodeNameTaken, text)
+            .hint("give this node a name of its own, with --node-name or in --config")
+            .into())
     }
 
     /// Returns the proof that this node owes before the working member `old` may leave.

@@ -8,7 +8,9 @@ use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced}
 use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::KUBELET_CONFIG;
-use runner_launch::kubeadm::{CommandLine, DO_NOT_RESET, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell};
+use runner_launch::kubeadm::{
+    CommandLine, DO_NOT_RESET, DefaultAddress, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
+};
 use tokio_util::sync::CancellationToken;
 
 use self::arguments::JoinArguments;
@@ -23,7 +25,9 @@ use crate::defaults::documents::layered;
 use crate::host::Host;
 use crate::kubeadm_config_map;
 use crate::setup::resumed_policy::{self, GivenPolicy};
+use crate::setup::route::check_route;
 use crate::setup::run_config::RunConfig;
+use crate::setup::stale_certificates;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
 use crate::successor::proof::has_run_remaining_phases;
@@ -63,6 +67,10 @@ pub struct NodeOrder<'a> {
     pub needs_image: bool,
     /// The API server's port, if the command line names it.
     pub api_port: Option<u16>,
+    /// The node's name and address, which its certificates must have.
+    pub hosts: Vec<String>,
+    /// The node's address if runner has chosen it, and the flag or the key with which the operator can name one.
+    pub chosen_address: Option<(DefaultAddress, &'a str)>,
 }
 
 /// A join of this node, with everything that is known before the first command runs.
@@ -111,6 +119,8 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         has_endpoints,
         needs_image,
         api_port,
+        hosts,
+        chosen_address,
     } = order;
     let defaults = host.defaults().clone();
     let folder = Folder { kubernetes: PathBuf::from(KUBERNETES), record: state.kubeadm_record() };
@@ -145,6 +155,16 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     }
     if has_member && !done.prepared {
         shared_certificates::check_complete(&folder.kubernetes)?;
+    }
+    if !has_member {
+        if let (Some((chosen, setting)), Some(endpoint)) = (&chosen_address, &discovery.endpoint) {
+            check_route(chosen, &[format!("https://{endpoint}")], setting).await?;
+        }
+        if !done.prepared
+            && let Some(note) = stale_certificates::set_aside_kubeadms(&folder.kubernetes, &hosts)?
+        {
+            host.say(&note);
+        }
     }
     let mut skipped = input.skipped_by_file.to_vec();
     if keeps_cas && !done.prepared {
