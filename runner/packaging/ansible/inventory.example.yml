@@ -7,9 +7,12 @@ old_nodes:
   vars:
     # Your tasks, beside this file. They get `node`, a host of this inventory, and `node_state`, which is present or absent.
     runner_load_balancer_tasks: load-balancer.yml
-    # The labels of each change, for the policy and the history.
+    # The labels of each change, for the policy and the history. Put each value in quotes.
     runner_labels: {}
 
+    # Your tasks that give `node` the files and static pods of `old_node`, such as an encryption configuration or kube-vip.
+    # runner_prepare_tasks: prepare.yml
+    # runner_join_arguments: [--node-timeout=10m]
     # runner_package: runner.deb
     # runner_program: /usr/local/bin/runner
     # runner_snapshot_folder: /var/backups

@@ -2,6 +2,26 @@
 # Replaces the control-plane nodes of a kubeadm cluster, one at a time. inventory.example.yml explains the variables.
 #
 # The playbook keeps no state. runner tells what is done, and judges each change.
+- name: Check the command line
+  hosts: old_nodes:all
+  gather_facts: false
+  any_errors_fatal: true
+  tags: [always]
+  tasks:
+    - name: Check the version of Ansible
+      ansible.builtin.assert:
+        that: ansible_version.full is version('2.14', '>=')
+        fail_msg: This playbook needs ansible-core 2.14 or later.
+        quiet: true
+      run_once: true # noqa: run-once[task]
+
+    - name: Check that an old node is selected
+      ansible.builtin.assert:
+        that: ansible_play_hosts_all | intersect(groups.old_nodes | default([])) | length > 0
+        fail_msg: No host of the group old_nodes is selected. With --limit, name the old node of a pair, and not its successor.
+        quiet: true
+      run_once: true # noqa: run-once[task]
+
 - name: Replace a control-plane node
   hosts: old_nodes
   serial: 1

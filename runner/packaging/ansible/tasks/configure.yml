@@ -1,7 +1,11 @@
 ---
 # A task whose output has a secret hides its errors, too. So the next task shows those.
 - name: Upload the certificates, and create a token
-  ansible.builtin.shell: kubeadm init phase upload-certs --upload-certs && kubeadm token create --ttl=2h --print-join-command
+  # With the plain path of admin.conf, kubeadm 1.37 asks the address of the node's default route (kubeadm#3313).
+  ansible.builtin.shell: >-
+    kubeadm init phase upload-certs --upload-certs --kubeconfig /etc/kubernetes/./admin.conf
+    && kubeadm token create --ttl=2h --print-join-command
+  environment: "{{ pair_admin_environment }}"
   register: pair_secrets
   delegate_to: "{{ pair_admin_host }}"
   no_log: true
@@ -15,6 +19,7 @@
 
 - name: Ask the successor's kubeadm for the version of its documents
   ansible.builtin.shell: text=$(kubeadm config print join-defaults) && printf '%.80s' "$text"
+  environment: "{{ pair_new_environment }}"
   register: pair_defaults
   delegate_to: "{{ successor }}"
   changed_when: false

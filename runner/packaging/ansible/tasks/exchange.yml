@@ -1,33 +1,54 @@
 ---
-- name: Drain the old node, and give its vote to the successor
+- name: Join the successor, and prove its node
+  ansible.builtin.command:
+    argv: "{{ pair_join_command + ['--pause-before-removal'] }}"
+  environment: "{{ pair_new_environment }}"
+  register: pair_run
+  delegate_to: "{{ successor }}"
+  changed_when: true
+  failed_when: false
+
+- name: Report the join
+  ansible.builtin.import_tasks: report.yml
+
+- name: Add the successor to the load balancer
+  ansible.builtin.include_tasks: balance.yml
+  vars:
+    node: "{{ successor }}"
+    node_state: present
+
+- name: Take the old node out of service
   block:
     - name: Take the old node out of the load balancer
-      ansible.builtin.include_tasks: "{{ pair_load_balancer_tasks }}"
+      ansible.builtin.include_tasks: balance.yml
       vars:
         node: "{{ inventory_hostname }}"
         node_state: absent
-      when: runner_load_balancer_tasks != ''
 
     - name: Drain the old node
       ansible.builtin.command: kubectl drain {{ pair_old_name | quote }} --ignore-daemonsets --timeout=10m {{ runner_drain_arguments | default('') }}
-      when: not pair_is_replaced
+      environment: "{{ pair_new_environment }}"
+      delegate_to: "{{ successor }}"
+      when: not pair_is_replaced and not pair_old_is_off
       changed_when: true
 
-    - name: Join the successor in the old node's place
+    - name: Remove the old member
       ansible.builtin.command:
         argv: "{{ pair_join_command }}"
+      environment: "{{ pair_new_environment }}"
       register: pair_run
       delegate_to: "{{ successor }}"
       changed_when: true
       failed_when: false
 
-    - name: Report the join
+    - name: Report the removal
       ansible.builtin.import_tasks: report.yml
   rescue:
     - name: Read the cluster again
       ansible.builtin.command:
         argv: ["{{ pair_runner }}", status, --output=json]
       register: pair_last_answer
+      delegate_to: "{{ successor }}"
       changed_when: false
       failed_when: false
 
@@ -37,14 +58,15 @@
       when: pair_old_name in pair_last_status.members | default([]) | selectattr('healthy') | map(attribute='name')
       block:
         - name: Put the old node back into the load balancer
-          ansible.builtin.include_tasks: "{{ pair_load_balancer_tasks }}"
+          ansible.builtin.include_tasks: balance.yml
           vars:
             node: "{{ inventory_hostname }}"
             node_state: present
-          when: runner_load_balancer_tasks != ''
 
         - name: Uncordon the old node
           ansible.builtin.command: kubectl uncordon {{ pair_old_name | quote }}
+          environment: "{{ pair_new_environment }}"
+          delegate_to: "{{ successor }}"
           changed_when: true
 
     - name: Stop with the cause

@@ -1,4 +1,14 @@
 ---
+- name: Run your tasks that prepare the successor
+  ansible.builtin.include_tasks: "{{ pair_prepare_tasks }}"
+  vars:
+    node: "{{ successor }}"
+    old_node: "{{ inventory_hostname }}"
+  when: runner_prepare_tasks is defined and not pair_is_replaced and not pair_old_is_off
+
+- name: Run the handlers that those tasks have notified
+  ansible.builtin.meta: flush_handlers
+
 - name: Join the successor
   block:
     - name: Configure the join
@@ -7,6 +17,7 @@
     - name: Prepare and check the successor
       ansible.builtin.command:
         argv: "{{ pair_join_command + ['--prepare-only'] }}"
+      environment: "{{ pair_new_environment }}"
       register: pair_run
       delegate_to: "{{ successor }}"
       changed_when: true
@@ -36,39 +47,31 @@
     # The token expires by itself if this fails.
     - name: Delete the token
       ansible.builtin.command: kubeadm token delete {{ pair_secrets.stdout | regex_search('(?<=--token )[a-z0-9]{6}') }}
+      environment: "{{ pair_admin_environment }}"
       delegate_to: "{{ pair_admin_host }}"
       when: pair_secrets.rc | default(1) == 0
       changed_when: true
       failed_when: false
-
-- name: Wait for the successor's API server
-  vars:
-    pair_host: "{{ '[' ~ pair_new_address ~ ']' if ':' in pair_new_address else pair_new_address }}"
-    pair_port: "{{ pair_given_config.controlPlane.localAPIEndpoint.bindPort | default(6443) }}"
-  ansible.builtin.command: kubectl get --raw=/readyz --request-timeout=5s --server=https://{{ pair_host }}:{{ pair_port }}
-  register: pair_readiness
-  delegate_to: "{{ successor }}"
-  until: pair_readiness.rc == 0
-  retries: 120
-  delay: 2
-  changed_when: false
-
-- name: Add the successor to the load balancer
-  ansible.builtin.include_tasks: "{{ pair_load_balancer_tasks }}"
-  vars:
-    node: "{{ successor }}"
-    node_state: present
-  when: runner_load_balancer_tasks != ''
 
 # One task, so that no option of Ansible can run the reset without runner's consent.
 - name: Stop the old node's etcd for good, and reset the node
   ansible.builtin.shell: >-
     {{ pair_runner | quote }} leave --after-removal
     && kubeadm reset --force --skip-phases=remove-etcd-member {{ runner_reset_arguments | default('') }}
+  environment: "{{ pair_old_environment }}"
+  when: not pair_old_is_off
   changed_when: true
+
+- name: Warn of an old node that was not reset
+  ansible.builtin.debug:
+    msg: >-
+      {{ inventory_hostname }} does not answer, so it was not reset. Its member has left the cluster.
+      If that machine comes back, run this playbook again, which resets it.
+  when: pair_old_is_off
 
 - name: Delete the old Node
   ansible.builtin.command: kubectl delete node {{ pair_old_name | quote }} --ignore-not-found
+  environment: "{{ pair_new_environment }}"
   delegate_to: "{{ successor }}"
   changed_when: true
 

@@ -16,12 +16,13 @@
       {% endif %}
       {% for end in pair_end %}
       {{ end.outcome }}: {{ end.message }}
-      {% for hint in end.hints %}
+      {% for hint in end.hints if pair_run.rc != 0 %}
       hint: {{ hint }}
       {% endfor %}
       {% endfor %}
       {% if pair_run.rc != 0 %}
-      Fix the cause. Then run the playbook again, which repeats `runner kubeadm-join` for you. Labels belong in runner_labels.
+      Fix the cause. Then run the playbook again, which repeats `runner kubeadm-join` for you. Labels belong in runner_labels,
+      and further flags in runner_join_arguments.
       {% endif %}
   ansible.builtin.debug:
     msg: "{{ (pair_text or '').splitlines() | select | unique | list }}"

@@ -8,6 +8,7 @@ use crate::guide::{find_join_arguments, type_commands};
 use crate::{NEWEST, begun};
 
 const PAUSE: &str = "--pause-before-removal";
+pub(crate) const FURTHER_MANIFEST: &str = "/etc/kubernetes/manifests/kube-vip.yaml";
 const KEY_FILE: &str = "/etc/kubernetes/encryption/config.yaml";
 const ENCRYPTION: &str = "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n\
     resources: [{resources: [secrets], providers: [{aescbc: {keys: [{name: k, secret: c2VjcmV0IGlzIHNlY3VyZQ==}]}}]}]\n";
@@ -108,17 +109,20 @@ async fn replace_with_a_crashing_api_server(has_cni: bool) {
     assert_api_works(old).await;
 }
 
-async fn replace_a_node_with_a_further_static_pod(has_cni: bool) {
-    const MANIFEST: &str = "/etc/kubernetes/manifests/kube-vip.yaml";
-    let plane = begun(NEWEST, 2).await;
-    let (old, new) = (&plane.nodes[0], &plane.nodes[1]);
+pub(crate) async fn start_further_static_pod(plane: &ControlPlane, node: &RealNode) {
     let pod = format!(
         "apiVersion: v1\nkind: Pod\nmetadata: {{name: kube-vip, namespace: kube-system}}\n\
          spec: {{hostNetwork: true, containers: [{{name: vip, image: '{}', imagePullPolicy: Never}}]}}\n",
         plane.parts.pause
     );
-    old.write(MANIFEST, &pod);
-    wait_until_ready(old, "pod/kube-vip-n1").await;
+    node.write(FURTHER_MANIFEST, &pod);
+    wait_until_ready(node, &format!("pod/kube-vip-{}", node.name)).await;
+}
+
+async fn replace_a_node_with_a_further_static_pod(has_cni: bool) {
+    let plane = begun(NEWEST, 2).await;
+    let (old, new) = (&plane.nodes[0], &plane.nodes[1]);
+    start_further_static_pod(&plane, old).await;
     give_cni_if(has_cni, &plane, &[0]);
     if has_cni {
         wait_until_ready(old, "node/n1").await;
@@ -130,7 +134,7 @@ async fn replace_a_node_with_a_further_static_pod(has_cni: bool) {
     replace(&plane, &[PAUSE, "--ignore-static-pod=kube-vip", "--ignore-node-not-ready"]).await.expect_code(0);
     plane.assert_voters(&[0, 1]).await;
 
-    new.write(MANIFEST, &pod);
+    new.write(FURTHER_MANIFEST, &old.read(FURTHER_MANIFEST));
     give_cni_if(has_cni, &plane, &[1]);
     plane.route_endpoint(1);
     new.runner(&["resume"]).await.expect_code(0);

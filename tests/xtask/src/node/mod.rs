@@ -7,6 +7,7 @@
 mod containerd;
 mod images;
 mod kubernetes;
+mod ssh;
 
 use std::{
     fs,
@@ -87,6 +88,7 @@ pub(crate) fn build_only(context: &Context, minor: &str) -> Result<()> {
 fn parts(context: &Context, minors: &[&str]) -> Result<()> {
     let _held = context.lock.hold()?;
     containerd::build(context)?;
+    ssh::unpack(context)?;
     for minor in minors {
         kubernetes::build(context, minor)?;
     }

@@ -1,4 +1,4 @@
-//! Runs the shipped playbook with ansible-core. A script in the place of ssh enters each node.
+//! Runs the shipped playbook with ansible-core. It enters each node over ssh, as an ordinary user with sudo.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -6,22 +6,33 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use runner::kubeadm::shell;
-use runner_harness::{
-    ControlPlane, Finished, RealNode, SOON, Scratch, Spawned, compiled_cache, repository, runner_bin, target_dir,
-};
+use runner_harness::{ControlPlane, Finished, SOON, Scratch, Spawned, compiled_cache, repository, runner_bin, target_dir};
 use serde_json::json;
 
 use super::scene::Scene;
+use super::sshd;
+use crate::guide::read_fenced;
 
 const PLAYBOOK_TIMEOUT: Duration = Duration::from_secs(1500);
 /// A node's `/usr` is this machine's, so the test's package has the program elsewhere.
 pub(super) const PROGRAM: &str = "/opt/runner";
 
-/// Each call leaves a file, and waits until the test has taken the file.
-const LOAD_BALANCER_TASKS: &str = "
-- ansible.builtin.shell: touch {{ node }}-{{ node_state }}; while [ -e {{ node }}-{{ node_state }} ]; do sleep 0.1; done
+/// As in the usual role for HAProxy, a task changes the configuration, and a handler applies it.
+const LOAD_BALANCER_TASKS: &str = "[{ansible.builtin.include_role: {name: '{{ inventory_dir }}/balancer'}}]";
+const ROLE_TASKS: &str = "
+- ansible.builtin.shell: echo {{ node }}-{{ node_state }} > pending
   args: {chdir: '{{ inventory_dir }}'}
+  delegate_to: localhost
+  become: false
+  notify: Reload
+";
+/// Each call leaves a file, and waits until the test has taken the file.
+const ROLE_HANDLERS: &str = "
+- name: Reload
+  ansible.builtin.shell: call=$(cat pending); touch $call; while [ -e $call ]; do sleep 0.1; done
+  args: {chdir: '{{ inventory_dir }}'}
+  delegate_to: localhost
+  become: false
 ";
 
 fn write_script(scratch: &Scratch, name: &str, commands: &str) -> PathBuf {
@@ -30,21 +41,20 @@ fn write_script(scratch: &Scratch, name: &str, commands: &str) -> PathBuf {
     path
 }
 
-/// The last argument of ssh is the remote command.
-fn write_ssh(scratch: &Scratch, node: &RealNode) -> PathBuf {
-    let mut command = node.command("sh", &["-c"]);
-    command.env("RUNNER_CACHE_DIR", compiled_cache()).env_remove("KUBECONFIG");
-    let variables = command.get_envs().filter_map(|(name, value)| Some(format!("{}={}", name.display(), value?.display())));
-    let words = [command.get_program()].into_iter().chain(command.get_args()).map(|word| word.display().to_string());
-    let line = shell(&variables.chain(words).collect::<Vec<_>>());
-    write_script(scratch, &format!("ansible/ssh-{}", node.name), &format!("for last; do :; done\nexec env {line} \"$last\""))
-}
-
-/// Writes the inventory, the load balancer's tasks and a package that leads to the program under test.
-pub(super) async fn write_files(plane: &ControlPlane) {
+/// Writes the inventory, the operator's tasks and a package that leads to the program under test. Returns each node's sshd.
+pub(super) async fn set_up(plane: &ControlPlane) -> Vec<Spawned> {
     let scratch = plane.scratch();
     scratch.write("package/DEBIAN/control", "Package: runner\nVersion: 1\nArchitecture: all\n");
-    write_script(scratch, &format!("package{PROGRAM}"), &format!("exec '{}' \"$@\"", runner_bin().display()));
+    let script =
+        format!("export RUNNER_CACHE_DIR='{}'\nexec '{}' \"$@\"", compiled_cache().display(), runner_bin().display());
+    write_script(scratch, &format!("package{PROGRAM}"), &script);
+    scratch.write("ansible/balancer/tasks/main.yml", ROLE_TASKS);
+    scratch.write("ansible/balancer/handlers/main.yml", ROLE_HANDLERS);
+    scratch.write("ansible/prepare.yml", read_fenced("ansible.md", "Prepare each successor", "yaml").remove(0));
+    let key = scratch.join("ansible/key");
+    let mut generate = Command::new("ssh-keygen");
+    generate.args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key);
+    Spawned::start(generate).finish(SOON).await.expect_code(0);
     scratch.write("ansible/load-balancer.yml", LOAD_BALANCER_TASKS);
     let mut pack = Command::new("dpkg-deb");
     pack.args(["--build", "package", "ansible/runner.deb"]).current_dir(scratch.path());
@@ -53,23 +63,28 @@ pub(super) async fn write_files(plane: &ControlPlane) {
     let ignored = ControlPlane::preflight_flag();
     let ignored: Vec<_> = ignored.split(['=', ',']).skip(1).collect();
     let mut inventory = json!({ "all": { "vars": {
-        "ansible_user": "root",
-        "ansible_ssh_args": "",
         "ansible_pipelining": true,
-        "ansible_ssh_transfer_method": "piped",
-        "ansible_remote_tmp": "/run/ansible",
         "ansible_python_interpreter": target_dir().join("tools/ansible/bin/python"),
         "runner_package": "runner.deb",
         "runner_program": PROGRAM,
         "runner_load_balancer_tasks": "load-balancer.yml",
         "runner_labels": { "ticket": "CHG0012345" },
-        "runner_node_labels": { "generation": 2 },
+        "runner_node_labels": { "generation": "2" },
         "runner_join_configuration": { "nodeRegistration": { "ignorePreflightErrors": ignored } },
     } } });
     // The inventory's names are not those of the Nodes.
+    let mut servers = Vec::new();
     for (number, node) in plane.nodes.iter().enumerate() {
+        servers.push(sshd::start(plane, node, &key).await);
         let host = &mut inventory[if number < 3 { "old_nodes" } else { "new_nodes" }]["hosts"][format!("host-{number}")];
-        host["ansible_ssh_executable"] = json!(write_ssh(scratch, node));
+        *host = json!({
+            "ansible_host": node.address(),
+            "ansible_user": sshd::USER,
+            "ansible_become_exe": sshd::SUDO,
+            "ansible_ssh_private_key_file": key,
+            "ansible_ssh_args": "-F /dev/null -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=ERROR",
+            "runner_address": node.address(),
+        });
         if number < 3 {
             // A wrong name must not choose the member that leaves.
             host["runner_node_name"] = json!("n3");
@@ -77,6 +92,7 @@ pub(super) async fn write_files(plane: &ControlPlane) {
         }
     }
     scratch.write("ansible/inventory.json", inventory.to_string());
+    servers
 }
 
 pub(super) fn start(scene: &Scene, arguments: &[&str]) -> Spawned {

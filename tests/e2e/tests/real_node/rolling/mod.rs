@@ -9,9 +9,10 @@ mod ansible;
 mod client;
 mod playbook;
 mod scene;
+mod sshd;
 
 /// The first leader hands over to its successor, which stays.
-const ONE_HANDOVER: Elections = Elections { timeouts: 0, handovers: 1 };
+const ONE_HANDOVER: Elections = Elections { timeouts: 0, handovers: 1, unexplained_failures: 0 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Tool {
@@ -37,7 +38,7 @@ impl Round<'_> {
     }
 
     /// kubeadm's own way is the guide without runner.
-    async fn replace(&self, tool: Tool, add_to_load_balancer: impl AsyncFn()) {
+    async fn replace(&self, tool: Tool, switch_load_balancer: impl AsyncFn()) {
         let mut arguments = String::new();
         for block in read_blocks("Replace one node") {
             let is_join = block.commands.starts_with("runner kubeadm-join");
@@ -49,7 +50,7 @@ impl Round<'_> {
             let output = type_commands(self.find_node(&block.place), &commands.replace("cp-1", &self.old.name)).await;
             arguments = find_join_arguments(&output).unwrap_or(arguments);
             if is_join {
-                add_to_load_balancer().await;
+                switch_load_balancer().await;
             }
         }
     }
@@ -71,6 +72,9 @@ async fn follow_section(heading: &str, plane: &ControlPlane) {
 async fn replace_all(tool: Tool) -> Elections {
     let scene = Scene::set().await;
     let plane = &scene.plane;
+    for number in 0..plane.nodes.len() {
+        plane.add_default_route(number).await;
+    }
     if tool == Tool::Runner {
         plane.nodes[0].write("/etc/runner/tickets.yaml", &read_policy());
         follow_section("Prepare", plane).await;
@@ -80,8 +84,11 @@ async fn replace_all(tool: Tool) -> Elections {
 
     for first in 0..3 {
         let round = Round { old: &plane.nodes[first], staying: &plane.nodes[first + 1], new: &plane.nodes[first + 3] };
-        scene.withdraw(first);
-        round.replace(tool, async || scene.add(first + 3).await).await;
+        let switch_load_balancer = async || {
+            scene.add(first + 3).await;
+            scene.withdraw(first);
+        };
+        round.replace(tool, switch_load_balancer).await;
         plane.assert_voters(&[first + 1, first + 2, first + 3]).await;
         assert!(round.old.processes("etcd").is_empty() && !round.old.has("/var/lib/etcd/member"));
     }

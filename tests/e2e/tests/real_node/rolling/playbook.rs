@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_harness::{Finished, eventually};
+use runner_harness::{Finished, Spawned, eventually};
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -10,6 +10,7 @@ use super::ONE_HANDOVER;
 use super::ansible::{self, PROGRAM};
 use super::scene::Scene;
 use crate::guide::read_policy;
+use crate::successor::{FURTHER_MANIFEST, start_further_static_pod};
 
 /// Ansible's exit status if a task has failed.
 const FAILED: i32 = 2;
@@ -29,11 +30,15 @@ fn make_policy(settings: &str) -> String {
     )
 }
 
-async fn set_scene() -> Scene {
+/// Returns each node's sshd, too. No node's default route is on the cluster's network.
+async fn set_scene() -> (Scene, Vec<Spawned>) {
     let scene = Scene::set().await;
+    for number in 0..scene.plane.nodes.len() {
+        scene.plane.add_public_network(number).await;
+    }
     store_policy(&scene, &read_policy()).await;
-    ansible::write_files(&scene.plane).await;
-    scene
+    let servers = ansible::set_up(&scene.plane).await;
+    (scene, servers)
 }
 
 async fn assert_old_nodes_work(scene: &Scene) {
@@ -45,13 +50,12 @@ async fn assert_old_nodes_work(scene: &Scene) {
     );
 }
 
-/// Returns whether the old node was drained before the refusal.
-async fn expect_refusal(scene: &Scene, arguments: &[&str], code: &str) -> bool {
+async fn expect_refusal(scene: &Scene, arguments: &[&str], code: &str) {
     let refused = ansible::run(scene, arguments).await.expect_code(FAILED);
     assert!(refused.stdout.contains(code));
     assert_old_nodes_work(scene).await;
     assert!(!scene.plane.nodes[3].has(CONFIG_FILE));
-    refused.stdout.contains("TASK [Drain")
+    assert!(!refused.stdout.contains("TASK [Drain"));
 }
 
 /// Returns the output up to the kill.
@@ -72,7 +76,7 @@ async fn kill_during_join(scene: &Scene) -> Finished {
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn the_playbook_replaces_every_node() {
-    let scene = set_scene().await;
+    let (scene, _servers) = set_scene().await;
     ansible::run(&scene, &[]).await.expect_code(0);
     assert_eq!(
         scene.plane.nodes[3].kubectl(&["get", "nodes", "--selector=generation=2", "-o=name"]).await.lines().count(),
@@ -84,21 +88,24 @@ async fn the_playbook_replaces_every_node() {
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn the_playbook_goes_on_after_refusals_and_a_kill() {
-    let scene = set_scene().await;
+    let (scene, mut servers) = set_scene().await;
     let (old, new) = (&scene.plane.nodes[0], &scene.plane.nodes[3]);
-    assert!(!expect_refusal(&scene, &[NO_TICKET], "no-ticket").await);
-    assert!(!expect_refusal(&scene, &["--check", NO_TICKET], "no-ticket").await);
-    assert!(!expect_refusal(&scene, &[r#"--extra-vars={"runner_labels": {"ticket": null}}"#], "has no value").await);
+    expect_refusal(&scene, &[NO_TICKET], "no-ticket").await;
+    expect_refusal(&scene, &["--check", NO_TICKET], "no-ticket").await;
+    expect_refusal(&scene, &[r#"--extra-vars={"runner_labels": {"ticket": null}}"#], "has no value").await;
+    expect_refusal(&scene, &["--extra-vars={runner_labels: {ticket: 0012345}}"], "in quotes").await;
+    expect_refusal(&scene, &["--extra-vars=runner_labels=ticket"], "must be dictionaries").await;
+    expect_refusal(&scene, &["--limit=host-3"], "and not its successor").await;
     let plan = ansible::run(&scene, &["--check"]).await.expect_code(0).stdout;
     assert_eq!((plan.matches(": to do").count(), plan.matches("accepted: ").count()), (3, 1));
     assert!(!new.has("/etc/kubernetes/pki/ca.key") && !scene.plane.nodes[4].has(PROGRAM));
 
     // Only the successor knows its own policy, and a promotion rule needs a learner that runs.
     new.write("/etc/runner/policy.yaml", &make_policy("checks: [{expression: 'false', code: not-here}]"));
-    assert!(!expect_refusal(&scene, &[], "not-here").await);
+    expect_refusal(&scene, &[], "not-here").await;
     std::fs::remove_file(new.path("/etc/runner/policy.yaml")).unwrap();
     store_policy(&scene, &make_policy("promotion: [{expression: 'false', message: no-vote, reject: true}]")).await;
-    assert!(expect_refusal(&scene, &[], "no-vote").await);
+    expect_refusal(&scene, &[], "no-vote").await;
 
     store_policy(&scene, &make_policy("promotion: [{expression: 'false', message: not-yet}]")).await;
     let killed = kill_during_join(&scene).await;
@@ -106,7 +113,9 @@ async fn the_playbook_goes_on_after_refusals_and_a_kill() {
     let config: Value = serde_json::from_str(&new.read(CONFIG_FILE)).unwrap();
     let token = config["discovery"]["bootstrapToken"]["token"].as_str().unwrap();
     for secret in [token, config["controlPlane"]["certificateKey"].as_str().unwrap()] {
-        assert!(killed.stdout.contains("TASK [Drain") && !killed.stdout.contains(secret) && !killed.stderr.contains(secret));
+        assert!(
+            killed.stdout.contains("TASK [Join the") && !killed.stdout.contains(secret) && !killed.stderr.contains(secret)
+        );
     }
 
     // On the next day, the token that the kubelet has got is no longer valid.
@@ -115,7 +124,7 @@ async fn the_playbook_goes_on_after_refusals_and_a_kill() {
     ansible::run(&scene, &[]).await.expect_code(0);
 
     // The first machine is gone.
-    scene.plane.scratch().write("ansible/ssh-n1", "#!/bin/sh\nexit 255\n");
+    drop(servers.remove(0));
     let repeated = ansible::run(&scene, &[]).await.expect_code(0).stdout;
     assert!(repeated.contains("Replace n1 with n4"));
     assert_eq!((repeated.matches(": done").count(), repeated.matches("changed=0").count()), (3, 3));
@@ -127,4 +136,33 @@ async fn the_playbook_goes_on_after_refusals_and_a_kill() {
     );
     assert!(ansible::run(&scene, &[]).await.expect_code(FAILED).stdout.contains("already votes, but neither"));
     assert_eq!(scene.finish("the playbook, with refusals and a kill").await, ONE_HANDOVER);
+}
+
+/// The old nodes run a static pod such as kube-vip, and the first old machine is switched off before its reset.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_playbook_keeps_an_old_node_until_its_successor_has_its_static_pods() {
+    let (scene, mut servers) = set_scene().await;
+    let (old, new) = (&scene.plane.nodes[0], &scene.plane.nodes[3]);
+    start_further_static_pod(&scene.plane, old).await;
+    let first_pair = "--limit=host-0";
+
+    let short_wait = r#"--extra-vars={"runner_join_arguments": ["--node-timeout=30s"]}"#;
+    let failed = ansible::run(&scene, &[first_pair, short_wait]).await.expect_code(FAILED).stdout;
+    assert!(failed.contains("--ignore-static-pod kube-vip") && !failed.contains("TASK [Drain"));
+    scene.plane.assert_voters(&[0, 1, 2, 3]).await;
+    assert_eq!(*scene.balanced.borrow(), [0, 1, 2].into());
+
+    // A rule that is new since the pause refuses the removal, and the old node goes back to work.
+    store_policy(&scene, &make_policy("checks: [{expression: 'false', code: frozen}]")).await;
+    let hook = "--extra-vars=runner_prepare_tasks=prepare.yml";
+    let refused = ansible::run(&scene, &[first_pair, hook]).await.expect_code(FAILED).stdout;
+    assert!(refused.contains("frozen") && refused.contains("TASK [Drain") && new.has(FURTHER_MANIFEST));
+    assert_eq!(*scene.balanced.borrow(), [0, 1, 2, 3].into());
+    assert_eq!(old.kubectl(&["get", "nodes", "--field-selector=spec.unschedulable=true", "-o=name"]).await, "");
+
+    old.runner(&["policy", "delete", "late", "--yes"]).await.expect_code(0);
+    drop(servers.remove(0));
+    assert!(ansible::run(&scene, &[first_pair, hook]).await.expect_code(0).stdout.contains("was not reset"));
+    scene.plane.assert_voters(&[1, 2, 3]).await;
 }

@@ -18,6 +18,9 @@ const CAUSE_LINES: [&str; 5] = [TIMEOUT_LINE, HANDOVER_LINE, "became leader", "s
 /// How long before and after a failed request those lines are shown.
 const CAUSE_WINDOW: SignedDuration = SignedDuration::from_secs(5);
 
+/// How long before and after that line a leader may drop a request.
+const HANDOVER_TIME: SignedDuration = SignedDuration::from_secs(1);
+
 pub(super) struct Scene {
     pub(super) plane: ControlPlane,
     /// The nodes in the load balancer.
@@ -33,6 +36,8 @@ pub(super) struct Scene {
 pub(super) struct Elections {
     pub(super) timeouts: usize,
     pub(super) handovers: usize,
+    /// The failed requests that were not sent during a handover.
+    pub(super) unexplained_failures: usize,
 }
 
 impl Scene {
@@ -40,9 +45,6 @@ impl Scene {
         let plane = begun(NEWEST, 6).await;
         plane.kubeadm_join(1).await;
         plane.kubeadm_join(2).await;
-        for number in 0..6 {
-            plane.add_default_route(number).await;
-        }
         let client = Client::start(&plane.nodes[..3]).await;
         Self {
             plane,
@@ -58,6 +60,7 @@ impl Scene {
         if self.balanced.borrow_mut().remove(&number) {
             self.keep_log(number);
         }
+        assert!(self.balanced.borrow().len() >= 3, "a node has left the load balancer before its successor was added");
         self.plane.route_endpoint(*self.balanced.borrow().first().unwrap());
     }
 
@@ -107,6 +110,10 @@ impl Scene {
                 note(&format!("    {:+} ms {line}", at.duration_since(failure.sent_at).as_millis()));
             }
         }
-        Elections { timeouts, handovers }
+        let meets_handover = |sent_at| {
+            logged.iter().any(|(at, line)| line.contains(HANDOVER_LINE) && at.duration_since(sent_at).abs() <= HANDOVER_TIME)
+        };
+        let unexplained_failures = report.failures.iter().filter(|failure| !meets_handover(failure.sent_at)).count();
+        Elections { timeouts, handovers, unexplained_failures }
     }
 }

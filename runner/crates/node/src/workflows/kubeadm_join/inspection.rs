@@ -1,10 +1,9 @@
 //! Says before any change what this node lacks of a working control-plane node.
 
-use runner_core::cluster::Member;
-use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::pipeline::{Finding, Severity};
 use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
-use runner_kubernetes::{Api, explain_unready_node};
 use runner_launch::StaticPodLauncher;
 
 use super::NodeJoin;
@@ -12,7 +11,6 @@ use crate::setup::launcher::ChosenLauncher;
 use crate::successor::comparison::compare;
 use crate::successor::old_node::OldNode;
 use crate::successor::own_node::{OwnManifests, describe_missing_files};
-use crate::successor::proof::OwedProof;
 use crate::workflows::join::Prepared;
 
 const COPY_HINT: &str = "copy each such file from another control-plane node; kubeadm copies only certificates";
@@ -83,23 +81,8 @@ impl NodeJoin<'_> {
             .hint("give this node a name of its own, with --node-name or in --config")
             .into())
     }
-
-    /// Returns the proof that this node owes before the working member `old` may leave.
-    pub(super) async fn plan_proof(&self, prepared: &Prepared, old: &Member) -> Result<OwedProof, Failure> {
-        let node = name_node(prepared);
-        let api = Api::new(Some(self.folder.kubernetes.join("admin.conf")));
-        let old_node = OldNode::read(&api, Some(old), &node).await.map_err(|error| {
-            let text = format!("cannot read the static pods of {}, which this node must have: {error}", old.label());
-            Failure::new(Outcome::Unreachable, text).hint(error.hint())
-        })?;
-        if old_node.is_none() {
-            let label = old.label();
-            self.host.warn(&format!("not checked: this node's static pods and its readiness, because {label} has no Node"));
-        }
-        Ok(OwedProof::new(node, old_node.as_ref(), &self.folder, self.purpose.proof.clone()))
-    }
 }
 
-fn name_node(prepared: &Prepared) -> String {
+pub(super) fn name_node(prepared: &Prepared) -> String {
     prepared.run_config.kubernetes.as_ref().map_or(&prepared.plan.name, |settings| &settings.node).clone()
 }

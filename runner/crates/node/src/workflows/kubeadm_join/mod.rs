@@ -1,7 +1,6 @@
 //! Joins a whole node: kubeadm's phases, with runner's join in place of its etcd phase.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
@@ -30,12 +29,12 @@ use crate::setup::run_config::RunConfig;
 use crate::setup::stale_certificates;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
-use crate::successor::proof::has_run_remaining_phases;
 
 pub mod arguments;
 mod hidden_phases;
 mod input;
 mod inspection;
+mod node_proof;
 mod own_cluster;
 mod phases;
 mod preflight;
@@ -274,18 +273,6 @@ impl NodeJoin<'_> {
         Ok(Outcome::Joined)
     }
 
-    /// Whether the member's run has already run kubeadm's remaining phases, to prove the node.
-    fn has_finished_within_run(&self) -> Result<bool, Failure> {
-        let begun = self.state.peek()?.and_then(|seen| seen.state.begun);
-        Ok(begun.is_some_and(|(plan, _)| has_run_remaining_phases(&self.folder, &plan.run)))
-    }
-
-    /// Whether this node's member votes, and the member that it replaces waits for a proof of this node.
-    fn owes_removal(&self) -> Result<bool, Failure> {
-        let state = self.state.peek()?.map(|seen| seen.state).filter(|state| state.unfinished() && state.promoted);
-        Ok(state.is_some_and(|state| RunConfig::of_state(&state).is_ok_and(|(_, config)| config.node_proof.is_some())))
-    }
-
     fn warn_if_unrecorded(&self, recorded: std::io::Result<()>) {
         if let Err(error) = recorded {
             let path = self.folder.record.display();
@@ -401,14 +388,6 @@ impl NodeJoin<'_> {
         }
         self.complete_proof(&mut prepared.run_config, remaining_phases);
         prepared.join(self.host).await
-    }
-
-    /// Gives a proof that the run owes this command's terms, and the phases that come before the proof.
-    fn complete_proof(&self, run_config: &mut RunConfig, remaining_phases: Option<&CommandLine>) {
-        if let (Some(proof), Some(line)) = (&mut run_config.node_proof, remaining_phases) {
-            proof.terms = self.purpose.proof.clone();
-            proof.remaining_phases = Some(Arc::new(self.prepare_phases(line)));
-        }
     }
 
     /// Adds to the plan what becomes of the member, and whom it replaces.
