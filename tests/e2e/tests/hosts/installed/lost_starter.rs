@@ -220,7 +220,7 @@ async fn a_member_on_moved_data_is_no_copy() {
 #[tokio::test]
 async fn a_drop_in_with_a_script_starts_although_systemd_asks_for_a_reload() {
     let scratch = Scratch::new();
-    let mut first = Machine::found(&scratch, &newest(), Kind::Unit).await;
+    let first = Machine::found(&scratch, &newest(), Kind::Unit).await;
     first.power_off().await;
     let unit = first.locate_starter(Kind::Unit);
     let text = fs::read_to_string(&unit).unwrap();
