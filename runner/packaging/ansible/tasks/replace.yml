@@ -26,6 +26,14 @@
     - name: Report the checks
       ansible.builtin.import_tasks: report.yml
 
+    # Nobody reads a warning of an unattended run, and the reset deletes the only copy of a manifest that was edited by hand.
+    - name: Stop if the successor lacks flags of the old node
+      ansible.builtin.fail:
+        msg: >-
+          {{ successor }} lacks flags that {{ inventory_hostname }} has; see flags-missing above. The cluster was not changed.
+          If the successor does not need those flags, set runner_allow_missing_flags to true.
+      when: pair_run.stdout is search('"code":"flags-missing"') and not runner_allow_missing_flags | default(false) | bool
+
     - name: Save the database on the old node
       ansible.builtin.command:
         argv:

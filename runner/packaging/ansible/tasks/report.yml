@@ -8,6 +8,9 @@
     pair_text: |
       {% for finding in pair_findings %}
       {{ finding.severity }}: {{ finding.message }} [{{ finding.code }}]
+      {% if finding.remedy and pair_run.rc == 0 %}
+      hint: {{ finding.remedy }}
+      {% endif %}
       {% endfor %}
       {% if pair_run.rc != 0 %}
       {{ pair_run.stderr or ('' if pair_end else pair_run.msg ~ ' Is runner installed? --tags install installs runner_package.') }}

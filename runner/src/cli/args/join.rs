@@ -31,7 +31,11 @@ use crate::config::kubeadm::NodeKind;
 use crate::kubernetes::Api;
 use crate::launch::{ClusterQuota, UnmanagedLauncher};
 use crate::pipeline::Failure;
+use crate::pki::PkiError;
 use crate::terms::{LauncherKind, Seed};
+
+const LIVE_MEMBER_HINT: &str =
+    "this node has a member: repeat the command with that member's address, and move no certificate while its etcd runs";
 
 /// Arguments of `runner join` and `runner check`.
 #[derive(Debug, clap::Args)]
@@ -89,6 +93,10 @@ impl JoinArgs {
         let external = self.launcher.kind(defaults) == LauncherKind::External;
         let (chosen, limits) = self.resolve_limits(defaults, external)?;
         let state = self.state.resolve(defaults)?.member(&member.planned.name);
+        let has_data = member.data_dir.join("member").is_dir();
+        if has_data {
+            state.check_same_address(&member.planned.peer_urls)?;
+        }
         let mut pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
         let mut certificates = None;
         if let Some(lacking) = pki.take_if(|pki| !joins && !external && pki.lacks_any()) {
@@ -102,7 +110,6 @@ impl JoinArgs {
         notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
         let mut found = self.cluster.found(kubernetes.as_ref()).await;
-        let has_data = member.data_dir.join("member").is_dir();
         // Kubernetes may know only the pod of the member that this node's has replaced.
         if !self.cluster.has_endpoints() && state.has_voter() && has_data {
             let mut with_own = found.unwrap_or_default();
@@ -113,6 +120,13 @@ impl JoinArgs {
         if let Some(chosen) = member.chosen_address.as_ref().filter(|_| !has_data) {
             check_route(chosen, &found.endpoints, self.name_address_setting()).await?;
         }
+        let explain = |error: PkiError| {
+            let mut failure = pki_failure(&error);
+            if has_data && matches!(error, PkiError::NotNamed { .. }) {
+                failure.hints.insert(0, LIVE_MEMBER_HINT.to_owned());
+            }
+            failure
+        };
         // All that the arguments name was read: only now is something written.
         if let Some(pki) = pki.as_ref().filter(|_| joins && !external && !has_data && state.knows_no_member()) {
             let hosts = |urls: &[String]| urls.iter().map(|url| host(url).to_owned()).collect::<Vec<_>>();
@@ -126,10 +140,10 @@ impl JoinArgs {
             let mut names = member.planned.node_names();
             // A member accepts a peer only from an address that the peer's certificate names.
             names.peer.extend(list_sources(&found.endpoints).await.iter().map(ToString::to_string));
-            pki.issue_node(&names).map_err(|e| pki_failure(&e))?;
+            pki.issue_node(&names).map_err(explain)?;
         } else if let Some(pki) = pki.as_ref().filter(|pki| pki.ca_cert().exists()) {
             // Even if runner does not start the member, the certificates must fit before the cluster is changed.
-            pki.check(&member.planned.node_names()).map_err(|e| pki_failure(&e))?;
+            pki.check(&member.planned.node_names()).map_err(explain)?;
         }
         // Only now, as the client certificate may be one of those that were just issued.
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));

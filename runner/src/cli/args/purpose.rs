@@ -19,7 +19,7 @@ pub(crate) struct PurposeArgs {
     /// Do not ask before a member is replaced
     #[arg(long, short, requires = "replace")]
     yes: bool,
-    /// Exit with 0 once this node works, and keep the replaced member. The same command without this flag removes that member
+    /// Exit with 0 once this node works, and keep the replaced member. `runner resume` then removes that member
     #[arg(long, requires = "replace", conflicts_with = "print")]
     pause_before_removal: bool,
     /// Remove the replaced member although this node lacks the old node's static pod of this name. Can be repeated

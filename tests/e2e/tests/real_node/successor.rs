@@ -67,7 +67,7 @@ async fn replace_the_only_node(has_cni: bool) {
     new.write(KEY_FILE, ENCRYPTION);
     for _ in 0..2 {
         let paused = replace(&plane, &[PAUSE]).await.expect_code(0);
-        assert!(!paused.stderr.contains("[flags-differ]") && !paused.stderr.contains("[static-pod-missing]"));
+        assert!(!paused.stderr.contains("[flags-") && !paused.stderr.contains("[static-pod-missing]"));
         plane.assert_voters(&[0, 1]).await;
     }
     assert!(
@@ -94,12 +94,12 @@ async fn replace_with_a_crashing_api_server(has_cni: bool) {
     new.write(KEY_FILE, &ENCRYPTION.replace("EncryptionConfiguration", "Misspelt"));
 
     let failed = replace(&plane, &["--ignore-api-endpoint", "--node-timeout=30s"]).await.expect_code(16);
-    assert!(
-        failed.stderr.contains("Misspelt") && failed.suggests("rollback") && failed.suggests("kubeadm-join"),
-        "{}",
-        failed.stderr
-    );
+    assert!(failed.stderr.contains("Misspelt") && failed.suggests("rollback"), "{}", failed.stderr);
     new.runner(&["resume"]).await.expect_code(16);
+    // New certificates for another address would cut the voter off.
+    new.write("/etc/other.yaml", &new.read("/etc/join.yaml").replace(&new.address().to_string(), "10.77.0.200"));
+    let moved = new.runner(&["kubeadm-join", "--config=/etc/other.yaml", "--replace=n1", "--yes"]).await.expect_code(2);
+    assert!(moved.suggests("rollback") && !moved.stderr.contains("server.crt"), "{}", moved.stderr);
     plane.assert_voters(&[0, 1]).await;
     assert_api_works(old).await;
 
@@ -134,10 +134,15 @@ async fn replace_a_node_with_a_further_static_pod(has_cni: bool) {
     replace(&plane, &[PAUSE, "--ignore-static-pod=kube-vip", "--ignore-node-not-ready"]).await.expect_code(0);
     plane.assert_voters(&[0, 1]).await;
 
-    new.write(FURTHER_MANIFEST, &old.read(FURTHER_MANIFEST));
-    give_cni_if(has_cni, &plane, &[1]);
     plane.route_endpoint(1);
-    new.runner(&["resume"]).await.expect_code(0);
+    if has_cni {
+        new.write(FURTHER_MANIFEST, &old.read(FURTHER_MANIFEST));
+        plane.give_cni(1);
+        replace(&plane, &[]).await.expect_code(0);
+    } else {
+        // The waiver of the second command still holds.
+        new.runner(&["resume"]).await.expect_code(0);
+    }
     plane.assert_voters(&[1]).await;
     assert_api_works(new).await;
 }

@@ -13,8 +13,9 @@ use crate::terms::Outcome;
 /// How often the leader is asked while the learner waits for data.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long the leader must have been unable to connect. etcd tries again ten times a second.
-const BLOCKED_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a link may work only one way. etcd tries again ten times a second. A long wait would not help: after about a
+/// minute, the learner sends over connections of its own, and looks well until the leader has noticed, too.
+pub(super) const ONE_WAY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Follows the leader's link to a learner that has not caught up.
 #[derive(Default)]
@@ -45,7 +46,7 @@ impl LinkWatch {
         let link = read(&*run.services.cluster, endpoint, &leader.member, &learner, &list, true);
         if run.unless_interrupted(link).await? != Fact::No {
             self.blocked_since = None;
-        } else if self.blocked_since.get_or_insert_with(Instant::now).elapsed() >= BLOCKED_TIMEOUT {
+        } else if self.blocked_since.get_or_insert_with(Instant::now).elapsed() >= ONE_WAY_TIMEOUT {
             return Err(Failure::new(Outcome::CheckRefused, describe_blocked(&[leader.member.label()], &learner)));
         }
         Ok(())

@@ -179,6 +179,18 @@ impl MemberState {
         self.peek().ok().flatten().is_some_and(|seen| seen.state.promoted && !seen.state.undo_intended)
     }
 
+    /// Fails if an unfinished run has added this node's member at other peer URLs. New certificates would cut that member off.
+    pub fn check_same_address(&self, peer_urls: &[String]) -> Result<(), Failure> {
+        let unfinished = self.peek()?.map(|seen| seen.state).filter(|state| state.unfinished() && state.member().is_some());
+        let Some((plan, _)) = unfinished.and_then(|state| state.begun).filter(|(plan, _)| plan.peer_urls != peer_urls)
+        else {
+            return Ok(());
+        };
+        let text = format!("an unfinished join has added this node's member at {}", plan.peer_urls.join(", "));
+        Err(Failure::bad_input(text)
+            .hint(format!("repeat the command with that address; to change the address, first run {}", runner!("rollback"))))
+    }
+
     /// Fails if a recovery is unfinished: the member may be stopped on purpose, with its data on the move.
     pub(crate) fn refuse_during_recovery(&self) -> Result<(), Failure> {
         Recovery::find_unfinished(&self.folder)?.map_or(Ok(()), |recovery| Err(recovery.refuse_other_command()))

@@ -26,19 +26,24 @@ pub struct Run {
 pub struct ReplacedMember {
     pub id: MemberId,
     pub name: String,
+    /// The member that takes its place.
+    #[serde(skip)]
+    successor: MemberId,
 }
 
 impl Run {
     /// Returns the warning about a replacement that has left both members in this cluster.
     pub fn warn_of_replacement(&self, view: &View) -> Option<Finding> {
-        let old = view.get(self.replaces.as_ref()?.id)?.member.label();
+        let replaced = self.replaces.as_ref()?;
+        view.get(replaced.successor)?;
+        let old = view.get(replaced.id)?.member.label();
         let mut message = format!("the replacement of {old} by {} is unfinished, and both vote", self.member);
         if view.voters().count() == 2 {
             message.push_str("; with two voters, the cluster stops if either node is switched off");
         }
         let remedy = format!(
-            "to remove {old}, repeat {} without --pause-before-removal; to take this node out instead, run {}",
-            runner!("kubeadm-join").mentioned(),
+            "to go on, run {}, which removes {old} unless a requested pause is still to come; to take this node out instead, run {}",
+            runner!("resume"),
             runner!("rollback")
         );
         let code = "replacement-unfinished".to_owned();
@@ -51,7 +56,8 @@ fn find_replaced_member(state: &JournalState) -> Option<ReplacedMember> {
     if !state.promoted || state.undo_intended || config.node_proof.is_none() {
         return None;
     }
-    plan.replaces.map(|old| ReplacedMember { id: old.member.id, name: old.member.name })
+    let old = plan.replaces?.member;
+    Some(ReplacedMember { id: old.id, name: old.name, successor: state.member()? })
 }
 
 /// Returns this node's unfinished recoveries and the joins that no process is working on, and the errors of journals that cannot be read.

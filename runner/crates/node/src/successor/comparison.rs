@@ -15,6 +15,10 @@ const NODE_FLAGS: &str = "advertise-address name initial-cluster initial-cluster
 const KUBEADM_ETCD_FLAGS: &str = "experimental-initial-corrupt-check experimental-watch-progress-notify-interval feature-gates \
     snapshot-count watch-progress-notify-interval";
 
+/// kubeadm writes a node's manifests again if a patch has changed, but not if the ConfigMap has.
+const FLAGS_REMEDY: &str = "if this node needs the other node's flags, put them into a patch, or into the ConfigMap kubeadm-config \
+    and reset this node before it joins; once it has joined, edit its manifest";
+
 /// How much of a flag's value is shown, in characters.
 const MAX_VALUE_LENGTH: usize = 120;
 
@@ -51,25 +55,34 @@ pub fn compare(own: &OwnManifests, etcd_flags: Option<&Flags>, old: &OldNode, ig
     findings
 }
 
+/// Returns one warning for the flags that this node lacks, and one for the other differences.
 fn warn_of_flags<'a>(
     program: &str,
     old_node: &str,
     names: impl Iterator<Item = &'a String>,
     theirs: &Flags,
     own: &Flags,
-) -> Option<Finding> {
-    let mut differences = Vec::new();
+) -> Vec<Finding> {
+    let (mut missing, mut different) = (Vec::new(), Vec::new());
     for name in names.filter(|name| !is_listed(NODE_FLAGS, name) && theirs.get(*name) != own.get(*name)) {
         let show = |flags: &Flags| flags.get(name).map_or("not set".to_owned(), |value| one_line(value, MAX_VALUE_LENGTH));
-        differences.push(format!("--{name} is {} there, and {} here", show(theirs), show(own)));
+        if own.contains_key(name) {
+            different.push(format!("--{name} is {} there, and {} here", show(theirs), show(own)));
+        } else {
+            missing.push(format!("--{name}={}", show(theirs)));
+        }
     }
-    if differences.is_empty() {
-        return None;
+
+    let mut findings = Vec::new();
+    if !missing.is_empty() {
+        let message = format!("{program} has flags on {old_node} that it lacks on this node: {}", missing.join(" "));
+        findings.push(warn("flags-missing", message, FLAGS_REMEDY.to_owned()));
     }
-    let message = format!("the flags of {program} differ from those on {old_node}: {}", differences.join("; "));
-    let remedy =
-        "if that node's manifest was edited by hand, put the flags into the ConfigMap kubeadm-config or into a patch";
-    Some(warn("flags-differ", message, remedy.to_owned()))
+    if !different.is_empty() {
+        let message = format!("the flags of {program} differ from those on {old_node}: {}", different.join("; "));
+        findings.push(warn("flags-differ", message, FLAGS_REMEDY.to_owned()));
+    }
+    findings
 }
 
 fn is_listed(list: &str, name: &str) -> bool {
@@ -109,8 +122,9 @@ mod tests {
 
         insta::assert_snapshot!(Vec::from_iter(findings.iter().map(|finding| finding.message.as_str())).join("\n"), @r"
         cp-1 runs the static pod kube-vip, and this node has no manifest for it
-        the flags of the API server differ from those on cp-1: --profiling is false there, and not set here; --v is not set there, and 2 here
-        the flags of etcd differ from those on cp-1: --election-timeout is 5000 there, and not set here
+        the API server has flags on cp-1 that it lacks on this node: --profiling=false
+        the flags of the API server differ from those on cp-1: --v is not set there, and 2 here
+        etcd has flags on cp-1 that it lacks on this node: --election-timeout=5000
         ");
     }
 }

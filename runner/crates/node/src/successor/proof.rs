@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::pipeline::{Failure, SuccessorNode};
+use runner_core::pipeline::{Failure, Journal, Record, SuccessorNode};
 use runner_core::{Problem, runner};
-use runner_kubernetes::static_pods::StaticPod;
+use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, explain_unready_node};
 use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{Folder, Part, explain_api_server_exit};
@@ -49,6 +49,8 @@ struct OldNodeRecord {
     name: String,
     is_ready: bool,
     pods: Vec<PodRecord>,
+    /// The names of its API server's flags.
+    api_flags: Vec<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -83,9 +85,6 @@ pub struct ProofTerms {
 #[async_trait]
 pub trait RemainingPhases: fmt::Debug + Send + Sync {
     async fn run(&self, cancel: &CancellationToken) -> Result<(), Failure>;
-
-    /// Returns the operator's command without a request to pause.
-    fn name_finishing_command(&self) -> String;
 }
 
 /// The proof within one process of a run.
@@ -102,9 +101,21 @@ impl OwedProof {
             name: old.name.clone(),
             is_ready: old.is_ready,
             pods: old.pods.iter().map(record_pod).collect(),
+            api_flags: old.find_pod(API_SERVER).iter().flat_map(|server| server.flags.keys().cloned()).collect(),
         };
         let kubeadm = KubeadmFiles { kubernetes: folder.kubernetes.clone(), record: folder.record.clone() };
         Self { version: FormatVersion::First, node, old_node: old.map(record_node), kubeadm, terms, remaining_phases: None }
+    }
+
+    /// Writes this proof's terms to the journal if it has others, so that `runner resume` keeps a later waiver or pause.
+    pub(crate) fn record_terms(&self, journal: &mut Journal) -> Result<(), Failure> {
+        let Some((plan, mut setup)) = journal.state().begun.clone() else { return Ok(()) };
+        let terms = serde_json::to_value(&self.terms).unwrap_or_default();
+        match setup.pointer_mut("/nodeProof/terms") {
+            Some(recorded) if *recorded != terms => *recorded = terms,
+            _ => return Ok(()),
+        }
+        journal.write(Record::Begun { plan: Box::new(plan), setup }).map_err(|error| Failure::bad_input(error.to_string()))
     }
 
     /// Returns the proof for the run with this id.
@@ -127,9 +138,10 @@ impl SuccessorNode for NodeProof {
             return Err(Failure::bad_input("kubeadm's remaining phases have not run on this node"));
         }
         // kubeadm would wait for minutes for an API server that crashes, and not say why.
-        let api = match self.reach_own_api_server().await {
+        let manifests = OwnManifests::read(&self.folder.kubernetes.join("manifests"));
+        let api = match self.reach_own_api_server(&manifests).await {
             Ok(api) => api,
-            Err(problem) => return Ok(Some(problem)),
+            Err(problem) => return Ok(Some(self.add_missing_flags(problem, &manifests))),
         };
         if let (false, Some(phases)) = (is_joined, &self.owed.remaining_phases) {
             phases.run(cancel).await?;
@@ -147,23 +159,20 @@ impl SuccessorNode for NodeProof {
         self.owed.terms.pauses
     }
 
-    fn name_finishing_command(&self) -> String {
+    fn advise_repetition(&self) -> String {
         match &self.owed.remaining_phases {
-            Some(phases) => phases.name_finishing_command(),
-            None if has_run_remaining_phases(&self.folder, &self.run) => runner!("resume").to_string(),
-            None => format!("your {} command", runner!("kubeadm-join").mentioned()),
+            Some(_) => "repeat this command".to_owned(),
+            None if has_run_remaining_phases(&self.folder, &self.run) => format!("run {}", runner!("resume")),
+            None => format!("repeat your {} command", runner!("kubeadm-join").mentioned()),
         }
     }
 }
 
 impl NodeProof {
     /// Returns a client of this node's own API server if that server is ready. The cluster's endpoint may lead to any node.
-    async fn reach_own_api_server(&self) -> Result<Api, Problem> {
-        let directory = self.folder.kubernetes.join("manifests");
-        let manifests = OwnManifests::read(&directory);
+    async fn reach_own_api_server(&self, manifests: &OwnManifests) -> Result<Api, Problem> {
         let address = manifests.find_api_address();
-        let address =
-            address.ok_or_else(|| format!("no manifest in {} has an API server's address", directory.display()))?;
+        let address = address.ok_or("no manifest in /etc/kubernetes/manifests has an API server's address")?;
         let api = Api::at(self.folder.kubernetes.join("admin.conf"), address);
 
         let restart_hint = "the kubelet can take five minutes to restart the API server; to restart it at once, move its manifest away and back";
@@ -183,6 +192,21 @@ impl NodeProof {
             }
             Err(error) => Err(Problem::new(error.to_string()).hint(error.hint())),
         }
+    }
+
+    /// An API server without the others' encryption configuration cannot read their secrets, and never becomes ready.
+    fn add_missing_flags(&self, problem: Problem, manifests: &OwnManifests) -> Problem {
+        let (Some(old), Some(own)) = (&self.owed.old_node, manifests.find_api_server()) else { return problem };
+        let missing = old.api_flags.iter().filter(|name| !own.flags.contains_key(*name));
+        let missing: Vec<_> = missing.map(|name| format!("--{name}")).collect();
+        if missing.is_empty() {
+            return problem;
+        }
+        problem.hint(format!(
+            "the API server on {} also has {}; add what is needed to this node's kube-apiserver.yaml, which kubeadm does not write again",
+            old.name,
+            missing.join(", ")
+        ))
     }
 
     /// Returns what this node lacks of the old node's static pods and of its readiness.

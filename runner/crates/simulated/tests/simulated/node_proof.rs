@@ -41,8 +41,8 @@ impl SuccessorNode for Node {
         self.pauses.load(Ordering::Relaxed)
     }
 
-    fn name_finishing_command(&self) -> String {
-        "the same command".to_owned()
+    fn advise_repetition(&self) -> String {
+        "repeat the command".to_owned()
     }
 }
 

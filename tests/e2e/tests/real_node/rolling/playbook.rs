@@ -147,8 +147,22 @@ async fn the_playbook_keeps_an_old_node_until_its_successor_has_its_static_pods(
     start_further_static_pod(&scene.plane, old).await;
     let first_pair = "--limit=host-0";
 
+    // Only the mirror pod shows the flag, so wait until the kubelet has replaced that pod.
+    let manifest = "/etc/kubernetes/manifests/kube-apiserver.yaml";
+    old.write(
+        manifest,
+        &old.read(manifest).replace("    - kube-apiserver\n", "    - kube-apiserver\n    - --profiling=false\n"),
+    );
+    let has_flag = async || {
+        let pod = old.run("kubectl", &["get", "--namespace=kube-system", "pod/kube-apiserver-n1", "--output=yaml"]).await;
+        if pod.stdout.contains("--profiling") { Ok(()) } else { Err(pod.stderr) }
+    };
+    eventually("the edited manifest", Duration::from_secs(240), has_flag).await;
+    expect_refusal(&scene, &[first_pair], "runner_allow_missing_flags").await;
+    let allow_flags = "--extra-vars=runner_allow_missing_flags=true";
+
     let short_wait = r#"--extra-vars={"runner_join_arguments": ["--node-timeout=30s"]}"#;
-    let failed = ansible::run(&scene, &[first_pair, short_wait]).await.expect_code(FAILED).stdout;
+    let failed = ansible::run(&scene, &[first_pair, allow_flags, short_wait]).await.expect_code(FAILED).stdout;
     assert!(failed.contains("--ignore-static-pod kube-vip") && !failed.contains("TASK [Drain"));
     scene.plane.assert_voters(&[0, 1, 2, 3]).await;
     assert_eq!(*scene.balanced.borrow(), [0, 1, 2].into());

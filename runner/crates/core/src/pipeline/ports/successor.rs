@@ -24,6 +24,6 @@ pub trait SuccessorNode: Send + Sync {
     /// Whether this process ends after the proof, and leaves the removal to a later one.
     fn pauses(&self) -> bool;
 
-    /// Returns the command that proves the node again, and then removes the old member.
-    fn name_finishing_command(&self) -> String;
+    /// Tells the operator how to try the proof again, as in "run `runner resume`".
+    fn advise_repetition(&self) -> String;
 }

@@ -1,8 +1,6 @@
 //! The step promote: makes the learner a voter. This is the point of no return: once requested, the promotion may take
 //! effect, whatever the answer.
 
-use std::time::Duration;
-
 use async_trait::async_trait;
 use tokio::time::Instant;
 
@@ -16,16 +14,13 @@ use crate::pipeline::findings;
 use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
+use crate::pipeline::learner_link::ONE_WAY_TIMEOUT;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, history};
 use crate::terms::{Outcome, Step};
-
-/// How long a link may work only one way. A longer wait would not help: after about a minute, the
-/// learner sends over connections of its own, and looks well until the leader has noticed, too.
-const ONE_WAY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Gives the learner its vote. There is no undo.
 pub(in crate::pipeline) struct Promote {

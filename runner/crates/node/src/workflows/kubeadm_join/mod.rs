@@ -155,6 +155,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     if has_member && !done.prepared {
         shared_certificates::check_complete(&folder.kubernetes)?;
     }
+    let mut has_certificates = true;
     if !has_member {
         if let (Some((chosen, setting)), Some(endpoint)) = (&chosen_address, &discovery.endpoint) {
             check_route(chosen, &[format!("https://{endpoint}")], setting).await?;
@@ -163,6 +164,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
             && let Some(note) = stale_certificates::set_aside_kubeadms(&folder.kubernetes, &hosts)?
         {
             host.say(&note);
+            has_certificates = false;
         }
     }
     let mut skipped = input.skipped_by_file.to_vec();
@@ -174,7 +176,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     let api_port = api_port.or_else(|| documents.node.as_ref()?.bind_port).unwrap_or(DEFAULT_API_PORT);
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
     let trusted = join.trust(&settings).lost().is_none();
-    let can_check = trusted && has("manifests") && finds;
+    let can_check = trusted && has_certificates && has("manifests") && finds;
     let mut plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
     plan.lines.retain(|line| !purpose.prepares_only || line.part <= Part::Check);
     let mut node_join = NodeJoin {
@@ -296,12 +298,7 @@ impl NodeJoin<'_> {
     }
 
     fn prepare_phases(&self, line: &CommandLine) -> Phases {
-        Phases {
-            line: line.clone(),
-            secrets: self.secrets.clone(),
-            typed: self.typed.clone(),
-            announce: self.host.announcer(),
-        }
+        Phases { line: line.clone(), secrets: self.secrets.clone(), announce: self.host.announcer() }
     }
 
     async fn check(&mut self) -> Result<Outcome, CommandError> {
@@ -359,7 +356,7 @@ impl NodeJoin<'_> {
         let mut prepared = self.join.prepare(true, &self.defaults).await?;
         self.host.check_interrupt()?;
         self.undo_what_was_reset().await?;
-        let journal = prepared.state.journal()?;
+        let mut journal = prepared.state.journal()?;
         self.purpose.continues(journal.state())?;
         if journal.state().unfinished() {
             same_etcd::check(&prepared, journal.state()).await?;
@@ -373,6 +370,9 @@ impl NodeJoin<'_> {
             run_config.endpoint_check =
                 prepared.run_config.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
             self.complete_proof(&mut run_config, remaining_phases);
+            if let Some(proof) = &run_config.node_proof {
+                proof.record_terms(&mut journal)?;
+            }
             let ended = execute_run(Operation::Resume, plan, &run_config, journal, &prepared.state, self.host).await?;
             if ended != Outcome::StandingBy || self.purpose.standby {
                 return Ok(ended);

@@ -4,20 +4,15 @@ use std::fmt;
 
 use async_trait::async_trait;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
-use runner_launch::kubeadm::{CommandLine, Driver, KubeadmError, Secrets, shell};
+use runner_launch::kubeadm::{CommandLine, Driver, KubeadmError, Secrets};
 use tokio_util::sync::CancellationToken;
 
 use crate::successor::proof::RemainingPhases;
-
-const PAUSE_FLAG: &str = "--pause-before-removal";
 
 /// One of kubeadm's commands.
 pub(super) struct Phases {
     pub(super) line: CommandLine,
     pub(super) secrets: Secrets,
-    /// The arguments with which `runner kubeadm-join` goes on.
-    pub(super) typed: Vec<String>,
     pub(super) announce: Box<dyn Fn(String) + Send + Sync>,
 }
 
@@ -37,11 +32,6 @@ impl RemainingPhases for Phases {
             // The run names the ways on.
             Failure::new(failure.outcome, self.secrets.redact(&failure.message))
         })
-    }
-
-    fn name_finishing_command(&self) -> String {
-        let arguments: Vec<String> = self.typed.iter().filter(|argument| *argument != PAUSE_FLAG).cloned().collect();
-        runner!("kubeadm-join {}", self.secrets.redact(&shell(&arguments))).to_string()
     }
 }
 

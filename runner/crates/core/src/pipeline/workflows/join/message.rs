@@ -59,7 +59,8 @@ fn describe_pause(run: &Run) -> Ending {
     let message = format!("paused: {} is a voter and its node works; {old} is still a member", run.plan.name);
     let mut problem =
         Problem::new(message).hint(format!("now move the cluster's endpoint away from {old}, and drain that node"));
-    problem.hints.extend(offer_removal(run));
+    problem.hints.push(format!("then run {}, which proves this node again and removes {old}", runner!("resume")));
+    problem.hints.extend(offer_undo(run, &old));
     Ending { conclusion: Conclusion { outcome: Outcome::Joined, problem }, is_changed: true, stays_open: true }
 }
 
@@ -81,7 +82,7 @@ async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) 
     }
     if run.successor().is_some() && run.journal.state().promote_intended {
         let name = &run.plan.name;
-        failure.hints.push(format!("next, run `kubeadm reset` on this node, and delete the Node {name}"));
+        failure.hints.push(format!("unless this node joins again, run `kubeadm reset` on it, and delete the Node {name}"));
     }
     if loss.is_some() {
         failure.hints.push(format!("{} adds this node", runner!("join")));
@@ -132,13 +133,17 @@ fn offer_removal(run: &Run) -> Vec<String> {
     if state.undo_intended {
         return Vec::new();
     }
-    let mut hints = vec![
-        format!("to prove this node again and remove {old}, run {}", node.name_finishing_command()),
-        format!(
-            "to keep {old} and take this node out, run {}; do not `kubeadm reset` this node before that",
-            runner!("rollback")
-        ),
-    ];
+    let then = if node.pauses() { "pauses".to_owned() } else { format!("removes {old}") };
+    let repetition =
+        format!("after fixing the cause, {}; that proves this node again, and then {then}", node.advise_repetition());
+    [vec![repetition], offer_undo(run, &old)].concat()
+}
+
+fn offer_undo(run: &Run, old: &str) -> Vec<String> {
+    let mut hints = vec![format!(
+        "to keep {old} and take this node out, run {}; do not `kubeadm reset` this node before that",
+        runner!("rollback")
+    )];
     if run.view.as_ref().is_some_and(|view| view.voters().count() == 2) {
         hints.push("until then the cluster has two voters, and stops if either node is switched off".to_owned());
     }

@@ -36,7 +36,11 @@ pub(in crate::pipeline) async fn resume(run: &mut Run, role: Role, interrupt: &I
 /// Undoes the join in the journal.
 pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
     let end = Unpromoted { run, role, interrupt }.undo(undo::describe_request()).await;
-    end.describe(run, message::Process::Later { resumes_undo: false }).await
+    let mut ending = end.describe(run, message::Process::Later { resumes_undo: false }).await;
+    if ending.conclusion.outcome == Outcome::Joined && run.leaves_last().is_some() {
+        ending.conclusion.message.push_str("; nothing was undone, because that member had already left");
+    }
+    ending
 }
 
 /// Whether a resumed join is refused by something that it did not begin with. It then stays as it is, so that the operator can
