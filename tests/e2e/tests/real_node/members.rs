@@ -94,13 +94,13 @@ async fn a_continued_replacement_keeps_the_node_behind_the_endpoint() {
     let mut run = new.start_runner(&line);
     run.event("step-finished", "add-learner", SOON).await;
     run.kill();
+    // The playbook shows the lines that have these words.
+    let prepared = new.runner(&[line.as_slice(), &["--prepare-only"]].concat()).await.expect_code(0);
+    assert!(prepared.stderr.contains("not checked:"));
 
     plane.route_endpoint(1);
     new.runner(&line).await.expect_refusal(Code::ApiEndpointWouldStop);
     assert!(plane.members(0).await.contains(&(plane.nodes[1].peer_url(), false)));
-    // The playbook shows the lines that have these words.
-    let prepared = new.runner(&[line.as_slice(), &["--prepare-only"]].concat()).await.expect_code(0);
-    assert!(prepared.stderr.contains("not checked:"));
 
     plane.route_endpoint(0);
     new.runner(&line).await.expect_code(0);
