@@ -109,7 +109,7 @@ fn parse_file(language: &str, text: &str) -> Result<&'static str, String> {
         Documents::of_bytes(path, text.as_bytes(), NodeKind::Join).map(|_| "kubeadm")
     } else if text.starts_with("old_nodes:") {
         Format::new("inventory").kubernetes_yaml(path, text.as_bytes()).map(|_| "inventory")
-    } else if text.starts_with("- ") && text.contains("delegate_to: ") {
+    } else if ["- command: ", "- slurp: "].iter().any(|task| text.starts_with(task)) {
         Ok("ansible")
     } else {
         return Err("its format is unknown".to_owned());
