@@ -2,6 +2,7 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use futures::future::{BoxFuture, FutureExt};
 use jiff::Timestamp;
@@ -16,7 +17,8 @@ use super::limits::{Hit, Limits};
 use super::log::GuestLog;
 use super::record::{CallRecord, Exchange, Identity, Question, Recordable, Recorder};
 use super::redact::{Redact, Redactor};
-use super::state::{Ctx, Given, Permission, Subject};
+use super::requests::Permission;
+use super::state::{Ctx, Given, Subject};
 use super::text::MAX_TEXT;
 use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
@@ -38,6 +40,8 @@ pub(super) struct Callee {
     pub(super) redactor: Redactor,
     /// The random bytes that WASI gives the plugin, or `None` if it does not import WASI. See [`wasi::random`].
     pub(super) wasi_random: Option<Vec<u8>>,
+    /// Whether WASI's secure random bytes are fresh in each call. See [`super::wasi_random`].
+    pub(super) has_fresh_randomness: bool,
     /// The plugin's identity, for the record.
     pub(super) identity: Arc<Identity>,
     /// Records the plugin's calls, if set.
@@ -112,8 +116,8 @@ impl Callee {
 
         let (written, wasi_clock) = outputs.map_or((0, Vec::new()), |outputs| outputs.finish());
         log.finish();
-        let asked = std::mem::take(&mut store.data_mut().asked);
         let ctx = store.data();
+        let asked = ctx.requests.take_exchanges();
         let result = match ended {
             Ok(Ok(Ok(Ok(value)))) => Ok(value),
             Ok(Ok(Ok(Err(text)))) => Err((FaultKind::Error, text)),
@@ -125,9 +129,9 @@ impl Callee {
             cpu: cpu.spent(),
             wall: started.elapsed(),
             memory: ctx.memory.peak,
-            host_calls: ctx.meter.host_calls,
-            bytes_in: ctx.meter.bytes_in,
-            bytes_out: ctx.meter.bytes_out + written,
+            host_calls: ctx.meter.host_calls.load(Relaxed),
+            bytes_in: ctx.meter.bytes_in.load(Relaxed),
+            bytes_out: ctx.meter.bytes_out.load(Relaxed) + written,
         };
         let result = match result {
             Ok(mut value) => {
@@ -175,6 +179,7 @@ impl Callee {
             log: log.clone(),
             settings: self.settings.clone(),
             permission: self.permission.clone(),
+            has_fresh_randomness: self.has_fresh_randomness,
             provider: self.provider.clone(),
             redactor: redactor.clone(),
             subject,

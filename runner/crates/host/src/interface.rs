@@ -69,7 +69,19 @@ impl ComponentInterface {
 
     /// Lists the capabilities that it imports.
     pub(super) fn list_capabilities(&self) -> Vec<Capability> {
-        self.imports.iter().filter_map(|import| InterfaceName::parse(import)?.capability()).collect()
+        let mut capabilities = Vec::new();
+        for capability in self.imports.iter().filter_map(|import| InterfaceName::parse(import)?.capability()) {
+            // Two interfaces provide HTTP.
+            if !capabilities.contains(&capability) {
+                capabilities.push(capability);
+            }
+        }
+        capabilities
+    }
+
+    /// Whether it imports any version of this interface.
+    pub(super) fn imports_interface(&self, name: &str) -> bool {
+        self.imports.iter().any(|import| import.split('@').next() == Some(name))
     }
 
     /// Lists the capabilities that it imports and, with these settings, can do without.
@@ -101,7 +113,8 @@ impl ComponentInterface {
 fn may_import(import: &str, granted: Granted<'_>) -> bool {
     InterfaceName::parse(import).is_some_and(|interface| {
         let (major, minor, _) = interface.version;
-        interface.granted_by_contract(granted) || (WASI.contains(&interface.package) && (major, minor) == (0, 2))
+        let is_empty_world = WASI.contains(&interface.package) && (major, minor) == (0, 2);
+        is_empty_world || interface.granted_by_contract(granted) || interface.is_granted_wasi_http(granted)
     })
 }
 
@@ -147,7 +160,9 @@ mod tests {
     fn only_what_is_granted_may_be_imported() {
         let role = "runner:plugin/notifier@0.1.0";
         for import in [
-            "wasi:http/types@0.2.0",
+            "wasi:http/outgoing-handler@0.2.0",
+            "wasi:http/incoming-handler@0.2.0",
+            "wasi:http/types@0.3.0",
             "wasi:cli/environment@0.3.0",
             "runner:plugin/http@0.1.1",
             "log",

@@ -57,15 +57,28 @@ impl<'a> InterfaceName<'a> {
         Some(Self { package, name, version: (number()?, number()?, number()?) })
     }
 
-    /// Returns the capability that this interface provides, if it is a capability of the contract.
+    /// Returns the capability that this interface provides, if any.
     pub(super) fn capability(&self) -> Option<Capability> {
+        if self.is_wasi_http() && self.name == "outgoing-handler" {
+            return Some(Capability::Http);
+        }
         if self.contracts() { Capability::of_name(self.name) } else { None }
     }
 
     /// Whether the plugin may import this interface of the contract, because every plugin may or because it was
     /// granted.
     pub(super) fn granted_by_contract(&self, granted: Granted<'_>) -> bool {
-        (self.contracts() && GRANTED.contains(&self.name)) || self.capability().is_some_and(|c| granted.has(c))
+        self.contracts() && (GRANTED.contains(&self.name) || self.capability().is_some_and(|c| granted.has(c)))
+    }
+
+    /// Whether the plugin may import this interface of `wasi:http`.
+    pub(super) fn is_granted_wasi_http(&self, granted: Granted<'_>) -> bool {
+        self.is_wasi_http() && (self.name == "types" || self.capability().is_some_and(|c| granted.has(c)))
+    }
+
+    fn is_wasi_http(&self) -> bool {
+        let (major, minor, _) = self.version;
+        self.package == "wasi:http" && (major, minor) == (0, 2)
     }
 
     /// Whether the interface belongs to the contract, in the version that this runner speaks.

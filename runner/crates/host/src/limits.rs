@@ -1,5 +1,6 @@
 //! The limits of components and of plugin calls, and the meters that enforce them.
 
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -50,18 +51,19 @@ pub(super) enum Hit {
     Questions,
 }
 
-/// Counts the calls and bytes that cross the boundary in one plugin call.
-#[derive(Debug)]
+/// Counts the calls and bytes that cross the boundary in one plugin call. The call's streams and requests share the meter,
+/// and all of them run in the call's own task.
+#[derive(Debug, Default)]
 pub(super) struct Meter {
     limit: u64,
     /// Calls into the host, without the calls to WASI.
-    pub(super) host_calls: u64,
+    pub(super) host_calls: AtomicU64,
     /// Bytes handed to the guest.
-    pub(super) bytes_in: u64,
+    pub(super) bytes_in: AtomicU64,
     /// Bytes taken from the guest.
-    pub(super) bytes_out: u64,
+    pub(super) bytes_out: AtomicU64,
     /// Questions to the capability provider, each of which is kept for the record.
-    questions: usize,
+    questions: AtomicUsize,
 }
 
 /// The memory of one call: its linear memories, and its tables, whose entries take host memory.
@@ -118,34 +120,41 @@ impl Limits {
 
 impl Meter {
     pub(super) fn new(limits: &Limits) -> Self {
-        Self { limit: limits.bytes, host_calls: 0, bytes_in: 0, bytes_out: 0, questions: 0 }
+        Self { limit: limits.bytes, ..Self::default() }
     }
 
     /// Returns how many bytes may still cross the boundary.
     pub(super) fn left(&self) -> usize {
-        usize::try_from(self.limit.saturating_sub(self.bytes_in.saturating_add(self.bytes_out))).unwrap_or(usize::MAX)
+        usize::try_from(self.limit.saturating_sub(self.count_bytes())).unwrap_or(usize::MAX)
     }
 
     /// Counts bytes that are handed to the guest.
-    pub(super) fn give(&mut self, bytes: usize) -> Result<(), Hit> {
-        self.bytes_in = self.bytes_in.saturating_add(bytes as u64);
-        self.check()
+    pub(super) fn give(&self, bytes: usize) -> Result<(), Hit> {
+        self.add(&self.bytes_in, bytes)
     }
 
     /// Counts bytes that came from the guest.
-    pub(super) fn take(&mut self, bytes: usize) -> Result<(), Hit> {
-        self.bytes_out = self.bytes_out.saturating_add(bytes as u64);
-        self.check()
+    pub(super) fn take(&self, bytes: usize) -> Result<(), Hit> {
+        self.add(&self.bytes_out, bytes)
+    }
+
+    pub(super) fn count_host_call(&self) {
+        self.host_calls.fetch_add(1, Relaxed);
     }
 
     /// Counts a question, whatever its size and whether or not it is permitted.
-    pub(super) fn question(&mut self) -> Result<(), Hit> {
-        self.questions += 1;
-        if self.questions > MOST_QUESTIONS { Err(Hit::Questions) } else { Ok(()) }
+    pub(super) fn question(&self) -> Result<(), Hit> {
+        let earlier = self.questions.fetch_add(1, Relaxed);
+        if earlier >= MOST_QUESTIONS { Err(Hit::Questions) } else { Ok(()) }
     }
 
-    fn check(&self) -> Result<(), Hit> {
-        if self.bytes_in.saturating_add(self.bytes_out) > self.limit { Err(Hit::Bytes) } else { Ok(()) }
+    fn add(&self, counter: &AtomicU64, bytes: usize) -> Result<(), Hit> {
+        counter.store(counter.load(Relaxed).saturating_add(bytes as u64), Relaxed);
+        if self.count_bytes() > self.limit { Err(Hit::Bytes) } else { Ok(()) }
+    }
+
+    fn count_bytes(&self) -> u64 {
+        self.bytes_in.load(Relaxed).saturating_add(self.bytes_out.load(Relaxed))
     }
 }
 
@@ -260,17 +269,17 @@ mod tests {
 
     #[test]
     fn questions_are_counted_whatever_they_weigh() {
-        let mut meter = Meter::new(&Limits::default());
+        let meter = Meter::new(&Limits::default());
         assert!((0..MOST_QUESTIONS).all(|_| meter.question().is_ok()));
         assert_eq!(meter.question(), Err(Hit::Questions));
     }
 
     #[test]
     fn both_directions_share_one_budget() {
-        let mut meter = Meter::new(&Limits { bytes: 10, ..Limits::default() });
+        let meter = Meter::new(&Limits { bytes: 10, ..Limits::default() });
         meter.give(6).unwrap();
         meter.take(4).unwrap();
         assert_eq!(meter.take(1), Err(Hit::Bytes));
-        assert_eq!((meter.bytes_in, meter.bytes_out), (6, 5));
+        assert_eq!((meter.bytes_in.into_inner(), meter.bytes_out.into_inner()), (6, 5));
     }
 }

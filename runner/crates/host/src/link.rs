@@ -10,6 +10,7 @@ use super::bindings::runner::plugin::{
 use super::interface::ComponentInterface;
 use super::interface_name::{Granted, InterfaceName};
 use super::state::Ctx;
+use super::{wasi_http, wasi_random};
 use runner_config::grants::Capability;
 
 /// The patch version that this runner implements.
@@ -40,6 +41,10 @@ pub(super) fn link(component: &Component, interface: &ComponentInterface, grante
         let mut options = LinkOptions::default();
         options.network_error_code(true);
         wasmtime_wasi::p2::add_to_linker_with_options_async(&mut linker, &options)?;
+        wasi_random::link(&mut linker)?;
+    }
+    if interface.imports_interface(wasi_http::TYPES) {
+        wasi_http::link(&mut linker, component)?;
     }
     let missing = fill_missing(&mut linker, component, granted)?;
     Ok(Linked { pre: linker.instantiate_pre(component)?, missing })

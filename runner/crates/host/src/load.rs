@@ -12,19 +12,20 @@ use super::cache::Cache;
 use super::call::Callee;
 use super::engine::Engine;
 use super::interface::ComponentInterface;
-use super::interface_name::{Granted, InterfaceName};
+use super::interface_name::Granted;
 use super::limits::Limits;
 use super::link::{self, Linked};
 use super::load_error::LoadError;
 use super::loading::Loading;
 use super::record::{Identity, Question};
 use super::redact::Redactor;
+use super::requests::Permission;
 use super::role::Role;
 use super::roles::{Exports, configuration_role};
 use super::source::{self, Bytes, Embedded, PluginSource};
-use super::state::{Permission, Subject};
+use super::state::Subject;
 use super::text::MAX_TEXT;
-use super::wasi;
+use super::{wasi, wasi_random};
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
@@ -221,6 +222,7 @@ pub(super) async fn link_and_instantiate(
             sink: sink.clone(),
             redactor: Redactor::default(),
             wasi_random: compiled.interface.wasi.then(|| wasi::random(&compiled.digest)),
+            has_fresh_randomness: config.grants.random,
             identity: Arc::new(Identity {
                 name: config.name.clone(),
                 path: config.path.clone(),
@@ -310,9 +312,11 @@ fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kep
     if !interface.configuration && config.settings.as_object().is_some_and(|s| !s.is_empty()) {
         notes.push("has settings and does not check them".to_owned());
     }
-    let asks =
-        |c: &Capability| interface.imports.iter().any(|i| InterfaceName::parse(i).is_some_and(|i| i.name == c.name()));
-    for capability in Capability::ALL.into_iter().filter(|c| config.grants.has(*c) && !asks(c)) {
+    let mut usable = interface.list_capabilities();
+    if interface.imports_interface(wasi_random::INTERFACE) {
+        usable.push(Capability::Random);
+    }
+    for capability in Capability::ALL.into_iter().filter(|c| config.grants.has(*c) && !usable.contains(c)) {
         notes.push(format!("is granted `{}` and does not ask for it", capability.name()));
     }
     if let Some(why) = &compiled.mistrusted {

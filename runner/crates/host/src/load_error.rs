@@ -106,7 +106,12 @@ impl LoadError {
             Self::NotGranted(names) => {
                 let capabilities: Vec<_> =
                     names.iter().filter_map(|name| InterfaceName::parse(name)?.capability()).collect();
-                let mut hints: Vec<_> = capabilities.iter().map(|c| to_grant(*c)).collect();
+                let mut hints: Vec<_> = Vec::new();
+                for hint in capabilities.iter().map(|c| to_grant(*c)) {
+                    if !hints.contains(&hint) {
+                        hints.push(hint);
+                    }
+                }
                 if capabilities.len() < names.len() {
                     let text = "apart from capabilities, a plugin may import only facts, logging, clock and settings of";
                     hints.push(format!(

@@ -13,13 +13,14 @@ use super::limits::Limits;
 use super::load::{self, Compiled, PluginConfig};
 use super::load_error::LoadError;
 use super::record::{CallRecord, Question};
+use super::requests::Permission;
 use super::role::Role;
 use super::roles::{configuration_role, health_check_role, notifier_role, promotion_role};
 use super::source::{PluginSource, digest_text};
-use super::state::{Permission, Subject};
+use super::state::Subject;
 use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
-use runner_config::grants::Grants;
+use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext};
 use runner_core::event::EventSink;
@@ -49,7 +50,8 @@ pub struct CallContext {
     /// The first readings of WASI's clocks, in nanoseconds since the call began. After that the clocks run by
     /// themselves.
     pub wasi_clock: Vec<u64>,
-    /// The seed of WASI's randomness, or `None` for the component's digest, as in a run.
+    /// The seed of WASI's repeating randomness, or `None` for the component's digest, as in a run. `provider` is asked for
+    /// fresh bytes if `grants` has `random`, or if both this seed and `grants` are `None`.
     pub wasi_seed: Option<[u8; 32]>,
     /// Answers what the plugin asks of the world.
     pub provider: Arc<dyn CapabilityProvider>,
@@ -92,6 +94,11 @@ impl StandalonePlugin {
     /// Whether the plugin imports WASI. Only then can it see WASI's clocks and randomness.
     pub fn wasi(&self) -> bool {
         self.compiled.interface.wasi
+    }
+
+    /// Returns the capabilities that the plugin imports.
+    pub fn capabilities(&self) -> Vec<Capability> {
+        self.compiled.interface.list_capabilities()
     }
 
     /// Asks the plugin one question, and returns the record of the call.
@@ -145,6 +152,9 @@ impl StandalonePlugin {
         callee.tape = at.wasi_clock;
         if at.grants.is_none() || at.answered_already {
             callee.permission = Permission::Everything;
+        }
+        if at.grants.is_none() {
+            callee.has_fresh_randomness = at.wasi_seed.is_none();
         }
         if let (Some(seed), true) = (at.wasi_seed, self.wasi()) {
             callee.wasi_random = Some(wasi::random(&seed));

@@ -1,6 +1,6 @@
 //! The state in one call's store, which the host's functions work on.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
 use wasmtime::component::ResourceTable;
@@ -8,25 +8,23 @@ use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
 
 use super::limits::{Limits, Memory, Meter};
 use super::log::GuestLog;
-use super::record::Exchange;
 use super::redact::Redactor;
-use runner_config::capabilities::{self, CapabilityProvider, HostError, HostRequest, HostResponse};
-use runner_config::grants::Grants;
+use super::requests::{Permission, Requests};
+use super::wasi_http::OpenRequests;
+use super::wasi_random::Randomness;
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_core::change::{Change, ChangeContext};
 
 /// The state of one call.
 pub(super) struct Ctx {
     pub(super) table: ResourceTable,
-    pub(super) meter: Meter,
+    pub(super) meter: Arc<Meter>,
     pub(super) memory: Memory,
     pub(super) log: GuestLog,
-    /// The plugin's name.
-    plugin: Arc<str>,
     pub(super) settings: Arc<str>,
-    permission: Permission,
-    provider: Arc<dyn CapabilityProvider>,
-    /// What the plugin has asked, for the record.
-    pub(super) asked: Vec<Exchange>,
+    pub(super) requests: Arc<Requests>,
+    pub(super) open_requests: OpenRequests,
+    pub(super) randomness: Randomness,
     /// The secrets that the plugin may know, which are redacted from what it says.
     pub(super) redactor: Redactor,
     /// The time of the call, which is the same throughout the call.
@@ -46,21 +44,13 @@ pub(super) struct Subject {
     pub(super) context: Arc<ChangeContext>,
 }
 
-/// The questions that a plugin may ask the world.
-#[derive(Clone)]
-pub(super) enum Permission {
-    /// Those that the grants permit.
-    Granted(Arc<Grants>),
-    /// All questions: the capability provider decides.
-    Everything,
-}
-
 /// What a call gets from the plugin that it belongs to.
 pub(super) struct Given {
     pub(super) plugin: Arc<str>,
     pub(super) log: GuestLog,
     pub(super) settings: Arc<str>,
     pub(super) permission: Permission,
+    pub(super) has_fresh_randomness: bool,
     pub(super) provider: Arc<dyn CapabilityProvider>,
     pub(super) redactor: Redactor,
     pub(super) subject: Subject,
@@ -73,21 +63,27 @@ pub(super) fn millis(at: Timestamp) -> u64 {
 
 impl Ctx {
     pub(super) fn new(limits: &Limits, given: Given, now: Timestamp, wasi: Option<WasiCtx>) -> Self {
-        let Given { plugin, log, settings, permission, provider, redactor, subject } = given;
+        let Given { plugin, log, settings, permission, has_fresh_randomness, provider, redactor, subject } = given;
         let mut table = ResourceTable::new();
         table.set_max_capacity(limits.handles);
-        let (meter, memory) = (Meter::new(limits), Memory::new(limits));
-        let asked = Vec::new();
+        let meter = Arc::new(Meter::new(limits));
+        let requests = Requests {
+            plugin,
+            permission,
+            provider,
+            redactor: redactor.clone(),
+            meter: meter.clone(),
+            exchanges: Mutex::default(),
+        };
         Self {
             table,
             meter,
-            memory,
+            memory: Memory::new(limits),
             log,
-            plugin,
             settings,
-            permission,
-            provider,
-            asked,
+            requests: Arc::new(requests),
+            open_requests: OpenRequests::default(),
+            randomness: Randomness::new(has_fresh_randomness),
             redactor,
             now,
             subject,
@@ -98,35 +94,13 @@ impl Ctx {
 
     /// Counts one call into the host.
     pub(super) fn host_call(&mut self) -> wasmtime::Result<()> {
-        self.meter.host_calls += 1;
+        self.meter.count_host_call();
         Ok(())
     }
 
-    /// Asks the capability provider, if the grants permit the question. This is the only way for a guest to get
-    /// anything but facts. `taken` is the size of the question in bytes.
+    /// See [`Requests::ask`].
     pub(super) async fn ask(&mut self, ask: HostRequest, taken: usize) -> wasmtime::Result<Result<HostResponse, HostError>> {
-        self.host_call()?;
-        self.meter.question()?;
-        self.meter.take(taken)?;
-        // The question is recorded before it is answered, so that it is on record even if the call ends in between.
-        self.asked.push(Exchange::unanswered(&ask));
-        let limit = self.meter.left();
-        let answer = match &self.permission {
-            Permission::Granted(grants) => match grants.permit(&ask) {
-                Ok(()) => capabilities::with_response_limit(limit, self.provider.answer(&self.plugin, grants, &ask)).await,
-                Err(refused) => Err(refused),
-            },
-            Permission::Everything => self.provider.answer(&self.plugin, &Grants::default(), &ask).await,
-        };
-        if let (HostRequest::Secret { name }, Ok(HostResponse::Secret(text))) = (&ask, &answer) {
-            // The secret is learned here and not only when it is revealed, because other answers may contain it too,
-            // and they are recorded.
-            self.redactor.learn(name, text);
-        }
-        if let Some(last) = self.asked.last_mut() {
-            *last = Exchange::new(&ask, &answer);
-        }
-        Ok(answer)
+        self.requests.ask(ask, taken).await
     }
 
     /// Counts a text that is handed to the guest.

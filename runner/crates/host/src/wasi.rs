@@ -27,7 +27,7 @@ use runner_core::terms::LogLevel;
 const MAX_WRITE: usize = 64 << 10;
 
 /// Most random bytes that a guest may ask for at once. A seed needs 32.
-const MAX_RANDOM: u64 = 64 << 10;
+pub(super) const MAX_RANDOM: u64 = 64 << 10;
 
 /// Longest unfinished line that is kept, in bytes. The log cuts lines long before.
 const MAX_LINE: usize = 8 << 10;
@@ -104,8 +104,8 @@ pub(super) fn empty_world(
 }
 
 /// Returns the random bytes for a plugin, from a seed that is normally the component's digest: 4 KiB that look random,
-/// and repeat after that. They are the same in each call, so that the same inputs give the same verdict. A guest has no
-/// secrets to make with them.
+/// and repeat after that. They are the same in each call, so that the same inputs give the same verdict. See
+/// [`super::wasi_random`] for fresh bytes.
 pub(super) fn random(seed: &[u8; 32]) -> Vec<u8> {
     (0..128u32).flat_map(|i| Sha256::new().chain_update(seed).chain_update(i.to_le_bytes()).finalize()).collect()
 }

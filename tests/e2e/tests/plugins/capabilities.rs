@@ -117,7 +117,7 @@ async fn a_secret_that_is_not_there_is_found_out_before_anything_is_changed() {
 
 /// Starts a server that redirects `/out` to a private address and `/in` to itself, and does not answer `/silent`.
 /// Returns its port and the requests that it has received.
-fn server() -> (u16, Arc<Mutex<Vec<String>>>) {
+pub(crate) fn server() -> (u16, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let seen = Arc::<Mutex<Vec<String>>>::default();
@@ -182,8 +182,8 @@ async fn http_goes_where_it_is_granted_and_nowhere_else() {
     let said = answers(&with_http(local), asks, SystemProvider::default()).await;
     assert_eq!(said[..2], ["200 hello", "200 hello"]);
     assert!(said[2].starts_with("denied: redirected to http://169.254.169.254"), "{}", said[2]);
-    assert_eq!(said[3], "denied: the host localhost was not granted");
-    assert_eq!(said[4], "denied: POST to 127.0.0.1 was not granted");
+    assert!(said[3].starts_with("denied: the host localhost was not granted"), "{}", said[3]);
+    assert!(said[4].starts_with("denied: POST to 127.0.0.1 was not granted"), "{}", said[4]);
     assert!(said[5].starts_with("invalid: the URL contains a user"), "{}", said[5]);
     assert!(said[6].starts_with("invalid: the header host"), "{}", said[6]);
     assert!(said[7].starts_with("timeout: "), "{}", said[7]);

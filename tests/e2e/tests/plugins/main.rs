@@ -20,3 +20,4 @@ mod reference_plugins;
 mod rego;
 mod secrets;
 mod verdicts;
+mod wasi_http;

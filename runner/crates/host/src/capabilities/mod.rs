@@ -33,9 +33,9 @@ macro_rules! expect_reply {
         }
     };
 }
-use expect_reply;
+pub(crate) use expect_reply;
 
 /// Returns the error for an answer of the wrong kind. The answer is not shown, because it may be a secret.
-fn wrong_kind(_: &runner_config::capabilities::HostResponse) -> wasmtime::Error {
+pub(crate) fn wrong_kind(_: &runner_config::capabilities::HostResponse) -> wasmtime::Error {
     wasmtime::Error::msg("the host returned the wrong kind of answer")
 }

@@ -37,7 +37,10 @@ async fn each_refusal_is_one_sentence_with_a_way_out() {
         (whole[..whole.len() - 1].to_vec(), "plugin `p` is a truncated component: the file ends too early"),
         (component("(component)"), "plugin `p` has none of the roles that runner asks for (it exports nothing)"),
         (imports("runner:plugin/facts@0.2.0"), "plugin `p` was built for runner:plugin 0.2.0, but this runner supports 0.1"),
-        (imports("wasi:http/types@0.2.0"), "plugin `p` imports what it was not granted: wasi:http/types@0.2.0"),
+        (
+            imports("wasi:http/outgoing-handler@0.2.0"),
+            "plugin `p` imports what it was not granted: wasi:http/outgoing-handler@0.2.0",
+        ),
         (component(&good().replace("at-ms\" u64", "at-ms\" u32")), "plugin `p` does not fit the contract: "),
         (
             component(&good().replace("\"notify\" (func $f)", "\"tell\" (func $f)")),

@@ -12,15 +12,15 @@ const V4: [(&str, &str); 18] = [
     ("100.100.100.200/32", METADATA),
     ("192.0.0.192/32", METADATA),
     ("0.0.0.0/8", "an unspecified address"),
-    ("10.0.0.0/8", "a private address"),
+    ("10.0.0.0/8", PRIVATE),
     ("100.64.0.0/10", "a carrier-grade NAT address"),
-    ("127.0.0.0/8", "a loopback address"),
+    ("127.0.0.0/8", LOOPBACK),
     ("169.254.0.0/16", "a link-local address"),
-    ("172.16.0.0/12", "a private address"),
+    ("172.16.0.0/12", PRIVATE),
     ("192.0.0.0/24", "an address reserved for protocols"),
     ("192.0.2.0/24", "a documentation address"),
     ("192.88.99.0/24", "a tunnel address"),
-    ("192.168.0.0/16", "a private address"),
+    ("192.168.0.0/16", PRIVATE),
     ("198.18.0.0/15", "a benchmarking address"),
     ("198.51.100.0/24", "a documentation address"),
     ("203.0.113.0/24", "a documentation address"),
@@ -33,20 +33,27 @@ const V6: [(&str, &str); 14] = [
     ("fd00:ec2::/32", METADATA),
     ("fd20:ce::/32", METADATA),
     ("::/128", "an unspecified address"),
-    ("::1/128", "a loopback address"),
+    ("::1/128", LOOPBACK),
     ("64:ff9b:1::/48", "a private address behind NAT64"),
     ("2001:db8::/32", "a documentation address"),
     ("3fff::/20", "a documentation address"),
     ("2001::/23", "an address reserved for protocols or tunnels"),
     ("2002::/16", "a tunnel address"),
-    ("fc00::/7", "a private address"),
+    ("fc00::/7", PRIVATE),
     ("fe80::/10", "a link-local address"),
-    ("fec0::/10", "a private address"),
+    ("fec0::/10", PRIVATE),
     ("ff00::/8", "a multicast address"),
     ("100::/64", "a discard-only address"),
 ];
 
 const METADATA: &str = "a cloud metadata address";
+const PRIVATE: &str = "a private address";
+const LOOPBACK: &str = "a loopback address";
+
+/// Whether an operator's own server may well have this address.
+pub(super) fn is_private_or_loopback(address: IpAddr) -> bool {
+    matches!(special(address), Some(PRIVATE | LOOPBACK))
+}
 
 /// Returns what kind of special address this is, or `None` for a public one. An IPv4 address inside an IPv6 one is
 /// checked, too.

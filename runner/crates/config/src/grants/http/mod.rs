@@ -212,7 +212,11 @@ pub fn permit_address(grants: &[&HttpGrant], host: Option<&str>, address: IpAddr
         Some(name) => format!("{name} resolves to {address}, {kind}"),
         None => format!("{address} is {kind}"),
     };
-    Err(HostError::denied(format!("{what}; the grant's privateNetworks do not list it")))
+    let mut message = format!("{what}; the grant's privateNetworks do not list it");
+    if address::is_private_or_loopback(address) {
+        message.push_str(&format!("; if you mean this server, add privateNetworks: [\"{}\"]", IpNet::from(address)));
+    }
+    Err(HostError::denied(message))
 }
 
 /// Headers that plugins may not set: they belong to the connection, or could name another host than the granted one.
@@ -261,11 +265,33 @@ pub fn read_delay(request: &HttpRequest) -> Result<Duration, HostError> {
     }
 }
 
+/// Returns the grant that allows this request, so that the operator is not refused once for each of its keys. It has no
+/// `privateNetworks`: the operator must not open the node's own network by pasting what a plugin has asked for.
+fn print_grant(method: &str, url: &Url) -> String {
+    let mut keys = vec![format!("hosts: [{:?}]", url.host_str().unwrap_or_default())];
+    if method != "GET" {
+        keys.push(format!("methods: [{method}]"));
+    }
+    let port = url.port_or_known_default().unwrap_or_default();
+    if !https().contains(&port) {
+        keys.push(format!("ports: [{port}]"));
+    }
+    if url.scheme() == "http" {
+        keys.push("plain: true".to_owned());
+    }
+    format!("the grant http: [{{{}}}]", keys.join(", "))
+}
+
 pub(super) fn permit(grants: &[HttpGrant], request: &HttpRequest) -> Result<(), HostError> {
     let url = read_url(&request.url)?;
     check_headers(request)?;
     read_delay(request)?;
-    let allowing = allowing(grants, &request.method, &url)?;
+    let allowing = allowing(grants, &request.method, &url).map_err(|error| match error.kind.as_str() {
+        "denied" => {
+            HostError::denied(format!("{}; the request needs {}", error.message, print_grant(&request.method, &url)))
+        }
+        _ => error,
+    })?;
     match url.host() {
         Some(url::Host::Ipv4(address)) => permit_address(&allowing, None, address.into()),
         Some(url::Host::Ipv6(address)) => permit_address(&allowing, None, address.into()),

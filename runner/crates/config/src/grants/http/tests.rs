@@ -42,10 +42,30 @@ fn what_is_missing_is_said() {
         ("GET", "http://api.example.com/", "denied: plain http:// to api.example.com was not granted"),
         ("DELETE", "https://api.example.com/", "denied: DELETE to api.example.com was not granted"),
     ] {
-        assert_eq!(ask(&grants, method, url).unwrap_err(), said);
+        assert!(ask(&grants, method, url).unwrap_err().starts_with(said), "{method} {url}");
     }
     assert!(ask(&grants, "get", "https://api.example.com/").unwrap_err().starts_with("invalid"));
     assert!(ask(&grants, "CONNECT", "https://api.example.com/").unwrap_err().starts_with("invalid"));
+}
+
+#[test]
+fn the_grant_that_a_denial_names_allows_the_request() {
+    for (method, url) in
+        [("GET", "https://a.example/token"), ("PUT", "http://a.example:8080"), ("GET", "https://[2a00::1]/")]
+    {
+        let denial = ask(&[], method, url).unwrap_err();
+        let grants: crate::grants::Grants =
+            serde_saphyr::from_str(denial.split_once("needs the grant ").unwrap().1).unwrap();
+        assert_eq!(ask(&grants.http, method, url), Ok(()), "{denial}");
+        assert!(!denial.contains("token"), "{denial}");
+    }
+}
+
+#[test]
+fn a_denial_offers_a_private_address_but_no_metadata_address() {
+    let deny = |address: &str| permit_address(&[], None, address.parse().unwrap()).unwrap_err().message;
+    assert!(deny("10.0.0.7").ends_with(r#"privateNetworks: ["10.0.0.7/32"]"#));
+    assert!(!deny("169.254.169.254").contains("/32") && !deny("fd00:ec2::254").contains("/128"));
 }
 
 #[test]
