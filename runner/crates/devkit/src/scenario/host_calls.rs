@@ -8,14 +8,16 @@ use rand::{RngCore as _, SeedableRng as _};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value, json};
 
+use super::http_match;
 use super::pattern::Pattern;
-use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, HttpRequest};
 use runner_config::grants::Grants;
+use runner_host::WASI_SEED_BYTES;
 
 /// Every question that a plugin can ask: its name, the kind of its answer, and its fields.
 const QUESTIONS: [(&str, &str, &[&str]); 16] = [
     ("random", "bytes", &["len"]),
-    ("http", "http", &["method", "url", "headers", "body", "json", "timeoutMs"]),
+    ("http", "http", &["method", "url", "headers", "body", "json", "form", "timeoutMs"]),
     ("kubernetesGet", "object", &["apiVersion", "kind", "namespace", "name"]),
     ("kubernetesList", "objects", &["apiVersion", "kind", "namespace", "selector"]),
     ("fsync", "latency", &["directory", "writes"]),
@@ -40,7 +42,7 @@ const SEED: u64 = 4;
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HostCall {
     /// The question by its name, as in `fsync: { directory: /var/lib/etcd }`. A field that is omitted may have any
-    /// value; `*` in a text stands for any characters; `json` instead of an HTTP body is compared as JSON.
+    /// value; `*` in a text stands for any characters; `json` or `form` instead of an HTTP body is compared by its fields.
     pub ask: RequestPattern,
     /// The answer by its kind, as in `http: { status: 200, json: { ok: true } }` or `latency: { p99Us: 9000 }`. Fields
     /// that are omitted get usual values.
@@ -52,6 +54,19 @@ pub struct HostCall {
     /// How often it is asked; 0 allows any number of times, including never.
     #[serde(default = "once")]
     pub times: u32,
+}
+
+impl HostCall {
+    fn answers(&self, ask: &HostRequest) -> bool {
+        // Python draws a seed for WASI in every call. That must not use up the bytes that are meant for the plugin's own request.
+        if let (HostRequest::Random { len: WASI_SEED_BYTES }, Some(ResponseForm(HostResponse::Bytes(bytes)))) =
+            (ask, &self.reply)
+            && bytes.len() != WASI_SEED_BYTES as usize
+        {
+            return false;
+        }
+        self.ask.fits(ask)
+    }
 }
 
 fn once() -> u32 {
@@ -80,20 +95,15 @@ impl RequestPattern {
     pub(super) fn fits(&self, ask: &HostRequest) -> bool {
         let (name, fields) = named(ask);
         name == self.name
-            && self.fields.iter().all(|(key, expected)| match key.as_str() {
-                "json" => fields
-                    .get("body")
-                    .and_then(Value::as_str)
-                    .is_some_and(|body| serde_json::from_str(body).is_ok_and(|body: Value| is_in(expected, &body))),
-                "headers" => {
-                    let none = Vec::new();
-                    let sent = fields.get("headers").and_then(Value::as_array).unwrap_or(&none);
-                    expected.as_array().is_some_and(|all| all.iter().all(|e| sent.iter().any(|s| is_in(e, s))))
-                }
-                // An empty body is omitted when a request is written as JSON.
-                "body" => is_in(expected, fields.get("body").unwrap_or(&Value::from(""))),
-                key => is_in(expected, fields.get(key).unwrap_or(&Value::Null)),
+            && self.fields.iter().all(|(key, expected)| match ask {
+                HostRequest::Http(request) => fits_http(key, expected, request, &fields),
+                _ => is_in(expected, fields.get(key).unwrap_or(&Value::Null)),
             })
+    }
+
+    /// Whether the pattern is one for random bytes.
+    pub(super) fn is_random(&self) -> bool {
+        self.name == "random"
     }
 
     fn of(value: Value) -> Result<Self, String> {
@@ -116,10 +126,7 @@ impl RequestPattern {
             return Err(format!("unknown field `{stray}`, expected one of {}", known.join(", ")));
         }
         let mut fields = fields;
-        if let Some(Value::Object(headers)) = fields.get("headers") {
-            let list = headers.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
-            fields.insert("headers".to_owned(), list);
-        }
+        list_headers(&mut fields);
         Ok(Self { name: known, reply, fields })
     }
 }
@@ -151,6 +158,55 @@ impl ResponseForm {
     }
 }
 
+/// Whether one field of a pattern fits a request. `fields` is the request as JSON.
+fn fits_http(key: &str, expected: &Value, request: &HttpRequest, fields: &Map<String, Value>) -> bool {
+    match (key, expected) {
+        ("method", Value::String(method)) => Pattern(method.to_ascii_uppercase()).fits(&request.method),
+        ("url", Value::String(pattern)) => http_match::is_url_match(pattern, &request.url),
+        ("headers", Value::Array(headers)) => headers.iter().all(|header| {
+            let read = |part: &str| header[part].as_str().unwrap_or("*");
+            header.is_object() && http_match::has_header(&request.headers, read("name"), read("value"))
+        }),
+        ("json", _) => serde_json::from_slice(&request.body).is_ok_and(|body: Value| is_in(expected, &body)),
+        ("form", Value::Object(form)) => {
+            let expected = form.iter().map(|(name, value)| (name.clone(), convert_to_text(value))).collect();
+            is_in(&Value::Object(expected), &Value::Object(http_match::parse_form(&request.body)))
+        }
+        // An empty body is omitted when a request is written as JSON.
+        ("body", _) => is_in(expected, fields.get("body").unwrap_or(&Value::from(""))),
+        _ => is_in(expected, fields.get(key).unwrap_or(&Value::Null)),
+    }
+}
+
+/// Writes the headers of a request or a response as a plugin gets them: a list, with names in lower case and values as text.
+fn list_headers(message: &mut Map<String, Value>) {
+    let Some(headers) = message.get_mut("headers") else { return };
+    if let Value::Object(by_name) = headers {
+        *headers = by_name.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
+    }
+    for header in headers.as_array_mut().into_iter().flatten() {
+        if let Some(Value::String(name)) = header.get_mut("name") {
+            name.make_ascii_lowercase();
+        }
+        if let Some(value) = header.get_mut("value") {
+            *value = convert_to_text(value);
+        }
+    }
+}
+
+/// Some clients parse a body only if its content type says that it is JSON.
+fn add_json_type(response: &mut Map<String, Value>) {
+    let Value::Array(headers) = response.entry("headers").or_insert(json!([])) else { return };
+    if !headers.iter().any(|header| header["name"] == "content-type") {
+        headers.push(json!({ "name": "content-type", "value": "application/json" }));
+    }
+}
+
+/// YAML reads `retry-after: 5` as a number.
+fn convert_to_text(value: &Value) -> Value {
+    if value.is_string() { value.clone() } else { value.to_string().into() }
+}
+
 /// Adds usual values for everything that an answer omits.
 fn filled(value: Value) -> Result<Value, String> {
     let Value::Object(mut map) = value else {
@@ -159,12 +215,10 @@ fn filled(value: Value) -> Result<Value, String> {
     for (kind, answer) in &mut map {
         match (kind.as_str(), &mut *answer) {
             ("http", Value::Object(response)) => {
+                list_headers(response);
                 if let Some(json) = response.remove("json") {
                     response.insert("body".to_owned(), json.to_string().into());
-                }
-                if let Some(Value::Object(headers)) = response.get("headers") {
-                    let list = headers.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
-                    response.insert("headers".to_owned(), list);
+                    add_json_type(response);
                 }
                 stray(response, &["status", "headers", "body"])?;
             }
@@ -299,10 +353,10 @@ impl HostCalls {
         let mut open = (0..self.calls.len()).filter(left);
         if self.in_order {
             // Entries that need not be asked are skipped.
-            let next = open.find(|i| self.calls[*i].times > 0 || self.calls[*i].ask.fits(ask))?;
-            return self.calls[next].ask.fits(ask).then_some(next);
+            let next = open.find(|i| self.calls[*i].times > 0 || self.calls[*i].answers(ask))?;
+            return self.calls[next].answers(ask).then_some(next);
         }
-        open.find(|i| self.calls[*i].ask.fits(ask))
+        open.find(|i| self.calls[*i].answers(ask))
     }
 }
 
@@ -333,7 +387,7 @@ impl CapabilityProvider for HostCalls {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use runner_config::capabilities::{Header, HttpRequest, Latency};
+    use runner_config::capabilities::{Header, Latency};
 
     fn pattern(value: Value) -> RequestPattern {
         serde_json::from_value(value).unwrap()
@@ -368,6 +422,20 @@ mod tests {
         };
         let none = pattern(json!({ "kubernetesList": { "namespace": null } }));
         assert!(none.fits(&namespaced(None)) && !none.fits(&namespaced(Some("x"))));
+    }
+
+    #[test]
+    fn requests_and_replies_are_read_as_http_defines_them() {
+        let expected =
+            json!({ "method": "post", "url": "https://HOOKS.example:443/T0k3n", "headers": { "Content-Type": "*json" } });
+        assert!(pattern(json!({ "http": expected })).fits(&post("")));
+        assert!(pattern(json!({ "http": { "form": { "text": "a b*", "n": 1 } } })).fits(&post("n=1&text=a+b%21&more=")));
+        assert!(!pattern(json!({ "http": { "form": { "n": 2 } } })).fits(&post("n=1")));
+
+        let reply = json!({ "http": { "status": 429, "headers": { "Retry-After": 5 }, "json": {} } });
+        let ResponseForm(HostResponse::Http(response)) = serde_json::from_value(reply).unwrap() else { panic!("not HTTP") };
+        let headers: Vec<_> = response.headers.iter().map(|header| (header.name.as_str(), header.value.as_str())).collect();
+        assert_eq!(headers, [("retry-after", "5"), ("content-type", "application/json")]);
     }
 
     #[test]

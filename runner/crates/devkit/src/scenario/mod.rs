@@ -27,6 +27,7 @@ mod facts;
 mod file;
 mod history;
 mod host_calls;
+mod http_match;
 mod junit;
 mod pattern;
 mod policy;

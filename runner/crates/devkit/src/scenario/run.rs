@@ -10,6 +10,8 @@ use super::file::Scenario;
 use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::situation::{Mistake, Situation};
+use crate::recording::parse_wasi_seed;
+use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
@@ -19,10 +21,15 @@ use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, Sta
 /// The seed of WASI's randomness when a question is asked a second time.
 const OTHER_SEED: [u8; 32] = [0xa5; 32];
 
+const DEPENDS_ON_RANDOMNESS: &str = "asked again with different randomness from WASI, it behaved differently. A UUID is the \
+    same in every call without the grant `random`: add `random: true` to the `grants` of the scenario and of the policy. \
+    The order of a hash table is random, too: sort it";
+
 /// Runs a scenario of this file against a component: in a fresh instance, without a cluster or a network, at the
 /// scenario's own time.
 ///
-/// A guest that imports WASI is asked twice, with different randomness, because its answer must not depend on it.
+/// A guest that imports WASI is asked twice, with different randomness, because its answer must not depend on it. That
+/// does not apply to a guest with the grant `random`.
 pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) -> Report {
     let started = Instant::now();
     let heard = Arc::new(Heard::default());
@@ -68,7 +75,9 @@ impl Play<'_> {
             return Ok(());
         }
         let calls = Arc::new(HostCalls::new(&self.scenario.host_calls, self.scenario.host_calls_in_order));
-        let call = match self.ask(question.clone(), calls.clone(), None, self.heard.clone()).await {
+        let has_random = self.has_random();
+        let seed = if has_random { None } else { parse_wasi_seed(&self.plugin.digest()) };
+        let call = match self.ask(question.clone(), calls.clone(), seed, &[], self.heard.clone()).await {
             Ok(call) => call,
             Err(refused) => return self.refused(&refused),
         };
@@ -79,10 +88,22 @@ impl Play<'_> {
         };
         self.differences.extend(compare::answer(&self.scenario.expect, &call.result, &member));
         self.differences.extend(calls.differences().into_iter().map(Difference::said));
-        if self.plugin.wasi() {
+        if !self.differences.is_empty() {
+            self.differences.extend(describe_denials(&call));
+        }
+        if self.plugin.wasi() && !has_random {
             self.ask_again(question, &call).await;
         }
         Ok(())
+    }
+
+    /// Whether the scenario stands for a run with the grant `random`.
+    fn has_random(&self) -> bool {
+        if let Some(grants) = &self.scenario.grants {
+            return grants.random;
+        }
+        let is_expected = self.scenario.host_calls.iter().any(|call| call.ask.is_random());
+        is_expected || self.plugin.capabilities().contains(&Capability::Random)
     }
 
     async fn ask(
@@ -90,6 +111,7 @@ impl Play<'_> {
         question: Question,
         calls: Arc<HostCalls>,
         wasi_seed: Option<[u8; 32]>,
+        wasi_clock: &[u64],
         sink: Arc<Heard>,
     ) -> Result<CallRecord, Problem> {
         let context = CallContext {
@@ -98,7 +120,7 @@ impl Play<'_> {
             answered_already: false,
             limits: Limits::default(),
             now: self.scenario.now,
-            wasi_clock: Vec::new(),
+            wasi_clock: wasi_clock.to_vec(),
             wasi_seed,
             provider: calls,
             sink,
@@ -109,7 +131,7 @@ impl Play<'_> {
     /// Whether the plugin accepts the scenario's settings. In a run, a plugin that does not is asked nothing else.
     async fn accepts_settings(&mut self) -> Result<bool, String> {
         let nothing = Arc::new(HostCalls::new(&[], false));
-        let call = match self.ask(Question::Settings, nothing, None, self.heard.clone()).await {
+        let call = match self.ask(Question::Settings, nothing, None, &[], self.heard.clone()).await {
             Ok(call) => call,
             Err(refused) => return self.refused(&refused).map(|()| false),
         };
@@ -131,7 +153,7 @@ impl Play<'_> {
     /// Asks the question again, with different randomness from WASI.
     async fn ask_again(&mut self, question: Question, first: &CallRecord) {
         let calls = Arc::new(HostCalls::new(&self.scenario.host_calls, self.scenario.host_calls_in_order));
-        let again = self.ask(question, calls, Some(OTHER_SEED), Arc::default()).await;
+        let again = self.ask(question, calls, Some(OTHER_SEED), &first.wasi_clock, Arc::default()).await;
         let Ok(again) = again else { return };
         let same = match (&first.result, &again.result) {
             (Ok(first), Ok(again)) => first == again,
@@ -140,10 +162,7 @@ impl Play<'_> {
         };
         if !same || first.asked_redacted() != again.asked_redacted() {
             self.differences.push(Difference {
-                what:
-                    "asked again with different randomness from WASI, it behaved differently: its answer must depend only on \
-                       its facts, settings and clock (the order of a hash table is random)"
-                        .to_owned(),
+                what: DEPENDS_ON_RANDOMNESS.to_owned(),
                 expected: compare::lines(&first.result),
                 got: compare::lines(&again.result),
             });
@@ -190,6 +209,15 @@ impl Play<'_> {
             }
         }
     }
+}
+
+/// Names the requests that were denied. A request that the grants deny looks like one that the plugin has not made.
+fn describe_denials(call: &CallRecord) -> Vec<Difference> {
+    let refusals = call.asked.iter().filter_map(|exchange| exchange.answer.as_ref().err());
+    let mut messages: Vec<&str> =
+        refusals.filter(|refusal| refusal.kind == "denied").map(|refusal| refusal.message.as_str()).collect();
+    messages.dedup();
+    messages.into_iter().map(|message| Difference::said(format!("a request was denied: {message}"))).collect()
 }
 
 /// Keeps what a plugin logs.
