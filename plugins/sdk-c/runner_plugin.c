@@ -269,6 +269,7 @@ bool exports_runner_plugin_promotion_evaluate(exports_runner_plugin_promotion_ow
   runner_plugin_facts_samples_drop_own(window);
   runner_plugin_facts_member_drop_own(candidate);
   runner_plugin_facts_cluster_drop_own(cluster);
+  runner_end_output();
   return answered;
 }
 #endif
@@ -310,6 +311,7 @@ bool exports_runner_plugin_health_check_check(exports_runner_plugin_health_check
   }
   runner_plugin_facts_newcomer_drop_own(newcomer);
   runner_plugin_facts_cluster_drop_own(cluster);
+  runner_end_output();
   return answered;
 }
 #endif
@@ -330,6 +332,7 @@ bool exports_runner_plugin_notifier_notify(exports_runner_plugin_notifier_list_e
   for (size_t i = 0; i < events->len; i++) {
     char *kind = ended(&events->ptr[i].kind), *json = ended(&events->ptr[i].json);
     const char *failed = notifier(kind, events->ptr[i].at_ms, json, values);
+    runner_end_output();
     free(kind);
     free(json);
     if (failed) {

@@ -165,4 +165,7 @@ extern const runner_setting_t notifier_settings[];
 const char *notifier(const char *kind, uint64_t at_ms, const char *json, const int64_t *settings);
 #endif
 
+/* Logs a printed line that has no newline yet. The SDK calls this after each call of a role. */
+void runner_end_output(void);
+
 #endif

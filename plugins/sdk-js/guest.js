@@ -4,6 +4,7 @@ import { Member } from 'runner:plugin/facts@0.1.3';
 import { get } from 'runner:plugin/settings@0.1.3';
 import { convert, repairText } from './arguments.js';
 import { beginCall } from './globals/index.js';
+import { settle } from './globals/promise.js';
 import { readChange, readMemberLabels } from './guest-change.js';
 import { log, text } from './index.js';
 import { read } from './settings.js';
@@ -60,6 +61,13 @@ class Samples {
   }
 }
 
+/** Returns the place of an error that the engine throws for a typo. Its text, such as "not a function", names nothing. */
+function locate(error) {
+  const isTypo = error instanceof ReferenceError || (error instanceof TypeError && /^(not a |cannot read )/.test(error.message));
+  const place = isTypo ? /\(.+\)/.exec(String(error.stack)) : null;
+  return place ? ` ${place[0]}` : '';
+}
+
 /** Runs an author's function. Whatever it throws becomes a text; where it was thrown goes to the log. */
 function guarded(work) {
   try {
@@ -67,7 +75,7 @@ function guarded(work) {
     return work();
   } catch (error) {
     if (error instanceof Error && error.stack) log.debug(String(error.stack).trim());
-    throw repairText(text(error));
+    throw repairText(text(error) + locate(error));
   }
 }
 
@@ -92,14 +100,11 @@ function createArgument(module, facts) {
   };
 }
 
-/** Nothing here waits: there is no event loop. */
-function atOnce(role, answer) {
-  if (answer instanceof Promise) throw new TypeError(`${role} must answer at once: it may not be async`);
-}
+/** Returns what a function answers, which may be `async`. */
+const finish = (answer) => settle(answer, (reason) => log.warn('unhandled rejection:', reason));
 
 /** Checks that a verdict is one: the runtime would trap without a word. */
 function verdict(answer) {
-  atOnce('promotion', answer);
   const { tag, val } = answer ?? {};
   const whole = (n) => n === null || n === undefined || (Number.isInteger(n) && n >= 0 && n <= 0xffffffff);
   if (tag === 'approve') return answer;
@@ -112,7 +117,6 @@ function verdict(answer) {
 }
 
 function findings(answer) {
-  atOnce('healthCheck', answer);
   if (!Array.isArray(answer)) throw new TypeError(`healthCheck must return a list of findings, not ${text(answer)}`);
   return answer.map((one) => {
     if (!['info', 'warning', 'error'].includes(one?.severity) || typeof one.code !== 'string' || typeof one.message !== 'string') {
@@ -130,7 +134,7 @@ export const configuration = (modules) => ({
       const table = Object.assign({}, ...modules.map((module) => module.settings ?? {}));
       const { values, problems } = read(json, table);
       if (problems.length) return problems;
-      return modules.flatMap((module) => module.validate?.(values) ?? []).map(({ path = '', message }) => ({ path, message: String(message) }));
+      return modules.flatMap((module) => finish(module.validate?.(values)) ?? []).map(({ path = '', message }) => ({ path, message: String(message) }));
     } catch (error) {
       return [{ path: '', message: `the settings could not be checked: ${text(error)}` }];
     }
@@ -139,13 +143,13 @@ export const configuration = (modules) => ({
 
 /** The `health-check` export. */
 export const healthCheck = (module) => ({
-  check: (cluster, newcomer) => guarded(() => findings(module.healthCheck(createArgument(module, { cluster, newcomer })))),
+  check: (cluster, newcomer) => guarded(() => findings(finish(module.healthCheck(createArgument(module, { cluster, newcomer }))))),
 });
 
 /** The `promotion` export. */
 export const promotion = (module) => ({
   evaluate: (cluster, candidate, window) =>
-    guarded(() => verdict(module.promotion(createArgument(module, { cluster, candidate, window: new Samples(window) })))),
+    guarded(() => verdict(finish(module.promotion(createArgument(module, { cluster, candidate, window: new Samples(window) }))))),
 });
 
 /** The `notifier` export. */
@@ -153,6 +157,6 @@ export const notifier = (module) => ({
   notify: (events) =>
     guarded(() => {
       const read = events.map(({ kind, atMs, json }) => ({ kind, atMs: Number(atMs), details: JSON.parse(json) }));
-      atOnce('notifier', module.notifier(createArgument(module, { events: read })));
+      finish(module.notifier(createArgument(module, { events: read })));
     }),
 });

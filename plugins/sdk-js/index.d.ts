@@ -162,16 +162,14 @@ type Widen<T> = T extends number ? number : T extends string ? string : T extend
 /** The settings that a table describes, read and complete. */
 export type Values<T extends Table> = { [K in keyof T]: Widen<T[K]['default']> };
 
+/** A role's function, which may be `async`. */
+type Role<Asked, Answer> = ((asked: Asked) => Answer) | ((asked: Asked) => Promise<Answer>);
+
 /** Role: has the learner caught up enough to become a voter? */
-export type Promotion<T extends Table = {}> = (asked: About & {
-  cluster: Cluster;
-  candidate: Member;
-  window: Samples;
-  settings: Values<T>;
-}) => Verdict;
+export type Promotion<T extends Table = {}> = Role<About & { cluster: Cluster; candidate: Member; window: Samples; settings: Values<T> }, Verdict>;
 
 /** Role: is the cluster healthy enough for this node to join? */
-export type HealthCheck<T extends Table = {}> = (asked: About & { cluster: Cluster; newcomer: Newcomer; settings: Values<T> }) => Finding[];
+export type HealthCheck<T extends Table = {}> = Role<About & { cluster: Cluster; newcomer: Newcomer; settings: Values<T> }, Finding[]>;
 
 /** Role: who is told what happened? */
 export type Notifier<T extends Table = {}> = (asked: About & { events: Event[]; settings: Values<T> }) => void;

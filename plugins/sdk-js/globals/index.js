@@ -2,8 +2,12 @@
 //
 // The top level of a plugin's modules runs while it is built, when runner cannot be called. `beginCall` ends that phase.
 import { nowMs } from 'runner:plugin/clock@0.1.3';
-import { log } from 'runner-plugin';
+import { log, text } from 'runner-plugin';
+import { AbortController, AbortSignal } from './abort.js';
 import { TextDecoder, TextEncoder } from './encoding.js';
+import { Headers, Request, Response } from './messages.js';
+import { QueuedPromise } from './promise.js';
+import { clearTimer, enterCall, isCalled, queueMicrotask, readElapsedMs, setInterval, setTimeout } from './queue.js';
 import { URLSearchParams } from './search-params.js';
 import './stack.js';
 import { URL } from './url.js';
@@ -11,26 +15,38 @@ import { URL } from './url.js';
 /** @typedef {'debug' | 'info' | 'warn' | 'error'} Level */
 
 const builtAtMs = Date.now();
-let isCalled = false;
 
 /** @type {[Level, unknown[]][]} */
 const earlyLines = [];
 
 /** Connects the clock and the console to runner. */
 export function beginCall() {
-  isCalled = true;
+  enterCall();
   for (const [level, values] of earlyLines.splice(0)) log[level](...values);
+}
+
+/**
+ * Fills the placeholders of a first text, such as `%s`, and shows what a `Map`, a `Set` or `Headers` contain.
+ * @param {unknown[]} given
+ */
+function formatValues(given) {
+  const isCollection = (/** @type {unknown} */ value) => value instanceof Map || value instanceof Set || value instanceof Headers;
+  const [first, ...rest] = given.map((value) => (isCollection(value) ? [...value] : value));
+  if (typeof first !== 'string') return given.length === 0 ? [] : [first, ...rest];
+  const filled = first.replace(/%[sdifoOj]/g, (placeholder) => (rest.length > 0 ? text(rest.shift()) : placeholder));
+  return [filled, ...rest];
 }
 
 /** @param {Level} level */
 function createPrinter(level) {
-  return (/** @type {unknown[]} */ ...values) => {
-    if (isCalled) log[level](...values);
+  return (/** @type {unknown[]} */ ...given) => {
+    const values = formatValues(given);
+    if (isCalled()) log[level](...values);
     else earlyLines.push([level, values]);
   };
 }
 
-const now = () => (isCalled ? Number(nowMs()) : builtAtMs);
+const now = () => (isCalled() ? Number(nowMs()) + readElapsedMs() : builtAtMs);
 
 const CallDate = new Proxy(Date, {
   construct: (target, values, newTarget) => Reflect.construct(target, values.length > 0 ? values : [now()], newTarget),
@@ -39,6 +55,14 @@ const CallDate = new Proxy(Date, {
 Date.now = now;
 Date.prototype.constructor = CallDate;
 
+/** @type {(name: string, capability: string) => Error} */
+const describeUndeclared = (name, capability) =>
+  new Error(`to use ${name}, add "${capability}" to the capabilities in runner-plugin.toml`);
+
+function refuseRandom() {
+  throw describeUndeclared('crypto', 'random');
+}
+
 const globals = {
   console: {
     debug: createPrinter('debug'),
@@ -46,10 +70,26 @@ const globals = {
     info: createPrinter('info'),
     warn: createPrinter('warn'),
     error: createPrinter('error'),
+    dir: createPrinter('info'),
+    table: createPrinter('info'),
   },
   Date: CallDate,
-  // No time passes within a call. QuickJS's own `performance.now` would trap.
-  performance: { now: () => 0 },
+  // QuickJS's own `performance.now` would trap.
+  performance: { now: readElapsedMs },
+  Promise: QueuedPromise,
+  queueMicrotask,
+  setTimeout,
+  setInterval,
+  clearTimeout: clearTimer,
+  clearInterval: clearTimer,
+  // The modules in `bind/` replace these two.
+  fetch: () => Promise.reject(describeUndeclared('fetch', 'http')),
+  crypto: { getRandomValues: refuseRandom, randomUUID: refuseRandom },
+  AbortController,
+  AbortSignal,
+  Headers,
+  Request,
+  Response,
   TextDecoder,
   TextEncoder,
   URL,

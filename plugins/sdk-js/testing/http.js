@@ -39,3 +39,20 @@ export function send(request) {
     body: typeof content === 'string' ? new TextEncoder().encode(content) : content,
   };
 }
+
+/** Statuses whose response must have no body. */
+const EMPTY_STATUSES = [204, 205, 304];
+
+// Node.js's own `fetch` would reach the real server.
+globalThis.fetch = async (input, init) => {
+  const request = new Request(input, init);
+  const headers = [...request.headers].map(([name, value]) => ({ name, value }));
+  const body = new Uint8Array(await request.arrayBuffer());
+  try {
+    const answer = send({ method: request.method, url: request.url, headers, body, timeoutMs: null });
+    const content = EMPTY_STATUSES.includes(answer.status) ? null : new Uint8Array(answer.body);
+    return new Response(content, { status: answer.status, headers: answer.headers.map(({ name, value }) => [name, value]) });
+  } catch (error) {
+    throw new TypeError('fetch failed', { cause: Reflect.get(Object(error), 'payload') ?? error });
+  }
+};

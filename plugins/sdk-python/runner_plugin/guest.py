@@ -4,6 +4,7 @@ trap would lose it), and the window of samples becomes a sequence.
 Everything is imported here, at the top: a component has no files, so what is not imported when it is built is not there.
 """
 
+import sys
 from collections.abc import Sequence
 
 from componentize_py_types import Err
@@ -17,6 +18,11 @@ from .settings import read
 
 guest_change.install()
 guest_clock.install()
+# A buffer would hold back what `print` writes until the instance is gone.
+sys.stdout.reconfigure(write_through=True, line_buffering=True)
+
+# componentize-py mounts the folders of its path at /0, /1 and so on. The project's `src` is the first.
+_AUTHORS_FOLDER = "/0/"
 
 _LEVELS = {
     "debug": logging.Level.DEBUG,
@@ -83,15 +89,17 @@ def text(error):
     if isinstance(error, runner_plugin.Failure):
         return str(error)
     places = _places(error)
-    return f"{error!r} ({places[-1]})" if places else repr(error)
+    # The `repr` of an `OSError` leaves out the file's name, and that of an `HTTPError` the status.
+    words = f"{type(error).__name__}: {error}" if isinstance(error, OSError) else repr(error)
+    return f"{words} ({places[-1]})" if places else words
 
 
 def _places(error):
     """Where it was raised, outermost first. The module `traceback` would open the source files, and there are none."""
     places, step = [], error.__traceback__
     while step is not None:
-        # The author's call of `http` says more than a line inside it.
-        if step.tb_frame.f_globals.get("__name__") != "runner_plugin.http":
+        # The author's own call says more than a line inside a library.
+        if step.tb_frame.f_code.co_filename.startswith(_AUTHORS_FOLDER):
             places.append(f"{step.tb_frame.f_code.co_filename.rsplit('/', 1)[-1]}, line {step.tb_lineno}")
         step = step.tb_next
     return places
@@ -107,6 +115,9 @@ def guarded(work):
     except BaseException as error:
         logging.log(logging.Level.DEBUG, f"{error!r} at {' > '.join(_places(error))}")
         raise Err(text(error)) from error
+    finally:
+        sys.stdout.flush()
+        sys.stderr.flush()
 
 
 def settings_of(module):

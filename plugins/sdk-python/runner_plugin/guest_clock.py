@@ -1,4 +1,4 @@
-"""Makes `time` and `datetime` show the time of the call. The interpreter's own clock is WASI's, which would trap."""
+"""Makes `time` and `datetime` show the time of the call. WASI's clock would run on, and a sleep would use up the call."""
 
 import datetime
 import gc
@@ -23,6 +23,11 @@ def begin_call() -> None:
     global _is_called, _slept_ns
     _is_called = True
     _slept_ns = 0
+
+
+def read_slept_ms() -> int:
+    """Returns how far `time.sleep` has moved the clock in this call."""
+    return _slept_ns // _NS_PER_MS
 
 
 def install() -> None:

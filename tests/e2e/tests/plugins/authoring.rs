@@ -11,6 +11,7 @@ use runner_harness::{compiled_cache, guest, require_part, runner_bin, target_dir
 use tempfile::TempDir;
 
 pub(crate) mod call_facts;
+mod habits;
 mod javascript;
 mod manual;
 mod python;
@@ -169,6 +170,7 @@ fn a_python_project_has_the_packages_of_its_own_environment() {
 #[ignore = "cargo xtask test --full"]
 fn a_rust_project_builds_at_once() {
     let place = new_and_build("rust", false);
+    assert!(done(&place.runner(&["test", "many", "--offline"])).contains(" 0 failed"));
     let mut own_tests = runner_harness::cargo();
     own_tests
         .args(["test", "--offline"])
@@ -176,23 +178,22 @@ fn a_rust_project_builds_at_once() {
         .env("CARGO_TARGET_DIR", target_dir().join("examples"));
     assert!(!done(&own_tests.output().unwrap()).contains("running 0 tests"));
 
-    // The probe reads `std::time`. A project that does not name the WASI target is told what to do.
+    // The probe reads `std::time`.
     call_facts::add_probe(&place.path("many"), "rust");
-    let config = place.path("many/.cargo/config.toml");
-    edit(&config, "[target.wasm32-wasip2]", "# no WASI");
-    assert!(done(&place.build("many")).contains("warning: many reads the clock of std::time"));
-    let words = said(&test_call_facts(&place));
-    assert!(words.contains("2 failed") && words.contains("clock::now_ms"), "{words}");
+    done(&place.build("many"));
+    assert!(done(&test_call_facts(&place)).contains("2 passed"));
 
-    edit(&config, "# no WASI", "[target.wasm32-wasip2]");
-    let built = place.build("many");
-    // The set-up builds this guest only if it has the target, which is optional.
-    if runner_harness::find_guest("rust-wasip2-health-check-plugin").is_some() {
-        done(&built);
-        assert!(done(&test_call_facts(&place)).contains("2 passed"));
-    } else {
-        assert!(refused(&built).contains("rustup target add wasm32-wasip2"));
-    }
+    // A project of an earlier release that has flags only for the target without WASI is still built for that target.
+    let place = Place::new();
+    place.new_project("old", "rust", &["promotion"]);
+    let config = "[target.wasm32-unknown-unknown]\nlinker = 'wasm-component-ld'\nrustflags = ['--cfg=mine']\n[target.wasm32-wasip2]\n";
+    fs::write(place.path("old/.cargo/config.toml"), config).unwrap();
+    edit(&place.path("old/src/lib.rs"), "runner_plugin::export!", "#[cfg(mine)]\nrunner_plugin::export!");
+    let words = done(&place.build("old"));
+    assert!(
+        words.contains("warning: building for wasm32-unknown-unknown") && !words.contains("interfaces: no files"),
+        "{words}"
+    );
 }
 
 #[test]
@@ -220,7 +221,7 @@ fn a_missing_tool_is_named_with_the_way_to_get_it() {
         ("ts", "there is no `npm` on the PATH", "esbuild@0.28.2"),
         ("python", "there is no `python3` on the PATH", "componentize-py==0.25.1"),
         ("c", "there is no `python3` on the PATH", "ziglang==0.17.1"),
-        ("rust", "there is no `cargo` on the PATH", "rustup target add wasm32-unknown-unknown"),
+        ("rust", "there is no `cargo` on the PATH", "rustup target add wasm32-wasip2"),
     ];
     let place = Place::new();
     for (language, missing, way) in ways {

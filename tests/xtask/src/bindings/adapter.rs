@@ -1,4 +1,4 @@
-//! The adapter that replaces WASI in Go plugins. It is committed as text, and as the two modules that `runner plugin
+//! The adapter that replaces WASI in Go and C plugins. It is committed as text, and as the two modules that `runner plugin
 //! build` links.
 
 use std::{fs, path::Path};
@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use super::Generated;
 
-const FOLDER: &str = "runner/crates/devkit/src/authoring/go";
+const FOLDER: &str = "runner/crates/devkit/src/authoring/wasi_adapter";
 
 /// The adapter's import for random bytes, and the function that replaces it in the variant that refuses them.
 const IMPORT: &str = r#"(import "runner:plugin/random@0.1.3" "bytes" (func $bytes (param i32 i32)))"#;

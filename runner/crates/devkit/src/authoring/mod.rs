@@ -18,3 +18,4 @@ mod go;
 mod new;
 mod project;
 mod rules;
+mod wasi_adapter;

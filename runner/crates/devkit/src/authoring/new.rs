@@ -67,7 +67,14 @@ fn files_of(project: &Project) -> Result<Vec<(String, String)>, Problem> {
             files::TEMPLATES.iter().all(|(path, _)| *path != own)
         });
         let Some(place) = own.or(common).filter(|place| belongs(project, place)) else { continue };
-        found.push((name_of(project.language, place, several), filled(project, text)));
+        let mut text = filled(project, text);
+        if let Some(role) = place.strip_prefix("scenarios/").and_then(|file| file.strip_suffix(".yaml"))
+            && project.language == Language::Rust
+            && several
+        {
+            text = group_settings(&text, &role.replace("-c", "C"));
+        }
+        found.push((name_of(project.language, place, several), text));
     }
     if project.language == Language::Rust && several {
         found.push(("src/lib.rs".to_owned(), rust_root(project)));
@@ -104,6 +111,19 @@ fn filled(project: &Project, text: &str) -> String {
     text.replace("@name@", &project.name)
         .replace("@language@", project.language.title())
         .replace("@roles@", &roles.join(" "))
+}
+
+/// Rewrites scenarios for a Rust plugin with several roles, which has a group of settings for each role.
+fn group_settings(scenarios: &str, group: &str) -> String {
+    let mut text = String::new();
+    for line in scenarios.lines() {
+        match line.strip_prefix("settings: ") {
+            Some(settings) => text.push_str(&format!("settings: {{ {group}: {settings} }}")),
+            None => text.push_str(&line.replace("problems: [", &format!("problems: [{group}."))),
+        }
+        text.push('\n');
+    }
+    text
 }
 
 /// Returns the root of a Rust plugin with several roles. Each role has a file and its own group of settings.

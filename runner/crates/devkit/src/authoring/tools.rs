@@ -1,9 +1,9 @@
-//! Finds and runs the tools of the languages. They are on the `PATH` or in the project; an error has the output of a
-//! tool that failed, or says how to get a missing one.
+//! Finds and runs the tools of the languages. They are on the `PATH` or in the project; an error says how to get a
+//! missing one.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 use runner_core::Problem;
 
@@ -35,16 +35,13 @@ pub fn need(name: &str, purpose: &str, get: &[&str]) -> Result<PathBuf, Problem>
     on_path(name).ok_or_else(missing)
 }
 
-/// Runs a tool and returns what it wrote to stdout. The tool's stdin is empty, and it prints no backtraces: those of
-/// tools written in Rust are longer than what an error shows, and they come after the reason.
+/// Asks a tool for something, such as its version, and returns what it wrote to stdout. Nothing is shown.
 ///
 /// # Errors
 ///
 /// Fails if the tool cannot be started, or if it fails. The error has the last lines of its output.
 pub fn run(command: &mut Command) -> Result<String, Problem> {
-    let name = name(command);
-    command.stdin(Stdio::null()).env("RUST_BACKTRACE", "0").env("RUST_LIB_BACKTRACE", "0");
-    let output = command.output().map_err(|e| Problem::new(format!("cannot start {name}: {e}")))?;
+    let output = execute(command)?;
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(stdout);
@@ -53,7 +50,27 @@ pub fn run(command: &mut Command) -> Result<String, Problem> {
     let lines: Vec<&str> = words.lines().filter(|line| !line.trim().is_empty()).collect();
     let end =
         lines[lines.len().saturating_sub(SHOWN_LINES)..].iter().map(|line| format!("\n    {line}")).collect::<String>();
-    Err(Problem::new(format!("{name} failed ({}):{end}", output.status)))
+    Err(Problem::new(format!("{} failed ({}):{end}", name(command), output.status)))
+}
+
+/// Runs a tool whose output is for the author. All of the output goes to stderr, because runner's stdout is for data.
+pub(crate) fn show(command: &mut Command) -> Result<(), Problem> {
+    read_stdout(command.stdout(std::io::stderr())).map(drop)
+}
+
+/// Runs a tool, and returns its stdout. The tool's messages go straight to stderr.
+pub(crate) fn read_stdout(command: &mut Command) -> Result<String, Problem> {
+    let output = execute(command.stderr(Stdio::inherit()))?;
+    if !output.status.success() {
+        return Err(Problem::new(format!("{} failed ({}); its output is above", name(command), output.status)));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// The tool prints no backtrace: that of a tool written in Rust would push the reason off the screen.
+fn execute(command: &mut Command) -> Result<Output, Problem> {
+    command.stdin(Stdio::null()).env("RUST_BACKTRACE", "0").env("RUST_LIB_BACKTRACE", "0");
+    command.output().map_err(|e| Problem::new(format!("cannot start {}: {e}", name(command))))
 }
 
 /// Returns the hint for a folder of installed tools that do not run.

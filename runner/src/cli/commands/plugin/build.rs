@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-use runner_core::Problem;
-
 use crate::authoring::{self, Project};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -30,7 +28,7 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     args.to.iter().try_for_each(|path| crate::cli::invocation::output_file::COMPONENT.check_replaceable(path))?;
     let place = args.to.clone().unwrap_or_else(|| project.component());
     let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)
-        .map_err(|problem| Failure::bad_input(print_tool_output(problem, context)))?;
+        .map_err(Failure::bad_input)?;
     let shown = match context.global.output {
         Output::Text => built.to_string(),
         Output::Json => serde_json::to_string_pretty(&built).unwrap_or_default(),
@@ -42,16 +40,4 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     ));
     let _ = printer.data(shown.trim_end());
     Ok(ExitStatus::Success)
-}
-
-/// Prints a failed tool's output line by line, and returns the rest of the problem. An error is
-/// shown as one line, which would make a compiler's messages unreadable.
-pub(super) fn print_tool_output(problem: Problem, context: &Context) -> Problem {
-    let (Output::Text, Some((summary, output))) = (context.global.output, problem.message.split_once(":\n")) else {
-        return problem;
-    };
-    for line in output.lines() {
-        context.printer.say(&context.printer.stderr.style.clean(line));
-    }
-    Problem { message: format!("{summary}; its output is above"), hints: problem.hints }
 }

@@ -8,7 +8,6 @@ use runner_node::policy::rule_files::RuleFiles;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use super::build::print_tool_output;
 use crate::authoring::{self, Project};
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -153,8 +152,7 @@ impl Args {
             };
             StandalonePlugin::load(&component, None, cache.as_deref()).map_err(Failure::bad_input)
         });
-        let loaded = loading.await.map_err(|e| Failure::bad_input(format!("the plugin could not be loaded: {e}")))?;
-        loaded.map_err(|failure| Failure::bad_input(print_tool_output(failure.problem, context)))
+        loading.await.map_err(|e| Failure::bad_input(format!("the plugin could not be loaded: {e}")))?
     }
 }
 

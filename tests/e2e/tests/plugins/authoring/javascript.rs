@@ -12,10 +12,11 @@ fn the_sdk_behaves_as_javascript_users_expect() {
     let guest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../guests/js/sdk");
     let place = Place::new();
     done(&place.runner(&["new", "sdk", "--lang", "js", "--role", "health-check", "--capability", "http"]));
-    for file in ["src/health-check.js", "src/web.js", "scenarios/health-check.yaml"] {
+    for file in ["src/health-check.js", "src/tasks.js", "src/web.js", "scenarios/health-check.yaml"] {
         fs::copy(guest.join(file), place.path("sdk").join(file)).unwrap();
     }
-    let script = "import { observe } from './src/web.js'; console.log(JSON.stringify(observe()));";
+    let script = "import { tasks } from './src/tasks.js'; import { observe } from './src/web.js';
+        console.log(JSON.stringify([...observe(), await tasks.order()]));";
     let node = Command::new("node").args(["--input-type=module", "-e", script]).current_dir(place.path("sdk")).output();
     fs::write(place.path("sdk/src/expected.json"), done(&node.unwrap())).unwrap();
 

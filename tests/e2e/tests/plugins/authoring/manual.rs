@@ -97,6 +97,37 @@ fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
 }
 
 #[test]
+#[ignore = "cargo xtask test --full"]
+fn the_http_calls_in_go_and_rust_pass_the_same_scenario() {
+    // The build of this guest has downloaded wstd.
+    runner_harness::guest("wasi-http-client");
+    let scenario = read_blocks("guides/call-http.md", "Call HTTP from TypeScript", "yaml").remove(0);
+    for (heading, language, source) in
+        [("Call HTTP from Go", "go", "health_check.go"), ("Call HTTP from Rust", "rust", "src/lib.rs")]
+    {
+        let read = |kind| read_blocks("guides/call-http.md", heading, kind).remove(0);
+        let place = Place::new();
+        for line in read("sh").lines() {
+            let words: Vec<&str> = line.split_whitespace().collect();
+            match words[0] {
+                "runner" => done(&place.runner(&words[2..])),
+                _ => done(
+                    &runner_harness::cargo()
+                        .args(&words[1..])
+                        .arg("--offline")
+                        .current_dir(place.path(""))
+                        .output()
+                        .unwrap(),
+                ),
+            };
+        }
+        fs::write(place.path("calendar").join(source), read(language)).unwrap();
+        fs::write(place.path("calendar/scenarios/health-check.yaml"), &scenario).unwrap();
+        assert!(done(&place.runner(&["test", "calendar", "--offline"])).contains("1 passed, 0 failed"), "{language}");
+    }
+}
+
+#[test]
 fn the_unit_test_in_typescript_passes_and_finds_a_mistake() {
     let place = Place::new();
     place.new_project("calendar", "ts", &["health-check"]);

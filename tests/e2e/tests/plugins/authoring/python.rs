@@ -57,7 +57,7 @@ fn http_and_secrets_work_once_they_are_declared() {
     fs::write(place.path("asks/src/health_check.py"), SOURCE).unwrap();
     fs::write(place.path("asks/scenarios/health-check.yaml"), SCENARIOS).unwrap();
     let words = refused(&place.build("asks"));
-    assert!(words.contains("asks imports http, which"), "{words}");
+    assert!(words.contains("asks imports http, secrets, which"), "{words}");
 
     edit(&place.path("asks/runner-plugin.toml"), "capabilities = []", r#"capabilities = ["http", "secrets"]"#);
     assert!(done(&place.runner(&["test", "asks"])).contains("5 passed, 0 failed"));

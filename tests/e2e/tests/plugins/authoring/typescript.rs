@@ -47,7 +47,7 @@ fn a_method_that_is_not_called_fails_the_build() {
 
     let words = refused(&place.build("new"));
     assert_names_each_mistake(&words);
-    assert!(words.contains("hint: the facts are methods"), "{words}");
+    assert!(words.contains("call the fact"), "{words}");
     assert!(!place.path("new/build/new.wasm").exists());
 }
 

@@ -72,4 +72,46 @@ name: a stack names the source
 settings: { use: stack }
 expect:
   error: deep down
-  log: ["*at fail (src/health-check.js:15)", "*at healthCheck (src/health-check.js:39)"]
+  log: ["*at fail (src/health-check.js:16)", "*at healthCheck (src/health-check.js:42)"]
+---
+name: promises and timers run in the order of Node.js
+settings: { use: order }
+expect: { findings: [] }
+---
+name: a sleep moves the clock on, and delays the next request
+settings: { use: retry }
+hostCalls:
+- { ask: http, reply: { http: { status: 503 } } }
+- { ask: { http: { headers: { runner-delay-ms: 60000 } } }, reply: { http: { status: 200 } } }
+expect: { findings: [{ message: "60000" }] }
+---
+name: a timer that aborts becomes the request's timeout
+settings: { use: abort }
+hostCalls: [{ ask: { http: { timeoutMs: 1500 } }, refused: { kind: timeout, message: too slow } }]
+expect: { findings: [{ message: '"AbortError"' }] }
+---
+name: a request that nothing awaits is sent, and its failure is logged
+settings: { use: forget }
+hostCalls: [{ ask: http, refused: { kind: unavailable, message: nobody there } }]
+expect: { findings: [{}], log: ["unhandled rejection: *nobody there"] }
+---
+name: a denied request names the grant
+settings: { use: denied }
+grants: { http: [{ hosts: [other.example] }] }
+expect: { error: 'TypeError: fetch failed: denied: *http: [{hosts: ["tickets.example"]}]' }
+---
+name: a promise that nothing settles
+settings: { use: never }
+expect: { error: "*nothing will settle" }
+---
+name: crypto names its capability
+settings: { use: uuid }
+expect: { error: '*add "random" to the capabilities*' }
+---
+name: a forgotten await is shown with its place
+settings: { use: noAwait }
+expect: { error: "TypeError: not a function (src/tasks.js:*)" }
+---
+name: the console fills placeholders, and shows collections
+settings: { use: print }
+expect: { findings: [{}], log: ['n=3 [["a",1]]'] }

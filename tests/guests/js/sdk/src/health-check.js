@@ -3,6 +3,7 @@ import oldHttp, { send } from 'runner:plugin/http@0.1.1';
 import { finding } from 'runner-plugin';
 import * as http from 'runner-plugin/http';
 import expected from './expected.json';
+import { tasks } from './tasks.js';
 import { observe } from './web.js';
 
 const ADDRESS = 'https://tickets.example/';
@@ -36,6 +37,8 @@ const uses = {
 
 export function healthCheck({ cluster, settings }) {
   if (settings.use === 'badFinding') return [finding('info', 'code', 'message', { remedy: 5 })];
+  if (settings.use === 'order') return tasks.order().then((order) => (order === expected.at(-1) ? [] : [finding('error', 'order', order)]));
+  if (settings.use in tasks) return tasks[settings.use]().then((result) => [finding('info', 'result', JSON.stringify(result))]);
   uses[settings.use](cluster);
   return [];
 }

@@ -5,11 +5,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use wit_component::{ComponentEncoder, StringEncoding, embed_component_metadata};
-
 use super::Job;
 use super::venv::Venv;
-use crate::authoring::{Project, contract, files, tools};
+use crate::authoring::{Project, contract, files, tools, wasi_adapter};
 use runner_core::Problem;
 
 /// The Python package of zig, a C compiler that brings a C library for WebAssembly, and its version.
@@ -37,9 +35,9 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let sdk_sources = files::SDK_C.iter().filter(|(path, _)| path.ends_with(".c"));
     compiler.args(&sources).args(sdk_sources.map(|(path, _)| work.join("sdk").join(path)));
     compiler.arg(work.join("bindings/plugin.c"));
-    tools::run(&mut compiler).map_err(|trouble| explained(project, trouble))?;
+    tools::show(&mut compiler).map_err(|problem| super::explain_undeclared(project, &sources, problem, uses_capability))?;
     let bytes = std::fs::read(&core).map_err(|e| files::problem("read", &core, &e))?;
-    let component = componentize(project, bytes)?;
+    let component = wasi_adapter::assemble(project, bytes, false)?;
     std::fs::write(&job.output, component).map_err(|e| files::problem("write", &job.output, &e))
 }
 
@@ -57,14 +55,6 @@ fn bindings(project: &Project, work: &Path) -> Result<(), Problem> {
         files::write(&work.join("bindings").join(name), &String::from_utf8_lossy(bytes))?;
     }
     Ok(())
-}
-
-/// Makes a component from a core module.
-fn componentize(project: &Project, mut core: Vec<u8>) -> Result<Vec<u8>, Problem> {
-    let (resolve, world) = contract::resolve(project)?;
-    embed_component_metadata(&mut core, &resolve, world, StringEncoding::UTF8)
-        .and_then(|()| ComponentEncoder::default().validate(true).module(&core)?.encode())
-        .map_err(|e| Problem::new(format!("cannot turn the built module into a component: {e:#}")))
 }
 
 /// Finds a C compiler: zig on the `PATH`, zig as a Python package of the project or of the `PATH`'s Python, or clang
@@ -110,10 +100,6 @@ fn clang() -> Option<Command> {
     Some(command)
 }
 
-/// Explains the compiler's error about an interface that the project does not declare.
-fn explained(project: &Project, trouble: Problem) -> Problem {
-    let missing =
-        super::capabilities_named(&trouble.message, |name| format!("'runner_plugin_{name}_|\"runner_plugin_{name}_"));
-    let missing: Vec<_> = missing.into_iter().filter(|c| !project.capabilities.contains(c)).collect();
-    if missing.is_empty() { trouble } else { super::undeclared(project, &missing) }
+fn uses_capability(line: &str, capability: &str) -> bool {
+    line.contains(&format!("runner_plugin_{capability}_"))
 }

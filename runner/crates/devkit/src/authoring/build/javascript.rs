@@ -39,6 +39,7 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let must_check_types = types::is_required(project);
     let packages: Vec<Package> = PACKAGES.into_iter().chain(must_check_types.then_some(types::PACKAGE)).collect();
     let tools = find_or_install(job, &packages)?;
+    install_dependencies(job)?;
     let work = project.work();
     contract::write(project, &work.join("wit"))?;
     files::renew(&work.join("sdk"), files::SDK_JS)?;
@@ -47,13 +48,29 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let (entry, bundle) = (work.join("entry.js"), work.join("bundle.mjs"));
     files::write(&entry, &entry_text(project))?;
 
-    let mut esbuild = tool(&tools[1]);
-    // esbuild renames functions whose names collide, and stacks would show that.
-    esbuild.arg("--keep-names");
-    esbuild.arg(&entry).args(["--bundle", "--format=esm", "--target=es2023", "--external:runner:*", "--log-level=warning"]);
-    esbuild.arg(format!("--alias:runner-plugin={}", work.join("sdk").display())).args(imports::write(project, &work)?);
-    esbuild.arg(format!("--outfile={}", bundle.display())).args(["--sourcemap=external", "--sources-content=false"]);
-    tools::run(&mut esbuild)?;
+    let aliases = imports::write(project, &work)?;
+    let program = find_native_esbuild(&tools[1]).unwrap_or_else(|| tools[1].clone());
+    let esbuild = || {
+        let mut esbuild = tool(&program);
+        // esbuild renames functions whose names collide, and stacks would show that.
+        esbuild.arg("--keep-names");
+        esbuild.arg(&entry).args([
+            "--bundle",
+            "--format=esm",
+            "--target=es2023",
+            "--external:runner:*",
+            "--log-level=warning",
+        ]);
+        esbuild.arg(format!("--alias:runner-plugin={}", work.join("sdk").display())).args(&aliases);
+        esbuild.arg(format!("--outfile={}", bundle.display())).args(["--sourcemap=external", "--sources-content=false"]);
+        esbuild
+    };
+    tools::show(&mut esbuild())?;
+    // The engine runs its own promises only while the plugin is built. So `async` is rewritten to use the SDK's promises.
+    // That fails only for a top-level `await`, and the first bundle is then still there.
+    if tools::run(esbuild().arg("--supported:async-await=false")).is_err() {
+        (job.say)("warning: because of an `await` at the top level of a module, the plugin cannot use `async` in a call");
+    }
     let script = std::fs::read_to_string(&bundle).map_err(|e| files::problem("read", &bundle, &e))?;
     declared(project, &script)?;
     if must_check_types {
@@ -67,7 +84,8 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     componentize.arg("-w").arg(work.join("wit")).args(["-n", contract::WORLD]).arg("-j").arg(&bundle);
     // Without `--sync` the component needs the asynchronous ABI, which runner's host does not offer.
     componentize.args(["--sync", "--stub-wasi"]).arg("-o").arg(&job.output);
-    tools::run(&mut componentize).map(drop)
+    // Its stdout only repeats the arguments.
+    tools::read_stdout(&mut componentize).map(drop)
 }
 
 /// Returns the bundle with a last line that hands its source map to the SDK's `stack.js`.
@@ -93,6 +111,11 @@ fn source(language: Language, role: Role) -> String {
 /// functions.
 fn entry_text(project: &Project) -> String {
     let mut text = String::from("// Written by `runner plugin build`.\nimport * as guest from 'runner-plugin/guest';\n");
+    for (capability, module) in [(Capability::Http, "fetch"), (Capability::Random, "crypto")] {
+        if project.capabilities.contains(&capability) {
+            text.push_str(&format!("import 'runner-plugin/bind/{module}.js';\n"));
+        }
+    }
     let (mut modules, mut exports) = (Vec::new(), String::new());
     for role in &project.roles {
         let name = camel(role.name());
@@ -146,15 +169,34 @@ fn find_or_install(job: &Job<'_>, packages: &[Package]) -> Result<Vec<PathBuf>, 
         ))
         .hint(by_hand));
     }
-    let npm = tools::need(
-        "npm",
-        &format!("it is needed to install {}", wanted.join(" and ")),
-        &["install Node.js 18 or newer, which brings it: https://nodejs.org, or `apt-get install nodejs npm`", &by_hand],
-    )?;
+    let mut install = prepare_npm_install(&dir, &wanted.join(" and ")).map_err(|problem| problem.hint(&by_hand))?;
     (job.say)(&format!("installing {} with npm into {} ...", wanted.join(" and "), dir.join("node_modules").display()));
-    let mut install = Command::new(npm);
-    // The packages contain their binaries, so no install script is needed and none is run.
-    install.args(["install", "--save-dev", "--save-exact", "--ignore-scripts", "--no-audit", "--no-fund"]);
+    tools::show(install.args(["--save-dev", "--save-exact"]).args(&wanted))?;
+    check_installed(&dir, packages)?;
+    find_all().ok_or_else(|| Problem::new("npm installed the tools, but they are not in node_modules/.bin").hint(by_hand))
+}
+
+/// Runs `npm install` if `package.json` has a dependency that is not installed.
+fn install_dependencies(job: &Job<'_>) -> Result<(), Problem> {
+    let dir = absolute(&job.project.dir);
+    let text = std::fs::read_to_string(dir.join("package.json")).unwrap_or_default();
+    let manifest: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+    let is_installed = |name: &String| dir.ancestors().any(|folder| folder.join("node_modules").join(name).exists());
+    let is_complete = manifest["dependencies"].as_object().is_none_or(|dependencies| dependencies.keys().all(is_installed));
+    if is_complete || job.offline {
+        return Ok(());
+    }
+    let mut install = prepare_npm_install(&dir, "the project's dependencies")?;
+    (job.say)(&format!("installing the project's dependencies with npm into {} ...", dir.join("node_modules").display()));
+    tools::show(&mut install)
+}
+
+/// Returns the command that installs packages into the project. `packages` names them in the error for a missing npm.
+fn prepare_npm_install(dir: &Path, packages: &str) -> Result<Command, Problem> {
+    let get = "install Node.js 18 or newer, which brings it: https://nodejs.org, or `apt-get install nodejs npm`";
+    let mut install = Command::new(tools::need("npm", &format!("it is needed to install {packages}"), &[get])?);
+    // The tools contain their binaries, and a plugin can use no native code. So no install script is needed, and none is run.
+    install.args(["install", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(dir);
     // People's own settings (`.npmrc`, `NODE_ENV=production`) may leave out what is needed here, or install it elsewhere. Their
     // registries and credentials still count.
     install.args([
@@ -165,27 +207,35 @@ fn find_or_install(job: &Job<'_>, packages: &[Package]) -> Result<Vec<PathBuf>, 
         "--no-global",
         "--no-dry-run",
     ]);
-    tools::run(install.args(&wanted).current_dir(&dir))?;
-    check_installed(&dir, packages)?;
-    find_all().ok_or_else(|| Problem::new("npm installed the tools, but they are not in node_modules/.bin").hint(by_hand))
+    Ok(install)
 }
 
 /// Fails if the project has a tool that does not run. npm does not always repair that.
 fn check_installed(dir: &Path, packages: &[Package]) -> Result<(), Problem> {
     let modules = dir.join("node_modules");
     let installed = packages.iter().map(|package| modules.join(".bin").join(package.command));
-    installed.filter(|file| file.exists()).try_for_each(|file| try_tool(&file)).map_err(|problem| {
-        if tools::on_path("node").is_none() {
-            problem.hint("install Node.js 18 or newer")
-        } else {
-            problem.hint(tools::suggest_reinstall(&modules))
-        }
-    })
+    installed
+        .filter(|file| file.exists())
+        .try_for_each(|file| tools::read_stdout(tool(&file).arg("--help")).map(drop))
+        .map_err(|problem| {
+            if tools::on_path("node").is_none() {
+                problem.hint("install Node.js 18 or newer")
+            } else {
+                problem.hint(tools::suggest_reinstall(&modules))
+            }
+        })
 }
 
 /// Starts a tool. Its native part is a package of its own, for one platform.
 fn try_tool(path: &Path) -> Result<(), Problem> {
     tools::run(tool(path).arg("--help")).map(drop)
+}
+
+/// Returns the binary that esbuild's script for Node.js starts. The script prints a stack of its own after every error.
+fn find_native_esbuild(script: &Path) -> Option<PathBuf> {
+    let platforms = script.canonicalize().ok()?.ancestors().nth(3)?.join("@esbuild");
+    let mut binaries = std::fs::read_dir(platforms).ok()?.flatten().map(|platform| platform.path().join("bin/esbuild"));
+    binaries.find(|binary| try_tool(binary).is_ok())
 }
 
 fn find(dir: &Path, Package { command, version, .. }: &Package) -> Option<PathBuf> {

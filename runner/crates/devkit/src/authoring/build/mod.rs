@@ -51,7 +51,7 @@ pub struct Built {
 /// code is kept in `cache`, so that the first use of the plugin does not have to wait for it. A component that does not
 /// keep the promises does not replace an older one.
 ///
-/// Blocks for as long as the tools take.
+/// Blocks for as long as the tools take. The tools write their messages to this process's stderr.
 ///
 /// # Errors
 ///
@@ -119,11 +119,8 @@ fn keeps_promises(project: &Project, description: &Description) -> Result<(), Pr
         ))
         .hint(format!("add \"{more}\" to `roles`")));
     }
-    let imported = Capability::ALL.into_iter().filter(|capability| {
-        let name = format!("runner:plugin/{}@", capability.name());
-        description.imports.iter().any(|import| import.starts_with(&name))
-    });
-    let silent: Vec<Capability> = imported.filter(|c| !project.capabilities.contains(c)).collect();
+    let silent: Vec<Capability> =
+        description.capabilities.iter().copied().filter(|c| !project.capabilities.contains(c)).collect();
     if !silent.is_empty() {
         return Err(undeclared(project, &silent));
     }
@@ -146,11 +143,18 @@ fn undeclared(project: &Project, capabilities: &[Capability]) -> Problem {
         .hint(format!("set `capabilities = [{}]` in that file; the operator must also grant them", all.join(", ")))
 }
 
-/// Returns the capabilities that a tool's output mentions. `form` turns a capability's name into the text to look for,
-/// with alternatives separated by `|`.
-fn capabilities_named(words: &str, form: impl Fn(&str) -> String) -> Vec<Capability> {
-    let named = |capability: &Capability| form(capability.name()).split('|').any(|text| words.contains(text));
-    Capability::ALL.into_iter().filter(named).collect()
+/// Explains a failed build if the sources use a capability that the project file does not declare. The compiler only says
+/// that a name is missing. `is_used` gets a line of a source and the name of a capability.
+fn explain_undeclared(project: &Project, sources: &[PathBuf], problem: Problem, is_used: fn(&str, &str) -> bool) -> Problem {
+    let texts: Vec<String> = sources.iter().filter_map(|source| std::fs::read_to_string(source).ok()).collect();
+    let mut missing = Vec::new();
+    for capability in Capability::ALL {
+        let is_in_sources = texts.iter().flat_map(|text| text.lines()).any(|line| is_used(line, capability.name()));
+        if is_in_sources && !project.capabilities.contains(&capability) {
+            missing.push(capability);
+        }
+    }
+    if missing.is_empty() { problem } else { undeclared(project, &missing) }
 }
 
 /// Returns the path of a source file. Fails if the file is missing.

@@ -9,6 +9,8 @@ use crate::authoring::{Project, contract, files, tools};
 use runner_core::Problem;
 use runner_host::Role;
 
+mod dependencies;
+
 /// The tool and the release that runner is tested with.
 const TOOL: &str = "componentize-py";
 const VERSION: &str = "0.25.1";
@@ -19,17 +21,19 @@ const ENTRY: &str = "runner_entry";
 /// Builds the project into `job.output`.
 pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let project = job.project;
+    let mut sources = Vec::new();
     for role in &project.roles {
-        super::source_of(project, &format!("src/{}.py", snake(*role)))?;
+        sources.push(super::source_of(project, &format!("src/{}.py", snake(*role)))?);
     }
     let tool = find_or_install(job)?;
+    dependencies::install(job)?;
     let work = project.work();
     contract::write(project, &work.join("wit"))?;
     files::renew(&work.join("sdk"), files::SDK_PYTHON)?;
     files::write(&work.join("entry").join(format!("{ENTRY}.py")), &entry_text(project))?;
 
     let mut componentize = Command::new(tool);
-    componentize.arg("-q").arg("-d").arg(work.join("wit")).args(["-w", contract::WORLD, "componentize", "--stub-wasi"]);
+    componentize.arg("-q").arg("-d").arg(work.join("wit")).args(["-w", contract::WORLD, "componentize"]);
     componentize.arg("-p").arg(project.dir.join("src")).arg("-p").arg(work.join("sdk")).arg("-p").arg(work.join("entry"));
     // componentize-py takes the author's other packages from the active environment: that is the project's own, in
     // whatever shell this runs.
@@ -38,18 +42,22 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     }
     // Writes no bytecode files beside the author's sources.
     componentize.env("PYTHONDONTWRITEBYTECODE", "1");
-    tools::run(componentize.arg(ENTRY).arg("-o").arg(&job.output)).map(drop).map_err(|trouble| explained(project, trouble))
+    componentize.arg(ENTRY).arg("-o").arg(&job.output);
+    tools::show(&mut componentize)
+        .map_err(|problem| super::explain_undeclared(project, &sources, problem, imports_capability))
 }
 
 /// Returns the module that exports the world's functions, made of the author's functions.
 fn entry_text(project: &Project) -> String {
-    let mut text =
-        String::from("\"\"\"Written by `runner plugin build`.\"\"\"\n\nfrom runner_plugin import guest_configuration\n\n");
+    let mut text = String::from(
+        "\"\"\"Written by `runner plugin build`.\"\"\"\n\nfrom runner_plugin import guest_configuration, guest_network\n\n",
+    );
     let names: Vec<String> = project.roles.iter().map(|role| snake(*role)).collect();
     for name in &names {
         // The function is imported by name, so that the build reports a missing one.
         text.push_str(&format!("import {name}\nfrom {name} import {name} as _\nfrom runner_plugin import guest_{name}\n"));
     }
+    text.push_str("\nguest_network.bind_libraries()\n");
     text.push_str(&format!("\nConfiguration = guest_configuration.export([{}])\n", names.join(", ")));
     for name in &names {
         let class: String = name.split('_').map(|word| word[..1].to_ascii_uppercase() + &word[1..]).collect();
@@ -63,13 +71,10 @@ fn snake(role: Role) -> String {
     role.name().replace('-', "_")
 }
 
-/// Explains componentize-py's error about an import that the project does not declare, which is hard to read.
-fn explained(project: &Project, trouble: Problem) -> Problem {
-    let missing = super::capabilities_named(&trouble.message, |name| {
-        format!("No module named 'wit_world.imports.{name}'|cannot import name '{name}' from 'wit_world.imports'")
-    });
-    let missing: Vec<_> = missing.into_iter().filter(|c| !project.capabilities.contains(c)).collect();
-    if missing.is_empty() { trouble } else { super::undeclared(project, &missing) }
+/// Whether a line imports a capability's module from the SDK or from the generated bindings.
+fn imports_capability(line: &str, capability: &str) -> bool {
+    let words: Vec<&str> = line.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty()).collect();
+    matches!(words.as_slice(), ["from" | "import", "runner_plugin" | "wit_world", names @ ..] if names.contains(&capability))
 }
 
 fn find_or_install(job: &Job<'_>) -> Result<PathBuf, Problem> {
@@ -90,7 +95,6 @@ fn is_release(tool: &Path) -> bool {
 mod tests {
     use super::*;
     use crate::authoring::Language;
-    use runner_config::grants::Capability;
 
     #[test]
     fn the_entry_has_the_classes_of_the_world() {
@@ -107,17 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn an_import_that_is_not_declared_is_named() {
-        let mut project = Project {
-            dir: "p".into(),
-            name: "p".into(),
-            language: Language::Python,
-            roles: vec![Role::Promotion],
-            capabilities: Vec::new(),
-        };
-        let said = Problem::new("ImportError: cannot import name 'http' from 'wit_world.imports' (/a/__init__.py)");
-        assert!(explained(&project, said.clone()).message.contains("imports http"));
-        project.capabilities.push(Capability::Http);
-        assert_eq!(explained(&project, said.clone()), said);
+    fn only_the_sdks_modules_are_capabilities() {
+        for line in
+            ["from runner_plugin import finding, http", "import runner_plugin.http", "from wit_world.imports import http"]
+        {
+            assert!(imports_capability(line, "http"), "{line}");
+        }
+        for line in ["import http.client", "from runner_plugin import finding", "# from the http module"] {
+            assert!(!imports_capability(line, "http"), "{line}");
+        }
     }
 }

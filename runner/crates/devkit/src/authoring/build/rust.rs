@@ -1,5 +1,5 @@
-//! Builds Rust plugins: cargo compiles for `wasm32-unknown-unknown`, and the linker that is part of every toolchain
-//! writes a finished component. That target has no clock, so a plugin that reads `std::time` is built for WASI.
+//! Builds Rust plugins: cargo compiles for WASI 0.2, and the linker that is part of every toolchain writes a finished
+//! component.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,14 +8,11 @@ use super::Job;
 use crate::authoring::{Project, files, tools};
 use runner_core::Problem;
 
-/// The guest's target. It has no WASI, and is part of every release of Rust.
-const TARGET: &str = "wasm32-unknown-unknown";
+/// The target on which `println!`, `std::time` and the clients of `wasi:http` work.
+const TARGET: &str = "wasm32-wasip2";
 
-/// The target on which `std::time` works, through the clock of the host's empty WASI.
-const WASI_TARGET: &str = "wasm32-wasip2";
-
-/// What `SystemTime::now` and `Instant::now` panic with on [`TARGET`]. The linker drops it if neither can be called.
-const CLOCK_PANIC: &[u8] = b"time not implemented on this platform";
+/// The target without WASI, which the projects of earlier releases were built for.
+const BARE_TARGET: &str = "wasm32-unknown-unknown";
 
 /// The SDK's manifest for use inside a project. In runner's own sources, the SDK is part of a workspace.
 const SDK_MANIFEST: &str = include_str!("sdk.toml");
@@ -36,31 +33,51 @@ pub(in crate::authoring) fn put_sdk(project: &Project) -> Result<(), Problem> {
 pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let project = job.project;
     super::source_of(project, "Cargo.toml")?;
-    let get = ["install Rust: https://rustup.rs", "rustup target add wasm32-unknown-unknown"];
+    let add_target = format!("rustup target add {TARGET}");
+    let get = ["install Rust: https://rustup.rs", &add_target];
     let cargo = tools::need("cargo", "it is needed to build Rust plugins", &get)?;
-    require_target(TARGET)?;
+    let rustc = tools::need("rustc", "it is needed to build Rust plugins", &get)?;
+    let target = choose_target(job, &rustc)?;
     put_sdk(project)?;
-    let mut component = compile(job, &cargo, TARGET)?;
-    if component.windows(CLOCK_PANIC.len()).any(|bytes| bytes == CLOCK_PANIC) {
-        let cause = format!("{} reads the clock of std::time, which panics on {TARGET}", project.name);
-        if allows_wasi(project) {
-            (job.say)(&format!("{cause}: building for {WASI_TARGET} ..."));
-            require_target(WASI_TARGET).map_err(|problem| problem.hint("or use runner_plugin::clock::now()"))?;
-            component = compile(job, &cargo, WASI_TARGET)?;
-        } else {
-            (job.say)(&format!(
-                "warning: {cause}; use runner_plugin::clock::now(), or add the line [target.{WASI_TARGET}] to .cargo/config.toml"
-            ));
-        }
-    }
+    let component = compile(job, &cargo, target)?;
     std::fs::write(&job.output, component).map_err(|e| files::problem("write", &job.output, &e))
 }
 
-/// Whether the project's configuration has a table for [`WASI_TARGET`]. Without one, its flags and dependencies may fit
-/// only [`TARGET`].
-fn allows_wasi(project: &Project) -> bool {
-    let config = std::fs::read_to_string(project.dir.join(".cargo/config.toml")).unwrap_or_default();
-    config.lines().any(|line| line.trim_start().starts_with(&format!("[target.{WASI_TARGET}]")))
+/// Returns [`TARGET`], unless only [`BARE_TARGET`] is installed or fits the project.
+fn choose_target(job: &Job<'_>, rustc: &Path) -> Result<&'static str, Problem> {
+    let config = std::fs::read_to_string(job.project.dir.join(".cargo/config.toml")).unwrap_or_default();
+    let has_target = is_installed(job.project, rustc, TARGET)?;
+    if has_target && !is_set_up_for_bare_target(&config) {
+        return Ok(TARGET);
+    }
+    let add_target = format!("rustup target add {TARGET}");
+    if !is_installed(job.project, rustc, BARE_TARGET)? {
+        return if has_target {
+            Ok(TARGET)
+        } else {
+            Err(Problem::new(format!("the Rust target {TARGET} is not installed")).hint(add_target))
+        };
+    }
+    (job.say)(&format!("warning: building for {BARE_TARGET}, where println! shows nothing and std::time panics"));
+    if has_target {
+        (job.say)(&format!(
+            "hint: to use WASI, add [target.{TARGET}] to .cargo/config.toml, with the same rustflags if there are any"
+        ));
+    } else {
+        (job.say)(&format!("hint: {add_target}"));
+    }
+    Ok(BARE_TARGET)
+}
+
+/// Whether cargo's configuration has a table, or flags, for [`BARE_TARGET`] alone. The project may not build without them.
+fn is_set_up_for_bare_target(config: &str) -> bool {
+    let Ok(config) = toml_edit::Document::parse(config) else { return false };
+    let find_table = |target: &str| config.get("target")?.get(target);
+    match (find_table(BARE_TARGET), find_table(TARGET)) {
+        (Some(bare), Some(wasi)) => bare.get("rustflags").is_some() && wasi.get("rustflags").is_none(),
+        (Some(_), None) => true,
+        (None, _) => false,
+    }
 }
 
 /// Runs cargo, and returns the component.
@@ -77,7 +94,8 @@ fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem
     }
     let of_target = format!("CARGO_TARGET_{}_RUSTFLAGS", target.replace('-', "_").to_ascii_uppercase());
     command.env(&of_target, format!("{} --cfg=runner_plugin", std::env::var(&of_target).unwrap_or_default()));
-    let said = tools::run(command.current_dir(&job.project.dir))?;
+    // With this format, cargo prints the diagnostics to stderr as usual, and names the files that it built on stdout.
+    let said = tools::read_stdout(command.current_dir(&job.project.dir))?;
     let built = component_of(&said).ok_or_else(|| {
         Problem::new("cargo built no component: the crate has no `cdylib` library")
             .hint("add `crate-type = [\"cdylib\"]` below `[lib]` in Cargo.toml")
@@ -85,16 +103,13 @@ fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem
     std::fs::read(&built).map_err(|e| files::problem("read", &built, &e))
 }
 
-/// Checks that the standard library for a target is installed.
-fn require_target(target: &str) -> Result<(), Problem> {
-    let add = format!("rustup target add {target}");
-    let rustc = tools::need("rustc", "it is needed to build Rust plugins", &["install Rust: https://rustup.rs", &add])?;
-    let folder = tools::run(Command::new(rustc).args(["--print", "target-libdir", "--target", target]))?;
-    let has_std = std::fs::read_dir(folder.trim()).into_iter().flatten().flatten().any(|entry| {
-        let name = entry.file_name();
-        name.to_string_lossy().starts_with("libstd-")
-    });
-    if has_std { Ok(()) } else { Err(Problem::new(format!("the Rust target {target} is not installed")).hint(add)) }
+/// Whether the toolchain of the project's directory has the standard library for a target.
+fn is_installed(project: &Project, rustc: &Path, target: &str) -> Result<bool, Problem> {
+    let mut command = Command::new(rustc);
+    command.args(["--print", "target-libdir", "--target", target]).current_dir(&project.dir);
+    let folder = tools::read_stdout(&mut command)?;
+    let mut entries = std::fs::read_dir(folder.trim()).into_iter().flatten().flatten();
+    Ok(entries.any(|entry| entry.file_name().to_string_lossy().starts_with("libstd-")))
 }
 
 /// Returns the last component among the files that cargo reports.
@@ -115,6 +130,21 @@ mod tests {
                     {\"reason\":\"compiler-artifact\",\"filenames\":[\"/t/caught_up.wasm\"]}\n{\"reason\":\"build-finished\"}";
         assert_eq!(component_of(said), Some("/t/caught_up.wasm".into()));
         assert_eq!(component_of("{\"reason\":\"build-finished\"}"), None);
+    }
+
+    #[test]
+    fn an_earlier_project_keeps_the_target_that_it_has_flags_for() {
+        let bare = "[target.wasm32-unknown-unknown]\nlinker = 'wasm-component-ld'\n";
+        let (wasi, flags) = ("[target.wasm32-wasip2]\n", "rustflags = ['--cfg=mine']\n");
+        for (config, expected) in [
+            (String::new(), false),
+            (include_str!("../../../templates/rust/cargo-config.toml").to_owned(), false),
+            (format!("{bare}{flags}{wasi}{flags}"), false),
+            (bare.to_owned(), true),
+            (format!("{bare}{flags}{wasi}"), true),
+        ] {
+            assert_eq!(is_set_up_for_bare_target(&config), expected, "{config}");
+        }
     }
 
     #[test]

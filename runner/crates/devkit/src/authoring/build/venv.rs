@@ -10,6 +10,8 @@ use runner_core::Problem;
 /// Variables with which people point Python and pip to other folders.
 const ELSEWHERE: [&str; 6] = ["PYTHONHOME", "PYTHONPATH", "PIP_PREFIX", "PIP_ROOT", "PIP_TARGET", "PIP_USER"];
 
+const GET_PYTHON: &str = "install Python 3.10 or newer: https://python.org, or `apt-get install python3 python3-venv`";
+
 /// Returns a command that runs this Python with the packages of its own environment. The user's package indexes still count.
 fn python(program: &Path) -> Command {
     let mut command = Command::new(program);
@@ -40,6 +42,11 @@ impl Venv {
         Some(self.dir.join("bin").join(name)).filter(|file| tools::is_executable(file))
     }
 
+    /// Returns the path of a file in the environment.
+    pub(super) fn join(&self, name: &str) -> PathBuf {
+        self.dir.join(name)
+    }
+
     /// Returns the error for a package that pip considers installed, but that does not run.
     pub(super) fn report_broken(&self, package: &str) -> Problem {
         Problem::new(format!("pip installed {package}, but it does not run")).hint(tools::suggest_reinstall(&self.dir))
@@ -56,14 +63,11 @@ impl Venv {
             ))
             .hint(by_hand));
         }
-        let system = tools::need(
-            "python3",
-            &format!("it is needed to install {package} ({purpose})"),
-            &["install Python 3.10 or newer: https://python.org, or `apt-get install python3 python3-venv`", &by_hand],
-        )?;
+        let system =
+            tools::need("python3", &format!("it is needed to install {package} ({purpose})"), &[GET_PYTHON, &by_hand])?;
         (job.say)(&format!("installing {wanted} with pip into {venv} ..."));
         let mut pip = self.pip(&system).map_err(|trouble| trouble.hint("apt-get install python3-venv"))?;
-        tools::run(pip.args([
+        tools::show(pip.args([
             "install",
             "--no-user",
             "--quiet",
@@ -73,6 +77,15 @@ impl Venv {
             &wanted,
         ]))?;
         Ok(())
+    }
+
+    /// Announces and installs the project's own dependencies. `arguments` are those of `pip install`.
+    pub(super) fn install_dependencies(&self, job: &Job<'_>, arguments: &[String]) -> Result<(), Problem> {
+        let system = tools::need("python3", "it is needed to install the project's dependencies", &[GET_PYTHON])?;
+        (job.say)(&format!("installing the project's dependencies with pip into {} ...", self.dir.display()));
+        let mut pip = self.pip(&system).map_err(|trouble| trouble.hint("apt-get install python3-venv"))?;
+        pip.args(["install", "--no-user", "--disable-pip-version-check"]).args(arguments);
+        tools::show(pip.current_dir(&job.project.dir))
     }
 
     /// Creates the environment if it does not exist, and returns the pip that installs into it. Debian's Python comes

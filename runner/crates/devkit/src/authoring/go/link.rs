@@ -1,19 +1,12 @@
-//! Turns Go's core module into a component: adds the world's types, and the adapter that takes WASI's place.
+//! Turns Go's core module into a component, if the module agrees with the project file.
 
 use wasmparser::{Parser, Payload};
-use wit_component::{ComponentEncoder, StringEncoding};
 
-use crate::authoring::{PROJECT_FILE, Project, contract};
+use crate::authoring::wasi_adapter::{self, WASI};
+use crate::authoring::{PROJECT_FILE, Project};
 use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_host::Role;
-
-/// The module that Go imports WASI from. The SDK imports the adapter's own functions from it, too.
-const WASI: &str = "wasi_snapshot_preview1";
-
-/// The compiled `deny.wat`: one version refuses random bytes, the other takes them from the contract's `random`.
-const DENY: &[u8] = include_bytes!("deny.wasm");
-const DENY_BUT_RANDOM: &[u8] = include_bytes!("deny-random.wasm");
 
 /// Makes the component. Fails if the program and its project file contradict each other.
 pub(super) fn link(project: &Project, module: &[u8]) -> Result<Vec<u8>, Problem> {
@@ -22,25 +15,7 @@ pub(super) fn link(project: &Project, module: &[u8]) -> Result<Vec<u8>, Problem>
     same_roles(project, calls)?;
     same_capabilities(project, &imports)?;
 
-    let bug = |e: &dyn std::fmt::Display| Problem::new(format!("cannot assemble the component: {e:#}"));
-    let mut module = module.to_vec();
-    let (resolve, world) = contract::resolve(project)?;
-    wit_component::embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8).map_err(|e| bug(&e))?;
-    let random = calls("runner_random");
-    let mut adapter = if random { DENY_BUT_RANDOM } else { DENY }.to_vec();
-    let (resolve, world) = contract::resolve_text(&adapter_world(random))?;
-    wit_component::embed_component_metadata(&mut adapter, &resolve, world, StringEncoding::UTF8).map_err(|e| bug(&e))?;
-    let mut encoder = ComponentEncoder::default();
-    let linked = encoder.validate(true).module(&module).and_then(|encoder| encoder.adapter(WASI, &adapter));
-    linked.and_then(|encoder| encoder.encode()).map_err(|e| bug(&e))
-}
-
-/// Returns the adapter's own imports as WIT.
-fn adapter_world(random: bool) -> String {
-    let version = contract::VERSION;
-    let random = if random { format!("import runner:plugin/random@{version};") } else { String::new() };
-    let always = format!("import runner:plugin/logging@{version}; import runner:plugin/clock@{version};");
-    format!("package local:adapter; world {} {{ {always} {random} }}", contract::WORLD)
+    wasi_adapter::assemble(project, module.to_vec(), calls("runner_random"))
 }
 
 /// Returns the imports of a core module, each as the module's name and the import's name.

@@ -9,7 +9,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Job, files, tools};
+use super::{Job, Project, files, tools};
+use runner_config::grants::Capability;
 use runner_core::Problem;
 
 mod link;
@@ -20,6 +21,8 @@ const OLDEST: u32 = 24;
 /// The SDK's module, and the folder where a project finds it.
 const MODULE: &str = "runner.dev/plugin";
 const SDK: &str = "./.runner/sdk-go";
+
+const PLATFORM: [(&str, &str); 3] = [("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")];
 
 const GET: [&str; 2] = [
     "install Go: https://go.dev/dl/",
@@ -52,14 +55,17 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
         return Err(Problem::new(format!("there is no go.mod in {}", project.dir.display()))
             .hint(format!("run `go mod init example.org/{}` in that directory", project.name)));
     }
-    require_version(&tools::run(&mut go(&["env", "GOVERSION"]))?)?;
+    require_version(&tools::read_stdout(&mut go(&["env", "GOVERSION"]))?)?;
     find_sdk(job, &go)?;
 
     let work = fs::canonicalize(&project.dir).map_err(|e| files::problem("find", &project.dir, &e))?;
-    let (overlay, core) = (write_exports(job, &work)?, project.work().join("core.wasm"));
+    // With `-e`, the compiler reports a mistake in the sources, and not this command.
+    let packages = tools::read_stdout(go(&["list", "-e", "-deps", "."]).envs(PLATFORM))?;
+    let bindings = choose_bindings(project, &packages);
+    let (overlay, core) = (write_exports(job, &work, &bindings)?, project.work().join("core.wasm"));
     let mut command = go(&["build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-ldflags=-s -w"]);
     command.arg("-overlay").arg(&overlay).arg("-o").arg(work.join(".runner/core.wasm")).arg(".");
-    tools::run(command.env("GOOS", "wasip1").env("GOARCH", "wasm").env("CGO_ENABLED", "0"))?;
+    tools::show(command.envs(PLATFORM))?;
 
     let module = fs::read(&core).map_err(|e| files::problem("read", &core, &e))?;
     let component = link::link(project, &module)?;
@@ -88,7 +94,7 @@ fn require_version(version: &str) -> Result<(), Problem> {
 /// Makes sure that the project has the SDK. If its `go.mod` does not mention the SDK, adds a line for the copy in the
 /// project.
 fn find_sdk(job: &Job<'_>, go: &dyn Fn(&[&str]) -> Command) -> Result<(), Problem> {
-    let text = tools::run(&mut go(&["mod", "edit", "-json"]))?;
+    let text = tools::read_stdout(&mut go(&["mod", "edit", "-json"]))?;
     let module: Value = serde_json::from_str(&text)
         .map_err(|e| Problem::new(format!("cannot parse the output of `go mod edit -json`: {e}")))?;
     let all = |key: &str| module[key].as_array().cloned().unwrap_or_default();
@@ -103,18 +109,36 @@ fn find_sdk(job: &Job<'_>, go: &dyn Fn(&[&str]) -> Command) -> Result<(), Proble
     if !required || replaced.is_none() {
         (job.say)(&format!("adding {MODULE} to go.mod, from {place}"));
         let (require, replace) = (format!("-require={MODULE}@v0.0.0"), format!("-replace={MODULE}={place}"));
-        tools::run(&mut go(&["mod", "edit", &require, &replace]))?;
+        tools::show(&mut go(&["mod", "edit", &require, &replace]))?;
     }
     if place == SDK { put_sdk(&job.project.dir) } else { Ok(()) }
 }
 
+/// Returns the SDK's packages that connect the standard library to runner. `packages` has a line for each package that
+/// the program links, so a plugin without `net/http` stays small.
+fn choose_bindings(project: &Project, packages: &str) -> Vec<&'static str> {
+    let links = |name: &str| packages.lines().any(|line| line == name);
+    let mut bindings = Vec::new();
+    if links("net/http") {
+        let is_declared = project.capabilities.contains(&Capability::Http);
+        bindings.push(if is_declared { "export/nethttp" } else { "export/nohttp" });
+    }
+    if links("crypto/rand") && project.capabilities.contains(&Capability::Random) {
+        bindings.push("random");
+    }
+    bindings
+}
+
 /// Writes a file that exports the project's roles. It belongs to the package `main`, but an overlay keeps it out of the
 /// project's own files. Returns the path of the overlay.
-fn write_exports(job: &Job<'_>, dir: &Path) -> Result<std::path::PathBuf, Problem> {
+fn write_exports(job: &Job<'_>, dir: &Path, bindings: &[&str]) -> Result<std::path::PathBuf, Problem> {
     let (work, mut text) = (dir.join(".runner"), String::from("package main\n\nimport (\n"));
     let roles = job.project.roles.iter().map(|role| role.name().replace('-', ""));
     for package in roles.chain(["configuration".to_owned()]) {
         text.push_str(&format!("\t_ \"{MODULE}/export/{package}\"\n"));
+    }
+    for package in bindings {
+        text.push_str(&format!("\t_ \"{MODULE}/{package}\"\n"));
     }
     text.push_str(&format!("\t\"{MODULE}/export/started\"\n)\n\nfunc init() {{ started.Done() }}\n"));
     let (exports, overlay) = (work.join("exports.go"), work.join("overlay.json"));

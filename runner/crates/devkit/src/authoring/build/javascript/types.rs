@@ -42,12 +42,8 @@ pub(super) fn check(project: &Project, compiler: &Path) -> Result<(), Problem> {
     });
     let file = absolute(&project.work()).join("tsconfig.json");
     files::write(&file, &settings.to_string())?;
-    tools::run(tool(compiler).args(["--pretty", "false", "--project"]).arg(file)).map(drop).map_err(|problem| {
-        if problem.message.contains("CallTheMethodFirst") || problem.message.contains("Method<") {
-            problem.hint("the facts are methods: write `cluster.members().length` and `newcomer.name()`")
-        } else {
-            problem
-        }
+    tools::show(tool(compiler).args(["--pretty", "false", "--project"]).arg(file)).map_err(|problem| {
+        problem.hint("if an error names `Method` or `CallTheMethodFirst`, call the fact, as in `cluster.members().length`")
     })
 }
 
@@ -56,9 +52,9 @@ pub(super) fn warn(job: &Job<'_>) {
     let project = job.project;
     let what = match find(&absolute(&project.dir), &PACKAGE).map(|compiler| check(project, &compiler)) {
         Some(Ok(())) => return,
-        Some(Err(problem)) => format!("{} has wrong types: {}", project.name, problem.message),
+        Some(Err(_)) => format!("{} has wrong types; the errors are above", project.name),
         None => format!("the types of {} are not checked", project.name),
     };
-    format!("warning: {what}").lines().for_each(job.say);
+    (job.say)(&format!("warning: {what}"));
     (job.say)(r#"hint: to make a wrong type fail the build, add `"runner": { "checkTypes": true }` to package.json"#);
 }

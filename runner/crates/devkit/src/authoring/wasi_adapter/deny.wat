@@ -1,4 +1,4 @@
-;; What a Go program finds where it expects WASI (preview 1): nothing. No files, no arguments, no environment, no sockets. Its
+;; What a Go or C program finds where it expects WASI (preview 1): nothing. No files, no arguments, no environment, no sockets. Its
 ;; clock is a virtual one that starts at the time of the call, moves a microsecond with each reading and jumps over
 ;; sleeps. What it prints becomes lines of the plugin's log. Random bytes are refused, or those of the contract's `random`.
 ;;
@@ -177,7 +177,11 @@
     (i32.const 0))
 
   ;; Never false randomness: "not supported", at which Go seeds its maps from the clock and `crypto/rand` ends the program.
-  (func (export "random_get_denied") (param i32 i32) (result i32) (i32.const 52))
+  ;; The list that the SDK has lent is then a text, which tells the author what to do.
+  (func (export "random_get_denied") (param i32 i32) (result i32)
+    (if (i32.and (i32.ne (global.get $lent) (i32.const 0)) (i32.eqz (call $forbidden))) (then
+      (call $log (i32.const 2) (i32.load offset=8 (global.get $lent)) (i32.load offset=12 (global.get $lent)))))
+    (i32.const 52))
   (func (export "random_get_granted") (param $to i32) (param $n i32) (result i32) (local $some i32)
     ;; What Go asks for while it starts, before the SDK is there, is for its maps only.
     (if (i32.eqz (global.get $lent)) (then (return (i32.const 52))))
