@@ -15,7 +15,8 @@ const STAMP_FILE: &str = "runner-installed.txt";
 
 /// Runs pip if the project's dependencies have changed. An offline build uses the packages that are there.
 pub(super) fn install(job: &Job<'_>) -> Result<(), Problem> {
-    let read = |name: &str| fs::read_to_string(job.project.dir.join(name)).unwrap_or_default();
+    // pip also reads the UTF-16 that PowerShell writes, so such a file must not pass for an empty one.
+    let read = |name: &str| String::from_utf8_lossy(&fs::read(job.project.dir.join(name)).unwrap_or_default()).into_owned();
     let requirements = list_requirements(&read(REQUIREMENTS_FILE));
     let dependencies = list_project_dependencies(&read("pyproject.toml"))?;
     let wanted = [requirements.as_slice(), &dependencies].concat().join("\n");
