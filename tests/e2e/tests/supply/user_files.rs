@@ -100,6 +100,6 @@ async fn a_tool_that_does_not_run_keeps_its_lines_and_gets_a_remedy() {
     }
 
     let said = fail(&place, "PATH=gate/node_modules/.bin runner plugin build gate --offline").await;
-    assert!(said.contains("another platform\n    at main.js\n"), "{said}");
+    assert!(said.contains("another platform\nat main.js\n"), "{said}");
     assert!(said.contains("run `rm -r ") && said.contains("gate/node_modules"), "{said}");
 }

@@ -214,21 +214,23 @@ fn prepare_npm_install(dir: &Path, packages: &str) -> Result<Command, Problem> {
 fn check_installed(dir: &Path, packages: &[Package]) -> Result<(), Problem> {
     let modules = dir.join("node_modules");
     let installed = packages.iter().map(|package| modules.join(".bin").join(package.command));
-    installed
-        .filter(|file| file.exists())
-        .try_for_each(|file| tools::read_stdout(tool(&file).arg("--help")).map(drop))
-        .map_err(|problem| {
-            if tools::on_path("node").is_none() {
-                problem.hint("install Node.js 18 or newer")
-            } else {
-                problem.hint(tools::suggest_reinstall(&modules))
-            }
-        })
+    installed.filter(|file| file.exists()).try_for_each(|file| show_if_broken(&file)).map_err(|problem| {
+        if tools::on_path("node").is_none() {
+            problem.hint("install Node.js 18 or newer")
+        } else {
+            problem.hint(tools::suggest_reinstall(&modules))
+        }
+    })
 }
 
 /// Starts a tool. Its native part is a package of its own, for one platform.
 fn try_tool(path: &Path) -> Result<(), Problem> {
     tools::run(tool(path).arg("--help")).map(drop)
+}
+
+/// Starts a broken tool a second time, so that the author sees its output.
+fn show_if_broken(path: &Path) -> Result<(), Problem> {
+    try_tool(path).or_else(|_| tools::show(tool(path).arg("--help")))
 }
 
 /// Returns the binary that esbuild's script for Node.js starts. The script prints a stack of its own after every error.
