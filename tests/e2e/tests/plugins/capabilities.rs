@@ -182,8 +182,10 @@ async fn http_goes_where_it_is_granted_and_nowhere_else() {
     let said = answers(&with_http(local), asks, SystemProvider::default()).await;
     assert_eq!(said[..2], ["200 hello", "200 hello"]);
     assert!(said[2].starts_with("denied: redirected to http://169.254.169.254"), "{}", said[2]);
-    assert!(said[3].starts_with("denied: the host localhost was not granted"), "{}", said[3]);
-    assert!(said[4].starts_with("denied: POST to 127.0.0.1 was not granted"), "{}", said[4]);
+    let needs = |keys: &str| format!("the request needs the grant http: [{{{keys}, ports: [{port}], plain: true}}]");
+    assert_eq!(said[3], format!("denied: the host localhost was not granted; {}", needs(r#"hosts: ["localhost"]"#)));
+    let post = needs(r#"hosts: ["127.0.0.1"], methods: [POST]"#);
+    assert_eq!(said[4], format!("denied: POST to 127.0.0.1 was not granted; {post}"));
     assert!(said[5].starts_with("invalid: the URL contains a user"), "{}", said[5]);
     assert!(said[6].starts_with("invalid: the header host"), "{}", said[6]);
     assert!(said[7].starts_with("timeout: "), "{}", said[7]);

@@ -439,6 +439,19 @@ mod tests {
     }
 
     #[test]
+    fn a_seed_for_wasi_does_not_use_up_the_plugins_own_bytes() {
+        let call = |len: usize| HostCall {
+            ask: pattern(json!("random")),
+            reply: Some(ResponseForm(HostResponse::Bytes(vec![1; len]))),
+            refused: None,
+            times: 1,
+        };
+        let seed = HostRequest::Random { len: WASI_SEED_BYTES };
+        assert!(!call(4).answers(&seed) && call(4).answers(&HostRequest::Random { len: 4 }));
+        assert!(call(WASI_SEED_BYTES as usize).answers(&seed));
+    }
+
+    #[test]
     fn the_table_of_questions_is_that_of_the_contract() {
         let text = String::new;
         let asks = [

@@ -253,7 +253,7 @@ fn a_typo_is_shown_with_its_file_and_line() {
     for (language, file, typo, form) in [
         ("rust", "src/lib.rs", "const A: u8 = misspelt;", "src/lib.rs:LINE:"),
         ("go", "promotion.go", "var a = misspelt", "promotion.go:LINE:"),
-        ("js", "src/promotion.js", "exprot const a = 1;", "src/promotion.js:LINE:"),
+        ("js", "src/promotion.js", "misspelt const a = 1;", "src/promotion.js:LINE:"),
         ("ts", "src/promotion.ts", "const a = misspelt;", "src/promotion.ts(LINE,"),
         ("python", "src/promotion.py", "a = misspelt", "promotion.py\", line LINE"),
         ("c", "src/promotion.c", "int a = misspelt;", "src/promotion.c:LINE:"),
@@ -265,6 +265,7 @@ fn a_typo_is_shown_with_its_file_and_line() {
         let failed = place.build(language);
         let words = refused(&failed);
         assert!(words.contains(&form.replace("LINE", &text.lines().count().to_string())), "{language}: {words}");
+        assert!(words.contains("misspelt"), "{language}: {words}");
         assert!(failed.stdout.is_empty() && !words.contains(r#""reason":"#) && !words.contains("node:internal"), "{words}");
     }
 }

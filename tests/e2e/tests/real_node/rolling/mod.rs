@@ -90,10 +90,7 @@ async fn replace_all(tool: Tool) -> Elections {
         };
         round.replace(tool, switch_load_balancer).await;
         plane.assert_voters(&[first + 1, first + 2, first + 3]).await;
-        // `kubeadm reset` alone does not always leave a node without etcd and its data.
-        if tool == Tool::Runner {
-            assert!(round.old.processes("etcd").is_empty() && !round.old.has("/var/lib/etcd/member"));
-        }
+        assert!(round.old.processes("etcd").is_empty() && !round.old.has("/var/lib/etcd/member"));
     }
     if tool == Tool::Runner {
         follow_section("Finish", plane).await;

@@ -266,7 +266,7 @@ pub fn read_delay(request: &HttpRequest) -> Result<Duration, HostError> {
 }
 
 /// Returns the grant that allows this request, so that the operator is not refused once for each of its keys. It has no
-/// `privateNetworks`: the operator must not open the node's own network by pasting what a plugin has asked for.
+/// `privateNetworks`: opening a private address is a decision of its own, which [`permit_address`] asks for.
 fn print_grant(method: &str, url: &Url) -> String {
     let mut keys = vec![format!("hosts: [{:?}]", url.host_str().unwrap_or_default())];
     if method != "GET" {

@@ -36,13 +36,29 @@ fn what_is_granted_is_permitted() {
 #[test]
 fn what_is_missing_is_said() {
     let grants = [grant(r#"{"hosts": ["api.example.com"], "ports": [443, 80]}"#)];
-    for (method, url, said) in [
-        ("GET", "https://other.example.com/token", "denied: the host other.example.com was not granted"),
-        ("GET", "https://api.example.com:8443/", "denied: port 8443 of api.example.com was not granted"),
-        ("GET", "http://api.example.com/", "denied: plain http:// to api.example.com was not granted"),
-        ("DELETE", "https://api.example.com/", "denied: DELETE to api.example.com was not granted"),
+    for (method, url, what, grant) in [
+        ("GET", "https://other.example.com/token", "the host other.example.com", r#"hosts: ["other.example.com"]"#),
+        (
+            "GET",
+            "https://api.example.com:8443/",
+            "port 8443 of api.example.com",
+            r#"hosts: ["api.example.com"], ports: [8443]"#,
+        ),
+        (
+            "GET",
+            "http://api.example.com/",
+            "plain http:// to api.example.com",
+            r#"hosts: ["api.example.com"], ports: [80], plain: true"#,
+        ),
+        (
+            "DELETE",
+            "https://api.example.com/",
+            "DELETE to api.example.com",
+            r#"hosts: ["api.example.com"], methods: [DELETE]"#,
+        ),
     ] {
-        assert!(ask(&grants, method, url).unwrap_err().starts_with(said), "{method} {url}");
+        let said = format!("denied: {what} was not granted; the request needs the grant http: [{{{grant}}}]");
+        assert_eq!(ask(&grants, method, url).unwrap_err(), said);
     }
     assert!(ask(&grants, "get", "https://api.example.com/").unwrap_err().starts_with("invalid"));
     assert!(ask(&grants, "CONNECT", "https://api.example.com/").unwrap_err().starts_with("invalid"));
