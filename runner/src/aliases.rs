@@ -72,7 +72,7 @@ pub(crate) mod launch {
 
 pub(crate) mod pipeline {
     #[doc(hidden)]
-    pub use runner_core::pipeline::{GateDecision as Opinion, PolicyEngine as Policy};
+    pub use crate::pipeline::{GateDecision as Opinion, PolicyEngine as Policy};
 
     alias! {
         Fault = pipeline::PluginFault;

@@ -43,9 +43,10 @@ pub mod cluster {
     #[cfg(any(test, feature = "test-support"))]
     pub use crate::aliases::cluster::*;
     pub use runner_core::cluster::{
-        Alarm, AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus,
-        MemberView, Reason, Result, Version, View, advice, leads_here, quorum,
+        Alarm, AlarmKind, Class, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, MemberView,
+        Reason, Result, Version, View, advice, leads_here, quorum,
     };
+    pub use runner_core::compat::Cluster;
     pub use runner_core::policy_keys::PolicyKeys;
     pub use runner_core::requirement::{PolicyId, Requirement};
 
@@ -213,15 +214,17 @@ pub mod launch {
 /// The steps that change a cluster's members, and the traits that they work on.
 pub mod pipeline {
     pub use crate::aliases::pipeline::*;
+    pub use runner_core::compat::{
+        Launcher, Platform, PolicyEngine, Seeder, Services, check_for_worker, check_only, execute, observe_led,
+        plan_replacement, read_membership, remove, remove_absent, start_from_data, surely_takes_part, takes_part,
+    };
     pub use runner_core::pipeline::{
         Absent, Answer, Backup, Backups, Comparison, Conclusion, Consent, Copied, CopyError, DEFAULT_ELECTION_TIMEOUT,
         DataDir, Discard, Failure, FailurePolicy, FaultKind, Finding, FromData, Gate, GateDecision, Guarded, Identity,
-        Interrupt, JoinLock, JoinPlan, Journal, JournalError, JournalState, Launcher, Look, MemberSpec, Membership, Mode,
-        Newcomer, NodeMetadata, NodeSource, OnApprovalTimeout, Operation, Outcome, Peeked, Platform, PluginFault,
-        PolicyEngine, Purpose, Queue, Record, Replaced, Running, Sample, Seed, Seeder, Selector, Services, Severity,
-        SilentLearner, Source, StaleLearner, Started, Tell, Timeouts, Verdict, Waiver, Wanted, Watcher, Window,
-        backup_source, check_for_worker, check_only, execute, observe_led, plan_replacement, read_membership, removable,
-        remove, remove_absent, start_from_data, surely_takes_part, takes_part,
+        Interrupt, JoinLock, JoinPlan, Journal, JournalError, JournalState, Look, MemberSpec, Membership, Mode, Newcomer,
+        NodeMetadata, NodeSource, OnApprovalTimeout, Operation, Outcome, Peeked, PluginFault, Purpose, Queue, Record,
+        Replaced, Running, Sample, Seed, Selector, Severity, SilentLearner, Source, StaleLearner, Started, Tell, Timeouts,
+        Verdict, Waiver, Wanted, Watcher, Window, backup_source, removable,
     };
 
     /// Decides whether a join may take over an existing member and the data on this node.

@@ -9,6 +9,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use runner_core::refusal::CommandError;
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
+use runner_report::{ColorChoice, Printer};
 use tracing_subscriber::EnvFilter;
 
 use self::args::kubeadm_line;
@@ -22,7 +23,6 @@ use self::invocation::printed_commands::PrintedCommands;
 use self::invocation::telemetry::{self, Telemetry};
 use self::invocation::{active_profile, core_files};
 use self::print::failure::{FailurePrinter, print_usage_json};
-use crate::report::{ColorChoice, Printer};
 
 mod args;
 mod commands;
@@ -294,9 +294,10 @@ fn trace(verbose: u8) {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::pipeline::Outcome;
+
     use super::*;
     use crate::cli::invocation::exit_status::ExitStatus;
-    use crate::pipeline::Outcome;
 
     #[test]
     fn the_command_line_is_consistent() {
@@ -313,7 +314,7 @@ mod tests {
 
     #[test]
     fn the_help_names_every_exit_status() {
-        let outcomes = <Outcome as crate::terms::Word>::ALL.iter().map(|outcome| ExitStatus::from(*outcome));
+        let outcomes = <Outcome as runner_core::terms::Word>::ALL.iter().map(|outcome| ExitStatus::from(*outcome));
         for status in outcomes.chain([ExitStatus::Success, ExitStatus::Differs, ExitStatus::Warnings, ExitStatus::Errors]) {
             let line = format!("\n{:>5}  ", status.code());
             assert!(EXIT_STATUS.contains(&line), "{status:?} ({}) is not in the help", status.code());

@@ -24,8 +24,11 @@ const FORBIDDEN_NAMES: [&str; 9] = [
     "Staging",
 ];
 
+/// What `cli` may import from its own crate. All else there is the released API.
+const OWN_NAMES: [&str; 2] = ["cli", "Distribution"];
+
 /// A module's path below `cli`.
-type Module = Vec<String>;
+pub(crate) type Module = Vec<String>;
 
 pub(crate) fn check(context: &Context) -> Result<()> {
     let mut sources = BTreeMap::new();
@@ -37,14 +40,14 @@ pub(crate) fn check(context: &Context) -> Result<()> {
     Ok(())
 }
 
-fn read_sources(folder: &Path, parent: &[String], sources: &mut BTreeMap<Module, String>) -> Result<()> {
+pub(crate) fn read_sources(folder: &Path, parent: &[String], sources: &mut BTreeMap<Module, String>) -> Result<()> {
     for entry in fs::read_dir(folder).with_context(|| format!("failed to read {}", folder.display()))? {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let module: Module = parent.iter().cloned().chain((name != "mod").then_some(name)).collect();
         if path.is_dir() {
             read_sources(&path, &module, sources)?;
-        } else {
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
             sources.insert(module, fs::read_to_string(&path).with_context(|| format!("failed to read {}", path.display()))?);
         }
     }
@@ -59,6 +62,13 @@ fn list_faults(sources: &BTreeMap<Module, String>) -> Vec<String> {
             let forbidden = path.iter().filter(|name| FORBIDDEN_NAMES.contains(name));
             faults
                 .extend(forbidden.map(|name| format!("{} uses {name}, which belongs in the crate node", module.join("::"))));
+
+            if let ["crate", name, ..] = path[..]
+                && !OWN_NAMES.contains(&name)
+            {
+                faults
+                    .push(format!("{} uses the public name crate::{name}: import the crate that has it", module.join("::")));
+            }
 
             let Some(target) = resolve(module, &path) else { continue };
             let Some(target) = sources.keys().filter(|known| target.starts_with(known)).max_by_key(|known| known.len())
@@ -77,7 +87,7 @@ fn list_faults(sources: &BTreeMap<Module, String>) -> Vec<String> {
 }
 
 /// Returns every path of several segments outside of comments and tests, with the lists of `use` expanded.
-fn list_paths(text: &str) -> Vec<Vec<&str>> {
+pub(crate) fn list_paths(text: &str) -> Vec<Vec<&str>> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
     let (mut paths, mut prefixes, mut path) = (Vec::new(), Vec::<Vec<&str>>::new(), Vec::new());
@@ -143,8 +153,13 @@ mod tests {
     }
 
     #[test]
+    fn a_second_name_of_a_module_is_found() {
+        assert_eq!(faults(&[("a", "use crate::pipeline::Failure;\nuse crate::Distribution;")]).len(), 1);
+    }
+
+    #[test]
     fn journals_and_launchers_are_found() {
-        let text = "use crate::pipeline::{Failure, Journal};\nuse crate::terms::LauncherKind;";
+        let text = "use runner_core::pipeline::{Failure, Journal};\nuse runner_core::terms::LauncherKind;";
         assert_eq!(faults(&[("a", text)]), ["a uses Journal, which belongs in the crate node"]);
     }
 }

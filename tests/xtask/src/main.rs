@@ -27,6 +27,7 @@ mod machine;
 mod node;
 mod parts;
 mod process;
+mod released_api;
 mod say;
 mod scratch;
 mod setup;

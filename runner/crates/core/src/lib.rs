@@ -10,6 +10,7 @@ pub mod change;
 pub mod clock;
 pub mod close;
 pub mod cluster;
+pub mod compat;
 pub mod decision;
 pub mod diagnosis;
 pub mod event;

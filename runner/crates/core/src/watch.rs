@@ -214,7 +214,7 @@ impl<H: WatchHost> Controller<'_, H> {
             if self.host.take_policy_change() {
                 self.watcher.forget_failures();
             }
-            let Some(look) = stopped.run_until_cancelled(self.watcher.look(&*cluster, &*self.host.lock(), &say)).await
+            let Some(look) = stopped.run_until_cancelled(self.watcher.observe(&*cluster, &*self.host.lock(), &say)).await
             else {
                 return Ok(());
             };
@@ -290,7 +290,7 @@ impl<H: WatchHost> Controller<'_, H> {
         let follow_voters = async {
             let Some(lost) = &mut self.lost else { return pending().await };
             loop {
-                lost.look(&*cluster, self.watcher.endpoints(), self.watcher.list(), &self.watcher.replaceable()).await;
+                lost.find(&*cluster, self.watcher.endpoints(), self.watcher.list(), &self.watcher.replaceable()).await;
                 sleep(LOST_VOTER_POLL_INTERVAL).await;
             }
         };
@@ -320,14 +320,14 @@ impl<H: WatchHost> Controller<'_, H> {
 
         let mut learner = None;
         if let Some(unstarted) = &mut self.unstarted {
-            learner = unstarted.look(&*cluster, watcher.endpoints(), watcher.list(), &watcher.unstarted()).await;
+            learner = unstarted.find(&*cluster, watcher.endpoints(), watcher.list(), &watcher.unstarted()).await;
             // If it cannot be removed, it gets its time again.
             if let Some(learner) = &learner {
                 unstarted.forgive(learner.id);
             }
         }
         if let Some(lost) = &mut self.lost {
-            watcher.look_for_lost(lost, &*cluster, &say).await;
+            watcher.find_lost(lost, &*cluster, &say).await;
         }
 
         let trouble = [&self.unstarted, &self.lost].into_iter().flatten().find_map(Absent::trouble);

@@ -19,7 +19,6 @@ use runner_core::cluster::{
 };
 use runner_core::history::{ClusterHistory, HistoryWrite};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::Requirement;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
 
@@ -358,10 +357,6 @@ impl Cluster for EtcdCluster {
 
     async fn read_policy_keys(&self, endpoint: &str) -> Result<PolicyKeys> {
         policy_keys::read(self, endpoint).await
-    }
-
-    async fn read_requirement(&self, endpoint: &str) -> Result<Option<Requirement>> {
-        self.read_policy_keys(endpoint).await?.to_marked_requirement(endpoint)
     }
 
     async fn write_policy_keys(&self, endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {

@@ -66,10 +66,15 @@ impl KubernetesSession {
     }
 
     /// The nodes: checked before the join, and marked after it if the settings say so.
-    pub fn platform(&self) -> Arc<dyn Platform> {
+    #[doc(hidden)]
+    pub fn open_platform(&self) -> Arc<dyn Platform> {
+        Arc::new(self.make_nodes())
+    }
+
+    pub(crate) fn make_nodes(&self) -> Nodes {
         let KubernetesSettings { node, mark, taints, required, .. } = &self.settings;
         let taints = mark.then(|| mark_with(taints.as_deref()));
-        Arc::new(Nodes::new(Arc::clone(&self.api), node.clone(), taints, *required, self.warnings.clone()))
+        Nodes::new(Arc::clone(&self.api), node.clone(), taints, *required, self.warnings.clone())
     }
 
     /// Both locks of the join: the Lease and etcd's own lock.

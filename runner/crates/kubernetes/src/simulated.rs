@@ -11,9 +11,9 @@ use runner_simulated::{Faults, Incident, Moment, Op, Simulation, When};
 
 use super::lease::memory::MemoryLease;
 use super::{Locks, Names, WarningLog};
-use runner_core::cluster::{MemberId, Reason, View};
+use runner_core::cluster::{Member, MemberId, Reason, View};
 use runner_core::event::{Event, EventKind};
-use runner_core::pipeline::{Finding, JoinLock, Newcomer, Operation, Outcome, Platform, Replaced, Severity};
+use runner_core::pipeline::{Finding, JoinLock, Newcomer, Operation, Outcome, Platform, Replaced, Severity, SuccessorNode};
 use runner_report::Buffer;
 
 const VERSION: &str = "3.6.16";
@@ -164,6 +164,18 @@ impl Platform for Nodes {
     async fn joined(&self) -> Vec<Finding> {
         self.joined.fetch_add(1, Ordering::Relaxed);
         vec![self.finding.clone()]
+    }
+
+    async fn objection(&self) -> Option<String> {
+        None
+    }
+
+    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        None
     }
 }
 

@@ -1,6 +1,7 @@
 //! A launcher for a member that the operator starts: runner says exactly how, and watches.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use async_trait::async_trait;
 
@@ -9,7 +10,9 @@ use super::flags::{self, Flag, FlagInput};
 use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
 use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::pipeline::{
+    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+};
 
 /// Tells the operator what to do, in several lines.
 pub type Announce = Box<dyn Fn(String) + Send + Sync>;
@@ -187,6 +190,42 @@ impl Launcher for ExternalLauncher {
 
     fn quota(&self) -> Option<u64> {
         None
+    }
+
+    fn etcd_compares(&self) -> bool {
+        false
+    }
+
+    fn data_dir_name(&self) -> String {
+        self.data_dir_path().display().to_string()
+    }
+
+    async fn restart(&self, _spec: &MemberSpec) -> Result<bool, Problem> {
+        Ok(false)
+    }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        None
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
+
+    fn max_learners(&self) -> usize {
+        1
+    }
+
+    fn election_timeout(&self) -> Duration {
+        DEFAULT_ELECTION_TIMEOUT
+    }
+
+    async fn where_to_look(&self) -> Vec<String> {
+        Vec::new()
     }
 }
 

@@ -44,7 +44,8 @@ pub(crate) struct OwnFile {
 
 impl Installation {
     /// Returns the member's launcher.
-    pub fn launcher(&self) -> &dyn Launcher {
+    #[doc(hidden)]
+    pub fn get_launcher(&self) -> &dyn Launcher {
         match self {
             Self::Process(launcher) => &**launcher,
             Self::StaticPod(launcher) => &**launcher,
@@ -75,7 +76,7 @@ impl Installation {
     ///
     /// Fails with what belongs to another member, or if the data cannot be read.
     pub async fn check_owner(&self, whose: &Identity) -> Result<bool, Problem> {
-        let launcher = self.launcher();
+        let launcher = self.get_launcher();
         let id = whose.member_id;
         if let Some(file) = self.own_file()
             && (file.owner().is_some_and(|owner| owner != *whose) || self.find_starter_of_other_data().await.is_some())

@@ -37,6 +37,7 @@ pub mod kubeadm;
 pub mod recovery;
 pub mod wal;
 
+mod compat;
 mod config;
 mod data_dir;
 mod external;

@@ -1,7 +1,6 @@
-//! What the process, static pod and systemd launchers answer alike, from the member's settings.
+//! What several launchers answer alike.
 
-/// Implements the methods of `Launcher` that read only `self.config.member`. The trait's crate does
-/// not know that type, so they cannot be default methods.
+/// Implements the methods of `Launcher` that read only `self.config.member`.
 macro_rules! forward_member_settings {
     () => {
         fn data_dir_path(&self) -> std::path::PathBuf {
@@ -10,6 +9,10 @@ macro_rules! forward_member_settings {
 
         fn data_dir_name(&self) -> String {
             self.config.member.directories().name()
+        }
+
+        fn knows_log_dir(&self) -> bool {
+            true
         }
 
         fn metrics_url(&self) -> Option<String> {

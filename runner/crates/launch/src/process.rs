@@ -300,4 +300,12 @@ impl Launcher for ProcessLauncher {
     async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
         Ok(None)
     }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
 }

@@ -1,13 +1,16 @@
 //! A launcher for a member that runs already, on any machine, and that runner neither starts nor stops.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::pipeline::{
+    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+};
 
 /// What a message calls a member that is left alone.
 const LEFT: &str = "the member, which runner did not start";
@@ -85,5 +88,41 @@ impl Launcher for UnmanagedLauncher {
 
     async fn free_space(&self) -> Option<u64> {
         None
+    }
+
+    fn etcd_compares(&self) -> bool {
+        false
+    }
+
+    async fn restart(&self, _spec: &MemberSpec) -> Result<bool, Problem> {
+        Ok(false)
+    }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        None
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
+
+    async fn taken_over(&self, _whose: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    fn max_learners(&self) -> usize {
+        1
+    }
+
+    fn election_timeout(&self) -> Duration {
+        DEFAULT_ELECTION_TIMEOUT
+    }
+
+    async fn where_to_look(&self) -> Vec<String> {
+        Vec::new()
     }
 }

@@ -79,7 +79,7 @@ pub(crate) fn identify(dir: &DataDir) -> Option<Identity> {
 #[async_trait]
 impl Node for InstalledNode {
     fn data_dir_name(&self) -> String {
-        self.installation.launcher().data_dir_name()
+        self.installation.get_launcher().data_dir_name()
     }
 
     fn database_path(&self) -> PathBuf {
@@ -87,7 +87,7 @@ impl Node for InstalledNode {
     }
 
     fn election_timeout(&self) -> Duration {
-        self.installation.launcher().election_timeout()
+        self.installation.get_launcher().election_timeout()
     }
 
     async fn listens_at(&self, url: &str) -> bool {
@@ -123,7 +123,7 @@ impl Node for InstalledNode {
     }
 
     async fn is_running(&self) -> bool {
-        self.installation.launcher().running().await == Running::Yes
+        self.installation.get_launcher().running().await == Running::Yes
     }
 
     async fn check_ready(&self, request: &Request, given: &GivenPrograms) -> Result<Programs, Problem> {
@@ -238,7 +238,7 @@ impl Node for InstalledNode {
     }
 
     async fn wait_until_serving(&self, endpoint: &str, limit: Duration, interrupt: &Interrupt) -> Result<(), Failure> {
-        wait_until_serving_this_client(self.installation.launcher(), &*self.cluster, endpoint, limit, interrupt).await?;
+        wait_until_serving_this_client(self.installation.get_launcher(), &*self.cluster, endpoint, limit, interrupt).await?;
         let status =
             self.cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read its status", &error))?;
         let answering = Identity { cluster_id: status.cluster_id, member_id: status.member_id };

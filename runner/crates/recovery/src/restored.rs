@@ -55,7 +55,7 @@ pub async fn check_restored(
     plan: &JoinPlan,
     earlier: &EarlierCluster<'_>,
 ) -> Result<RestoredData, CommandError> {
-    let (path, staging) = (installation.launcher().data_dir_name(), Staging::of(installation));
+    let (path, staging) = (installation.get_launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
             .hint(format!("restore the snapshot into that directory, or let {} do it", runner!("recover --snapshot FILE")))

@@ -17,7 +17,7 @@ use runner_core::pipeline::{
     check_for_worker, execute, start_from_data,
 };
 use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::{PolicySummary, StoredRules};
+use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
 
 /// The etcd versions that are simulated.
@@ -570,6 +570,14 @@ impl PolicyEngine for Verdicts {
         // A run describes its change to the plugins that it has taken on.
         let is_new = |amendment: &Arc<Self>| amendment.change.lock().unwrap().run != self.change.lock().unwrap().run;
         Ok(self.amendment.lock().unwrap().clone().filter(is_new).map(|amendment| amendment as Arc<dyn PolicyEngine>))
+    }
+
+    async fn list_unusable(&self, _change: ChangeKind) -> Vec<UnusablePlugin> {
+        Vec::new()
+    }
+
+    async fn is_partly_ready(&self) -> bool {
+        true
     }
 }
 

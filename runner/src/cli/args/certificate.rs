@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_node::paths::absolute;
-
-use crate::pki::GivenFiles;
+use runner_tls::pki::GivenFiles;
 
 /// The files of this node's member, in place of those in the pki folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]

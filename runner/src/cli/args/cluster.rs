@@ -1,31 +1,29 @@
 //! Arguments about the cluster and its certificates: etcdctl's flags and variables, or a pki folder in kubeadm's
 //! layout.
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use runner_config::clusters::ClusterEntry;
+use runner_core::pipeline::Failure;
+use runner_etcd::EtcdCluster;
+use runner_kubernetes::KubernetesSettings;
 use runner_node::defaults::Defaults;
 use runner_node::discovery::{Found, answers, discovered};
 use runner_node::member::NodeMember;
 use runner_node::member::own_cluster::{Local, OwnCluster};
 use runner_node::paths::absolute;
 use runner_node::setup::etcd_user::User;
-use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust, pki_failure, tls_failure};
+use runner_node::setup::issuer::connect_reader;
+use runner_node::setup::trust::{Trust, tls_failure};
 use runner_node::urls::endpoint;
-use tempfile::TempDir;
+use runner_tls::ClientTls;
+use runner_tls::pki::{GivenFiles, Pki};
 
 use super::certificate::CertificateArgs;
 use super::kubernetes::KubernetesArgs;
 use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
-use crate::cluster::etcd::EtcdCluster;
-use crate::config::clusters::ClusterEntry;
-use crate::kubernetes::KubernetesSettings;
-use crate::pipeline::Failure;
-use crate::pki::{GivenFiles, Pki};
-use crate::tls::ClientTls;
 
 /// Arguments about the cluster.
 #[derive(Clone, Debug, clap::Args)]
@@ -289,18 +287,12 @@ impl TrustArgs {
         Trust { insecure: false, ca: ca.map(absolute), cert: cert.map(absolute), key: key.map(absolute), user }
     }
 
-    /// Creates a client for a command that only reads. If the node has only the CA and its key, as before its join, the
-    /// client has a certificate that is kept nowhere.
+    /// Creates a client for a command that only reads.
     pub(crate) fn reader(&self, defaults: &Defaults) -> Result<Arc<EtcdCluster>, Failure> {
-        let pki = self.pki(defaults);
-        let has = pki.client_tls().cert.is_some_and(|cert| cert.exists());
-        if self.plain().clients || self.cert.is_some() || has || !pki.can_issue() {
-            return self.trust_in(&pki).cluster();
+        if self.plain().clients || self.cert.is_some() {
+            return self.trust(defaults).cluster();
         }
-        // The client has read the files when the folder is removed.
-        let (pki, _folder) = aside(pki)?;
-        pki.issue_client().map_err(|e| pki_failure(&e))?;
-        self.trust_in(&pki).cluster()
+        connect_reader(self.pki(defaults), |pki| self.trust_in(pki))
     }
 
     /// Fails if `--cacert` is given and cannot be used. The CA of the pki folder is not read here: it may not exist yet.
@@ -335,15 +327,4 @@ impl TrustArgs {
 /// Returns a variable's name for clap, or `None` if it is set to nothing, which etcdctl ignores.
 fn unless_empty(variable: &'static str) -> Option<&'static str> {
     std::env::var_os(variable).is_none_or(|value| !value.is_empty()).then_some(variable)
-}
-
-/// Leaves a pki folder as it is: certificates that it lacks are created in a temporary folder, which is also returned.
-pub(crate) fn aside(pki: Pki) -> Result<(Pki, TempDir), Failure> {
-    let private = Permissions::from_mode(0o700);
-    let folder = tempfile::Builder::new().prefix(TEMPORARY_FOLDER_PREFIX).permissions(private).tempdir();
-    let folder = folder.map_err(|error| {
-        Failure::bad_input(format!("cannot create a temporary folder for certificates: {error}"))
-            .hint("set TMPDIR to a folder that this user can write to")
-    })?;
-    Ok((pki.with_missing_in(folder.path()), folder))
 }

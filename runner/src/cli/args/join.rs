@@ -1,24 +1,25 @@
 //! The arguments of a join, and how they become a run.
 
-use std::sync::Arc;
-
+use runner_config::kubeadm::NodeKind;
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
+use runner_core::terms::{LauncherKind, Seed};
+use runner_kubernetes::Api;
+use runner_launch::{ClusterQuota, UnmanagedLauncher};
 use runner_node::defaults::Defaults;
 use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
 use runner_node::member::seal;
 use runner_node::policy::choice::Chosen;
 use runner_node::policy::effective::Flags;
+use runner_node::setup::issuer::{Issuer, Purpose};
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{Planned, RunLimits, plan};
-use runner_node::setup::route::{check_route, list_sources};
-use runner_node::setup::run_config::{Certificates, RunConfig, run_config};
-use runner_node::setup::stale_certificates;
-use runner_node::setup::trust::pki_failure;
-use runner_node::urls::host;
+use runner_node::setup::route::check_route;
+use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::workflows::join::Prepared;
 
-use super::cluster::{ClusterArgs, aside};
+use super::cluster::ClusterArgs;
 use super::kubeadm::KubeadmArgs;
 use super::launcher::LauncherArgs;
 use super::limit::LimitArgs;
@@ -27,15 +28,6 @@ use super::plugin::PluginArgs;
 use super::seed::SeedArgs;
 use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
-use crate::config::kubeadm::NodeKind;
-use crate::kubernetes::Api;
-use crate::launch::{ClusterQuota, UnmanagedLauncher};
-use crate::pipeline::Failure;
-use crate::pki::PkiError;
-use crate::terms::{LauncherKind, Seed};
-
-const LIVE_MEMBER_HINT: &str =
-    "this node has a member: repeat the command with that member's address, and move no certificate while its etcd runs";
 
 /// Arguments of `runner join` and `runner check`.
 #[derive(Debug, clap::Args)]
@@ -97,13 +89,14 @@ impl JoinArgs {
         if has_data {
             state.check_same_address(&member.planned.peer_urls)?;
         }
-        let mut pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
-        let mut certificates = None;
-        if let Some(lacking) = pki.take_if(|pki| !joins && !external && pki.lacks_any()) {
-            let (other, folder) = aside(lacking)?;
-            let peer = (!plain.peers).then(|| other.peer_tls());
-            (pki, certificates) = (Some(other), Some(Certificates { folder: Arc::new(folder), peer }));
-        }
+        let purpose = match (external, joins) {
+            (true, _) => Purpose::External,
+            (false, true) => Purpose::Join,
+            (false, false) => Purpose::Check,
+        };
+        let pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
+        let issuer = pki.map(|pki| Issuer::new(pki, purpose, !plain.peers)).transpose()?;
+        let pki = issuer.as_ref().map(|issuer| issuer.pki.clone());
         let (mut launcher, mut notes) = self.launcher.resolve(defaults, &member, pki.as_ref(), state.log_file(), true)?;
         seal::check_may_lift(&launcher, defaults).await?;
         self.seed.check(limits.seed, &launcher)?;
@@ -120,30 +113,9 @@ impl JoinArgs {
         if let Some(chosen) = member.chosen_address.as_ref().filter(|_| !has_data) {
             check_route(chosen, &found.endpoints, self.name_address_setting()).await?;
         }
-        let explain = |error: PkiError| {
-            let mut failure = pki_failure(&error);
-            if has_data && matches!(error, PkiError::NotNamed { .. }) {
-                failure.hints.insert(0, LIVE_MEMBER_HINT.to_owned());
-            }
-            failure
-        };
         // All that the arguments name was read: only now is something written.
-        if let Some(pki) = pki.as_ref().filter(|_| joins && !external && !has_data && state.knows_no_member()) {
-            let hosts = |urls: &[String]| urls.iter().map(|url| host(url).to_owned()).collect::<Vec<_>>();
-            let Planned { client_urls, peer_urls, .. } = &member.planned;
-            if let Some(note) = stale_certificates::set_aside_own(pki, &hosts(client_urls), &hosts(peer_urls))? {
-                context.printer.say(&note);
-            }
-        }
-        if let Some(pki) = pki.as_ref().filter(|pki| !external && (joins || certificates.is_some() || pki.has_given_files()))
-        {
-            let mut names = member.planned.node_names();
-            // A member accepts a peer only from an address that the peer's certificate names.
-            names.peer.extend(list_sources(&found.endpoints).await.iter().map(ToString::to_string));
-            pki.issue_node(&names).map_err(explain)?;
-        } else if let Some(pki) = pki.as_ref().filter(|pki| pki.ca_cert().exists()) {
-            // Even if runner does not start the member, the certificates must fit before the cluster is changed.
-            pki.check(&member.planned.node_names()).map_err(explain)?;
+        if let Some(issuer) = &issuer {
+            issuer.issue(&member.planned, &found.endpoints, has_data, &state, context).await?;
         }
         // Only now, as the client certificate may be one of those that were just issued.
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
@@ -158,7 +130,7 @@ impl JoinArgs {
         let run_config = RunConfig {
             notes,
             copy_rate: self.seed.copy_rate(),
-            certificates,
+            certificates: issuer.and_then(|issuer| issuer.temporary),
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
         Ok(Prepared { plan: plan(member.planned, found.endpoints, limits), run_config, state })
@@ -243,9 +215,9 @@ mod tests {
 
     use super::*;
     use crate::cli::invocation::context::{Global, Output};
-    use crate::pki::Pki;
-    use crate::report::{ColorChoice, Printer};
     use runner_node::defaults::Defaults;
+    use runner_report::{ColorChoice, Printer};
+    use runner_tls::pki::Pki;
 
     #[derive(Debug, Parser)]
     struct Line {

@@ -4,19 +4,18 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use runner_config::kubeadm::NodeFile;
+use runner_config::kubeadm::{Documents, NodeDocument, NodeFile, NodeKind, Notice};
+use runner_core::pipeline::Failure;
+use runner_core::runner;
+use runner_kubernetes::Api;
+use runner_launch::etcd_file_hint;
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
-use runner_node::kubeadm_config_map::{self, CONFIG_MAP};
+use runner_node::kubeadm_config_map;
+use runner_node::kubeadm_config_map::CONFIG_MAP;
 use runner_node::paths::absolute;
 
-use runner_core::runner;
-
 use crate::cli::invocation::context::Context;
-use crate::config::kubeadm::{Documents, NodeDocument, NodeKind, Notice};
-use crate::kubernetes::Api;
-use crate::launch::etcd_file_hint;
-use crate::pipeline::Failure;
 
 /// Arguments about kubeadm's configuration.
 #[derive(Clone, Debug, Default, clap::Args)]

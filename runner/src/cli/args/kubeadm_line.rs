@@ -8,10 +8,10 @@ use std::net::IpAddr;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use runner_config::kubeadm::Discovery;
+use runner_core::pipeline::Failure;
+use runner_launch::kubeadm::Secrets;
 
 use super::join::JoinArgs;
-use crate::kubeadm::Secrets;
-use crate::pipeline::Failure;
 
 const HELP_HEADING: &str = "Arguments of `kubeadm join`";
 const ENDPOINT_ID: &str = "api-server";

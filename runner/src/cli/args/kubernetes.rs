@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
+use runner_kubernetes::{Api, KubernetesSettings, client};
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
-
-use crate::kubernetes::{Api, KubernetesSettings, client};
-use crate::pipeline::Failure;
 
 /// Arguments about Kubernetes.
 #[derive(Clone, Debug, clap::Args)]

@@ -2,17 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::terms::LauncherKind;
+use runner_launch::kubeadm::DefaultAddress;
+use runner_launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::setup::launcher::ChosenLauncher;
+use runner_tls::pki::Pki;
 
 use super::member::MemberSettings;
 use super::word::word;
-use crate::kubeadm::DefaultAddress;
-use crate::launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
-use crate::pipeline::{Failure, Finding, Severity};
-use crate::pki::Pki;
-use crate::terms::LauncherKind;
 
 /// Arguments about the launcher.
 #[derive(Clone, Debug, Default, clap::Args)]

@@ -1,8 +1,10 @@
 //! The gate's numbers and the time limits of a run: from the command line, else from the policy, else the defaults.
 
+use runner_config::policy;
+use runner_config::policy::{HumanDuration, Spelled};
+use runner_core::pipeline::{Seed, SilentLearner, StaleLearner};
+
 use super::word::word;
-use crate::config::policy::{self, HumanDuration, Spelled};
-use crate::pipeline::{Seed, SilentLearner, StaleLearner};
 
 /// Arguments about the gate and the time limits of a run.
 #[derive(Clone, Debug, Default, clap::Args)]

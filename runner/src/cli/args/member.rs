@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use runner_core::pipeline::{Failure, Finding, MemberSpec, Severity};
+use runner_launch::kubeadm::DefaultAddress;
+use runner_launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::setup::planned::Planned;
 use runner_node::urls::{check_url, host};
+use runner_tls::pki::Pki;
 
 use super::cluster::Plain;
-use crate::kubeadm::DefaultAddress;
-use crate::launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
-use crate::pipeline::{Failure, Finding, MemberSpec, Severity};
-use crate::pki::Pki;
 
 /// Arguments about this node's member.
 #[derive(Clone, Debug, clap::Args)]

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::policy::choice::{Chosen, PluginChoice, PluginInput, is_policy};
 use runner_node::policy::chosen_plugin::ChosenPlugin;
 
 use super::policy::PolicyArgs;
 use super::store::StoreArgs;
-use crate::pipeline::Failure;
 
 /// Arguments about plugins.
 #[derive(Clone, Debug, Default, clap::Args)]

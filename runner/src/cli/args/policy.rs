@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use runner_core::change::Labels;
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::paths::{absolute, is_same_file};
 use runner_node::policy::policy_source::PolicySource;
 use runner_node::setup::resumed_policy::GivenPolicy;
 
 use super::store::StoreArgs;
-use crate::pipeline::Failure;
 
 /// The variable that names a policy.
 const POLICY_VARIABLE: &str = "RUNNER_POLICY";

@@ -1,10 +1,10 @@
 //! What becomes of the etcd member of a node that `runner kubeadm-join` joins.
 
+use runner_config::policy::HumanDuration;
 use runner_node::successor::proof::ProofTerms;
 use runner_node::workflows::kubeadm_join::purpose::NodePurpose;
 
 use super::departure::DepartureArgs;
-use crate::config::policy::HumanDuration;
 
 /// Arguments about the member's place in the cluster.
 #[derive(Debug, clap::Args)]

@@ -3,11 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use runner_core::pipeline::Failure;
+use runner_devkit::scenario;
+use runner_devkit::scenario::{Report, Scenario, Subject};
+
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::output_file;
-use crate::pipeline::Failure;
-use crate::scenario::{self, Report, Scenario, Subject};
 
 /// Arguments about the scenarios of a test.
 #[derive(Clone, Debug, clap::Args)]

@@ -1,10 +1,10 @@
 //! Arguments about the copy of a database that the joining member begins with.
 
+use runner_config::policy::Quantity;
+use runner_core::pipeline::{Failure, Finding, Seed, Severity};
 use runner_node::setup::launcher::ChosenLauncher;
 
 use super::word::word;
-use crate::config::policy::Quantity;
-use crate::pipeline::{Failure, Finding, Seed, Severity};
 
 /// Arguments about the copy.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -75,8 +75,9 @@ fn rate(text: &str) -> Result<Quantity, String> {
 
 #[cfg(test)]
 mod tests {
+    use runner_launch::{ExternalConfig, ProcessConfig};
+
     use super::*;
-    use crate::launch::{ExternalConfig, ProcessConfig};
 
     #[test]
     fn a_rate_that_limits_nothing_is_reported() {

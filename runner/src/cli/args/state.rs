@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::state::StateDir;
-
-use crate::pipeline::Failure;
 
 /// Arguments about the state folder.
 #[derive(Clone, Debug, clap::Args)]

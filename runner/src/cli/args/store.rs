@@ -3,16 +3,15 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
+use runner_core::runner;
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::policy::store::StoreFolder;
-
-use runner_core::runner;
+use runner_supply::{Access, PublicKey, Store, SupplyError};
 
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::print::confirm::confirmed;
-use crate::pipeline::Failure;
-use crate::supply::{Access, PublicKey, Store, SupplyError};
 
 const STORE_VARIABLE: &str = "RUNNER_PLUGIN_DIR";
 

@@ -1,8 +1,7 @@
 //! Parses flags whose values are the words of an enum.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-
-use crate::terms::Word;
+use runner_core::terms::Word;
 
 /// Returns a parser for the words of `T`. `help` has the help text of each word, in the same order.
 pub(crate) fn word<T: Word + Send + Sync>(help: &'static [&'static str]) -> impl TypedValueParser<Value = T> {
@@ -15,8 +14,9 @@ pub(crate) fn word<T: Word + Send + Sync>(help: &'static [&'static str]) -> impl
 mod tests {
     use std::ffi::OsStr;
 
+    use runner_core::terms::StaleLearner;
+
     use super::*;
-    use crate::terms::StaleLearner;
 
     #[test]
     fn a_flag_takes_the_words_and_nothing_else() {

@@ -5,10 +5,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
+use runner_core::pipeline::{Failure, Outcome};
+use runner_launch::blocking;
 use runner_node::defaults::Defaults;
 use runner_node::member::NodeMember;
 use runner_node::member::certificates::read_members;
 use runner_node::paths::absolute;
+use runner_tls::pki;
+use runner_tls::pki::Pki;
 use runner_tls::pki::due::{Action, Entry, Request, renew_if_due};
 use runner_tls::pki::renew::{NodeCertificate, list_certificates};
 use serde_json::{Value, json};
@@ -17,9 +21,6 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
-use crate::launch::blocking;
-use crate::pipeline::{Failure, Outcome};
-use crate::pki::{self, Pki};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {

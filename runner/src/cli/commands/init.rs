@@ -3,9 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_config::kubeadm::NodeKind;
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
+use runner_core::terms::LauncherKind;
 use runner_node::setup::planned::RunLimits;
-use runner_node::workflows::init::{self, Founding};
+use runner_node::workflows::init;
+use runner_node::workflows::init::Founding;
 
 use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::kubeadm::KubeadmArgs;
@@ -14,9 +18,6 @@ use crate::cli::args::member::MemberArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::config::kubeadm::NodeKind;
-use crate::pipeline::Failure;
-use crate::terms::LauncherKind;
 
 /// Arguments of `runner init`.
 #[derive(Debug, clap::Args)]

@@ -1,16 +1,16 @@
 //! `runner join`
 
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::refusal::CommandError;
+use runner_core::terms::LauncherKind;
 use runner_core::workflow::plan_standby;
+use runner_launch::MemberExit;
 use runner_node::member::process::supervise;
 use runner_node::setup::launcher::ChosenLauncher;
 
 use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
-use crate::launch::MemberExit;
-use crate::pipeline::{Failure, Outcome};
-use crate::terms::LauncherKind;
 
 /// Arguments of `runner join`.
 #[derive(Debug, clap::Args)]

@@ -4,19 +4,25 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use runner_config::kubeadm::{Discovery, NodeFile};
+use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
+use runner_core::Problem;
+use runner_core::cluster::View;
+use runner_core::pipeline::{Failure, Outcome, Replaced};
 use runner_core::refusal::CommandError;
+use runner_core::terms::LauncherKind;
+use runner_kubernetes::Api;
+use runner_launch::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
 use runner_node::defaults::Defaults;
 use runner_node::defaults::documents::layered;
 use runner_node::setup::trust::Trust;
 use runner_node::urls::host;
 use runner_node::workflows::join::Prepared;
+use runner_node::workflows::kubeadm_join;
 use runner_node::workflows::kubeadm_join::arguments::{Agrees, JoinArguments};
-use runner_node::workflows::kubeadm_join::{self, NodeOrder, image};
+use runner_node::workflows::kubeadm_join::{NodeOrder, image};
 
 use self::printing::{given, own_arguments, print, typed_words};
 use super::replace::agreed;
-use crate::Problem;
 use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::args::kubeadm::no_documents;
 use crate::cli::args::kubeadm_line::JoinLine;
@@ -25,12 +31,6 @@ use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::trial::{NodeRole, check};
-use crate::cluster::View;
-use crate::config::kubeadm::{Documents, NodeKind};
-use crate::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
-use crate::kubernetes::Api;
-use crate::pipeline::{Failure, Outcome, Replaced};
-use crate::terms::LauncherKind;
 
 mod printing;
 

@@ -1,6 +1,8 @@
 //! `runner leave`
 
 use async_trait::async_trait;
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::refusal::CommandError;
 use runner_node::setup::trust::Trust;
 use runner_node::workflows::leave::{Departure, Leaving, Parting};
@@ -15,8 +17,6 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
-use crate::cluster::MemberId;
-use crate::pipeline::{Failure, Outcome};
 
 /// Arguments of `runner leave`.
 #[derive(Debug, clap::Args)]

@@ -1,15 +1,15 @@
 //! `runner plan`
 
+use runner_core::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
+use runner_core::cluster::{MemberView, View};
 use runner_core::diagnosis::{Links, find_out_of_reach};
+use runner_core::pipeline::{Failure, Outcome};
+use runner_report::plan;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
-use crate::cluster::{MemberView, View};
-use crate::pipeline::{Failure, Outcome};
-use crate::report::plan;
 
 /// Arguments of `runner plan`.
 #[derive(Debug, clap::Args)]
@@ -49,7 +49,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
     let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
     let cluster = args.cluster.trust.reader(&context.defaults)?;
-    let view = View::observe(&*cluster, &endpoints)
+    let view = View::read(&*cluster, &endpoints)
         .await
         .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
     for voter in view.voters().filter(|voter| voter.status.is_ok() && !voter.healthy()) {

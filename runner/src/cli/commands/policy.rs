@@ -4,21 +4,28 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Subcommand;
+use runner_capabilities::OfflineProvider;
+use runner_config::policy::{Gate, PassedOver, PolicyFile, schema};
 use runner_core::change::ChangeKind;
+use runner_core::event::EventKind;
+use runner_core::pipeline::{Failure, Mode, PolicyEngine};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::refusal::CommandError;
 use runner_core::requirement::PolicyId;
+use runner_core::terms::Word as _;
 use runner_core::text::one_line;
 use runner_host::{EARLIER_PIN_CODE, MISTAKE_CODE, Plugins, Role};
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_node::policy::profile_rules::{self, Mandatory, ReadPolicy};
+use runner_node::policy::profile_rules;
+use runner_node::policy::profile_rules::{Mandatory, ReadPolicy};
 use runner_node::workflows::policy_edit::PolicyEditor;
+use runner_report::Buffer;
+use runner_supply::Store;
 use serde::Serialize;
 
-use crate::capabilities::OfflineProvider;
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::StoreArgs;
@@ -27,12 +34,6 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirmed;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::policy_status::OwnPolicy;
-use crate::config::policy::{Gate, PassedOver, PolicyFile, schema};
-use crate::event::EventKind;
-use crate::pipeline::{Failure, Mode, PolicyEngine};
-use crate::report::Buffer;
-use crate::supply::Store;
-use crate::terms::Word as _;
 
 mod apply;
 mod delete;
@@ -239,7 +240,7 @@ fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<St
 }
 
 impl CheckedPlugin {
-    fn of(plugin: &ChosenPlugin, events: &[crate::event::Event], provider: &OfflineProvider) -> Self {
+    fn of(plugin: &ChosenPlugin, events: &[runner_core::event::Event], provider: &OfflineProvider) -> Self {
         let loaded = events.iter().find_map(|event| match &event.kind {
             EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {
                 Some((roles.clone(), digest.clone(), notes.clone()))

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Subcommand;
+use runner_config::profile::ProfileFile;
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::policy::profile_rules::Mandatory;
@@ -13,8 +15,6 @@ use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::active_profile;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::config::profile::ProfileFile;
-use crate::pipeline::Failure;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {

@@ -1,6 +1,8 @@
 //! `runner promote`
 
 use runner_core::change::ChangeKind;
+use runner_core::cluster::{Cluster, Member, View};
+use runner_core::pipeline::{Failure, Outcome, observe_led};
 use runner_core::workflow::{Initiator, check_lost_voter, check_promotable, plan_promotion};
 
 use super::plan::member;
@@ -10,8 +12,6 @@ use crate::cli::invocation::signals;
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
-use crate::cluster::{Cluster, Member, View};
-use crate::pipeline::{Failure, Outcome, observe_led};
 
 /// Arguments of `runner promote`.
 #[derive(Debug, clap::Args)]

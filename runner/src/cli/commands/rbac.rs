@@ -1,8 +1,9 @@
 //! `runner rbac`
 
+use runner_kubernetes::rbac;
+
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::kubernetes::rbac;
 
 /// Arguments of `runner rbac`.
 #[derive(Debug, clap::Args)]

@@ -4,9 +4,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use runner_node::paths::absolute;
-use runner_node::workflows::recover::{self, Order};
+use runner_node::workflows::recover;
+use runner_node::workflows::recover::Order;
 use runner_recovery::{GivenPrograms, Proposal, Request, Snapshot};
 
 use crate::cli::args::cluster::TrustArgs;
@@ -14,7 +16,6 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirmed;
 use crate::cli::print::recovery::print_ending;
-use crate::pipeline::Failure;
 
 /// Arguments of `runner recover`.
 #[derive(Debug, clap::Args)]

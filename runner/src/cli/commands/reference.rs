@@ -4,10 +4,10 @@ use std::fs;
 use std::path::PathBuf;
 
 use clap_complete::Shell;
+use runner_core::pipeline::Failure;
 
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
 
 #[cfg(test)]
 mod examples;

@@ -1,11 +1,14 @@
 //! `runner remove`
 
 use runner_core::change::ChangeKind;
+use runner_core::cluster::View;
+use runner_core::cluster::oracle::{Change, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
+use runner_core::pipeline::{Failure, Outcome, observe_led};
 use runner_core::refusal::CommandError;
 use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
-
 use runner_node::host::Host as _;
+use runner_report::plan;
 
 use super::plan::{is_listed, member};
 use crate::cli::args::cluster::ClusterArgs;
@@ -17,10 +20,6 @@ use crate::cli::invocation::signals;
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
-use crate::cluster::View;
-use crate::cluster::oracle::{Change, Situation};
-use crate::pipeline::{Failure, Outcome, observe_led};
-use crate::report::plan;
 
 /// Arguments of `runner remove`.
 #[derive(Debug, clap::Args)]

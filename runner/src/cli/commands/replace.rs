@@ -1,6 +1,8 @@
 //! `runner replace`
 
 use runner_core::change::ChangeKind;
+use runner_core::cluster::View;
+use runner_core::pipeline::{Failure, Replaced, observe_led, plan_replacement};
 use runner_core::refusal::CommandError;
 use runner_node::workflows::join::Prepared;
 
@@ -11,8 +13,6 @@ use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::policy_notes::print_policy_notes;
 use crate::cli::wiring::trial::try_plan;
-use crate::cluster::View;
-use crate::pipeline::{Failure, Replaced, observe_led, plan_replacement};
 
 /// Arguments of `runner replace`.
 #[derive(Debug, clap::Args)]

@@ -5,6 +5,7 @@ use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use runner_core::pipeline::Failure;
 use runner_node::paths::absolute;
 use runner_report::html::{PAGE_START, render_page};
 
@@ -12,7 +13,6 @@ use super::runs::read_history;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
 
 /// Arguments of `runner report`.
 #[derive(Debug, clap::Args)]

@@ -1,8 +1,9 @@
 //! `runner resume` and `runner rollback`
 
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
-use runner_node::workflows::recover;
-use runner_node::workflows::resume::{self, WhichRun};
+use runner_node::workflows::resume::WhichRun;
+use runner_node::workflows::{recover, resume};
 
 use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::policy::ResumedPolicyArgs;
@@ -10,7 +11,6 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::recovery::{print_ending, print_outcome};
-use crate::pipeline::Failure;
 
 /// Arguments of `runner resume` and `runner rollback`: which run they are about.
 #[derive(Debug, clap::Args)]

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use runner_core::pipeline::Failure;
 use runner_node::state::StateDir;
 use runner_report::history::{History, Run};
+use runner_report::human;
 
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
-use crate::pipeline::Failure;
-use crate::report::human;
 
 /// Arguments of `runner runs`.
 #[derive(Debug, clap::Args)]

@@ -5,8 +5,11 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use runner_core::diagnosis::choose_snapshot_source;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
 use runner_node::paths::absolute;
+use runner_report::human;
+use runner_seed as seed;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
@@ -14,9 +17,6 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
 use crate::cli::wiring::inquiry::Inquiry;
-use crate::pipeline::{Failure, Outcome};
-use crate::report::human;
-use crate::seed;
 
 /// How often the progress is shown.
 const TELL_EVERY: Duration = Duration::from_secs(2);

@@ -2,18 +2,18 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Severity;
+use runner_core::runner;
 use runner_node::member::seal::describe_seals;
 use runner_node::state::unfinished::{Run, find_unfinished};
 
 use self::reading::Reading;
-use runner_core::runner;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::inquiry::Inquiry;
-use crate::pipeline::Severity;
 
 mod kubeadm_steps;
 mod list;

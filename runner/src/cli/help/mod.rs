@@ -6,9 +6,8 @@ use std::time::Duration;
 use clap::Command;
 use clap::builder::StyledStr;
 use humantime::format_duration;
+use runner_core::terms::LauncherKind;
 use runner_node::defaults::Defaults;
-
-use crate::terms::LauncherKind;
 
 pub(crate) mod short_help;
 

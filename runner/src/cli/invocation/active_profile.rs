@@ -5,14 +5,12 @@ use std::sync::Arc;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
+use runner_config::profile::ProfileFile;
+use runner_core::pipeline::Failure;
+use runner_core::runner;
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
-
-use runner_core::runner;
-
-use crate::config::profile::ProfileFile;
-use crate::pipeline::Failure;
 
 /// The profile that applies to the whole machine.
 pub(crate) const MACHINE_PROFILE: &str = "/etc/runner/profile.toml";

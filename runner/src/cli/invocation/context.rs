@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
+use runner_report::{ColorChoice, Printer};
 
 use super::exit_status::ExitStatus;
 use super::printed_commands::PrintedCommands;
 use super::telemetry::Telemetry;
-use crate::pipeline::Failure;
-use crate::report::{ColorChoice, Printer};
 
 /// Options of every subcommand.
 #[derive(Clone, Copy, Debug, clap::Args)]

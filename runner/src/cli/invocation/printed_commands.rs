@@ -9,22 +9,21 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use clap::parser::ValueSource;
+use runner_config::clusters::ClusterEntry;
 use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
+use runner_core::cluster::{MemberId, View};
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
 use runner_core::policy_keys::StoredEntry;
-use runner_core::printed_command::{self, PrintedCommand, Program};
+use runner_core::printed_command::{PrintedCommand, Program};
 use runner_core::summary::{PolicySummary, RunSummary, StoredRules, UnusablePlugin};
+use runner_core::text::quote_for_shell;
+use runner_core::{Problem, printed_command};
 use runner_node::member::supervisor::Supervisor;
 use runner_node::paths::{absolute, is_same_file};
 use runner_node::policy::choice::is_policy;
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
 use serde_json::Value;
-
-use crate::Problem;
-use crate::cluster::{MemberId, View};
-use crate::config::clusters::ClusterEntry;
-use crate::event::{Event, EventKind, EventSink};
-use crate::pipeline::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
-use crate::text::quote_for_shell;
 
 /// The subcommands that get every flag that they accept.
 const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];

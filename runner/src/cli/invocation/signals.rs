@@ -7,12 +7,11 @@
 
 use std::sync::{Mutex, Once, PoisonError};
 
+use runner_core::pipeline::{Failure, Interrupt};
+use runner_report::Printer;
 use rustix::process::{Signal as Stop, getpid, kill_process};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::Notify;
-
-use crate::pipeline::{Failure, Interrupt};
-use crate::report::Printer;
 
 /// How the next signal is handled.
 static NOW: Mutex<Answers> = Mutex::new(Answers { run: None, heard: 0, quiet: false });

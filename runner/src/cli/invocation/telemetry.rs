@@ -5,12 +5,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use clap::{Arg, ArgMatches, Command, value_parser};
+use runner_core::event::EventSink;
 use runner_node::distribution::Distribution;
+use runner_report::Printer;
 use runner_telemetry::{FinishedCommand, Textfile, Traces, WatchMetrics};
 
 use super::output_file;
-use crate::event::EventSink;
-use crate::report::Printer;
 
 const METRICS_FILE_FLAG: &str = "metrics-file";
 

@@ -2,8 +2,9 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
+use runner_core::pipeline::Failure;
+
 use crate::cli::invocation::stopwatch;
-use crate::pipeline::Failure;
 
 /// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
 /// command does to it: "remove" or "replace".

@@ -5,17 +5,16 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use runner_core::Problem;
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{Failure, Outcome, Severity};
 use runner_core::refusal::{Code, CommandError};
-use runner_report::FailureFields;
 use runner_report::printer::has_printed_data;
+use runner_report::{ColorChoice, FailureFields, Json, Printer};
 use serde_json::json;
 
-use crate::Problem;
 use crate::cli::invocation::context::{Output, Tally};
 use crate::cli::invocation::printed_commands::PrintedCommands;
-use crate::event::{Event, EventKind, EventSink};
-use crate::pipeline::{Failure, Outcome, Severity};
-use crate::report::{ColorChoice, Json, Printer};
 
 /// The subcommands whose JSON is a stream of events.
 const STREAMING_SUBCOMMANDS: [&str; 10] =

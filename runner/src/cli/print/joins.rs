@@ -1,10 +1,9 @@
 //! Describes joins in progress as text.
 
 use jiff::{SignedDuration, Timestamp};
-
-use crate::kubernetes::{Joins, Names};
-use crate::report::text::wrap;
-use crate::report::{Style, human};
+use runner_kubernetes::{Joins, Names};
+use runner_report::text::wrap;
+use runner_report::{Style, human};
 
 /// Returns lines about the joins that Kubernetes shows, no wider than `width`. Empty if it shows none.
 pub(crate) fn text(joins: &Joins, names: &Names, now: Timestamp, style: Style, width: usize) -> Vec<String> {
@@ -36,8 +35,9 @@ pub(crate) fn text(joins: &Joins, names: &Names, now: Timestamp, style: Style, w
 
 #[cfg(test)]
 mod tests {
+    use runner_kubernetes::{Holder, ProgressEntry};
+
     use super::*;
-    use crate::kubernetes::{Holder, ProgressEntry};
 
     #[test]
     fn who_joins_and_how_far_it_is() {

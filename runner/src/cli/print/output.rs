@@ -5,15 +5,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{Finding, Outcome, Severity};
 use runner_core::summary::RunSummary;
+use runner_report::{Background, Fanout, Json, RunRecord};
 
 use super::failure::FailureObserver;
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::invocation::printed_commands::PrintedCommands;
-use crate::event::{Event, EventKind, EventSink};
-use crate::pipeline::Finding;
-use crate::pipeline::{Outcome, Severity};
-use crate::report::{Background, Fanout, Json, RunRecord};
 
 /// How long a stuck reader may delay the end of the command.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -132,9 +131,10 @@ impl EventSink for StartFirst {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::terms::{LogLevel, RunKind};
+    use runner_report::Buffer;
+
     use super::*;
-    use crate::report::Buffer;
-    use crate::terms::{LogLevel, RunKind};
 
     #[test]
     fn the_run_starts_before_its_plugins_are_loaded() {

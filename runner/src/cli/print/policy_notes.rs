@@ -1,10 +1,10 @@
 //! Prints what a run will say about its policy.
 
 use runner_core::change::ChangeKind;
+use runner_core::pipeline::Severity;
 use runner_node::setup::run_config::RunConfig;
 
 use crate::cli::invocation::context::Context;
-use crate::pipeline::Severity;
 
 /// Prints which policy applies and which plugins are not asked, for an operator who is about to confirm this change.
 pub(crate) fn print_policy_notes(config: &RunConfig, change: ChangeKind, context: &Context) {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use runner_core::text::quote_for_shell;
 use runner_node::member::record::read_config;
@@ -12,7 +13,6 @@ use runner_recovery::{JoinMethod, Phase, Recovery, list_next_steps};
 
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
 
 /// A file that only kubeadm's control-plane nodes have.
 const KUBEADM_ADMIN_CONFIG: &str = "/etc/kubernetes/admin.conf";

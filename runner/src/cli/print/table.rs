@@ -1,7 +1,8 @@
 //! Prints rows as aligned columns.
 
+use runner_report::text::pad;
+
 use crate::cli::invocation::context::Context;
-use crate::report::text::pad;
 
 /// Writes the rows to stdout. The cells may hold text that others wrote.
 pub(crate) fn print_table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [String; N]>, context: &Context) {

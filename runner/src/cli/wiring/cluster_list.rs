@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use runner_config::clusters::{ClusterEntry, ClusterList};
+use runner_core::pipeline::Failure;
 use runner_node::paths::absolute;
 use runner_node::policy::choice::is_policy;
 use runner_node::setup::etcd_user::{PASSWORD, USER};
@@ -11,8 +13,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::invocation::context::Context;
-use crate::config::clusters::{ClusterEntry, ClusterList};
-use crate::pipeline::Failure;
 
 /// The open files that a cluster of five voters needs if its members' metrics are read, and those for everything else.
 const FILES_EACH: u64 = 12;
@@ -21,7 +21,7 @@ const FILES_BESIDES: u64 = 128;
 /// Sends no request.
 pub(crate) fn read_entries(file: &Path, cluster: &ClusterArgs, context: &Context) -> Result<Vec<ClusterEntry>, Failure> {
     refuse_shared(cluster)?;
-    crate::kubernetes::client::forbid_programs();
+    runner_kubernetes::client::forbid_programs();
     let list = ClusterList::read(&absolute(file.to_owned())).map_err(Failure::bad_input)?;
     let insecure = cluster.trust.plain().clients;
     let mut urls = BTreeMap::new();

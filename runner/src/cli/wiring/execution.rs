@@ -4,21 +4,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use runner_core::pipeline::execute_since;
+use runner_core::event::EventSink;
+use runner_core::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute_since};
 use runner_core::workflow::Workflow;
+use runner_devkit::recording::FileRecorder;
+use runner_host::{CallRecord, Recorder};
+use runner_launch::blocking;
 use runner_node::host::OpenRun;
 use runner_node::policy::{builtins, large_settings};
 use runner_report::history::EARLIER_PART_SUFFIX;
+use runner_report::{Fanout, Printer};
 
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::stopwatch;
 use crate::cli::print::output::Readers;
-use crate::event::EventSink;
-use crate::launch::blocking;
-use crate::pipeline::{Failure, Interrupt, Operation, Outcome, Services};
-use crate::plugins::{CallRecord, Recorder};
-use crate::recording::FileRecorder;
-use crate::report::{Fanout, Printer};
 
 /// How long a slow disk may delay the end of the command.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -1,11 +1,13 @@
 //! Lets the node's workflows print, hear signals and execute runs.
 
 use async_trait::async_trait;
+use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
 use runner_core::plain_record::PlainRecord;
 use runner_node::defaults::Defaults;
 use runner_node::host::{Host, OpenRun, Signals};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
+use runner_report::RunRecord;
 
 use super::execution::execute_until;
 use super::policy_status::OwnPolicy;
@@ -13,9 +15,6 @@ use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
 use crate::cli::print::output::print_findings;
-use crate::pipeline::Finding;
-use crate::pipeline::{Failure, Interrupt, Outcome};
-use crate::report::RunRecord;
 
 #[async_trait(?Send)]
 impl Host for Context {

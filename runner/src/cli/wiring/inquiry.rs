@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use runner_core::diagnosis::{CertificateFile, Known};
+use runner_core::pipeline::{Failure, Outcome};
+use runner_etcd::EtcdCluster;
+use runner_kubernetes::KubernetesSettings;
 use runner_node::member::faults::find_faults;
 use runner_node::setup::trust::Trust;
+use runner_tls::pki;
 use runner_tls::pki::renew::{advise_renewal, list_certificates};
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::Context;
-use crate::cluster::etcd::EtcdCluster;
-use crate::kubernetes::KubernetesSettings;
-use crate::pipeline::{Failure, Outcome};
-use crate::pki;
 
 /// A client, and where to ask with it.
 #[derive(Clone)]

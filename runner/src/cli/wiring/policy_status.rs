@@ -6,12 +6,15 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
+use runner_core::cluster::View;
+use runner_core::pipeline::{Failure, Finding, Severity};
 use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::runner;
 use runner_core::summary::Author;
 use runner_core::text::one_line;
+use runner_launch::UnmanagedLauncher;
 use runner_node::defaults::Defaults;
 use runner_node::policy::choice::Chosen;
 use runner_node::policy::cluster_policies::{ClusterPolicies, ClusterPolicy};
@@ -26,9 +29,6 @@ use super::inquiry::Inquiry;
 use crate::cli::args::policy::find_own_source;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
-use crate::cluster::View;
-use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Finding, Severity};
 
 const MAX_LINE_CHARS: usize = 2000;
 

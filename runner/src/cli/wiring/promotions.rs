@@ -3,16 +3,26 @@
 
 use std::sync::Arc;
 
+use runner_config::clusters::ClusterEntry;
+use runner_config::policy::Watch;
 use runner_core::change::{ChangeKind, Occasion};
+use runner_core::cluster::View;
+use runner_core::event::NullSink;
+use runner_core::pipeline::{Failure, Gate, Interrupt, JoinPlan, Outcome, PolicyEngine as _, Services};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::AppliedPolicy;
+use runner_etcd::EtcdCluster;
+use runner_host::{Plugins, RunSettings};
+use runner_kubernetes::KubernetesSettings;
+use runner_launch::UnmanagedLauncher;
 use runner_node::distribution::Distribution;
 use runner_node::host::OpenRun;
 use runner_node::policy::cluster_policies::ClusterPolicies;
 use runner_node::policy::effective::{Effective, Flags, GivenTimeout, WatchFlags};
 use runner_node::policy::policy_source::Stamp;
 use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::planned::{self, Planned, RunLimits};
+use runner_node::setup::planned;
+use runner_node::setup::planned::{Planned, RunLimits};
 use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::setup::run_plugins::PluginPlace;
@@ -28,15 +38,6 @@ use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::print::policy_notes::print_policy_notes;
-use crate::cluster::View;
-use crate::cluster::etcd::EtcdCluster;
-use crate::config::clusters::ClusterEntry;
-use crate::config::policy::Watch;
-use crate::event::NullSink;
-use crate::kubernetes::KubernetesSettings;
-use crate::launch::UnmanagedLauncher;
-use crate::pipeline::{Failure, Gate, Interrupt, JoinPlan, Outcome, PolicyEngine as _, Services};
-use crate::plugins::{Plugins, RunSettings};
 
 /// Arguments about promotions.
 #[derive(Clone, Debug, clap::Args)]

@@ -1,5 +1,6 @@
 //! Runs the checks of a change without making it.
 
+use runner_core::pipeline::{Failure, JoinPlan, Outcome, check_for_worker, check_only};
 use runner_core::workflow::dry_run;
 use runner_node::setup::run_config::RunConfig;
 use runner_node::workflows::join::Prepared;
@@ -7,7 +8,6 @@ use runner_node::workflows::join::Prepared;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
 use crate::cli::print::output::Readers;
-use crate::pipeline::{Failure, JoinPlan, Outcome, check_for_worker, check_only};
 
 /// Which kind of node is to join.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]

@@ -10,6 +10,7 @@ use rand::{Rng, SeedableRng};
 use runner::cluster::oracle::{Change, Forecast, Situation};
 use runner::cluster::{Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Result, View};
 use runner::pipeline::Operation;
+use runner_core::compat::Adapter;
 use runner_simulated::Faults;
 use runner_simulated::world::{VERSIONS, World, virtually};
 
@@ -18,7 +19,7 @@ use crate::tally::Tally;
 
 /// A cluster that tells the truth, except now and then.
 struct Liar {
-    honest: Arc<dyn Cluster>,
+    honest: Arc<dyn runner_core::cluster::Cluster>,
     rng: Mutex<SmallRng>,
     on: Arc<AtomicBool>,
     lies: Arc<AtomicU64>,
@@ -56,10 +57,10 @@ fn over_lies(seed: u64) -> (u64, std::result::Result<Option<bool>, String>) {
     let (switch, count) = (Arc::clone(&on), Arc::clone(&lies));
     world.over(Box::new(move |honest| {
         let rng = Mutex::new(SmallRng::seed_from_u64(seed));
-        Arc::new(Liar { honest, rng, on: Arc::clone(&switch), lies: Arc::clone(&count) })
+        Arc::new(Adapter(Box::new(Liar { honest, rng, on: Arc::clone(&switch), lies: Arc::clone(&count) })))
     }));
     virtually(async {
-        if let Ok(view) = View::observe(&*world.cluster(), &world.plan_mut().endpoints).await {
+        if let Ok(view) = View::read(&*world.cluster(), &world.plan_mut().endpoints).await {
             foretold(&view);
         }
         world.run(Operation::Join).await;

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use crate::history::{ClusterHistory, HistoryWrite};
 use crate::policy_keys::PolicyKeys;
-use crate::requirement::Requirement;
-use crate::unchecked;
 use async_trait::async_trait;
 use jiff::Timestamp;
 
@@ -41,15 +39,11 @@ pub trait Cluster: Send + Sync {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList>;
 
     /// Returns the member list as the endpoint knows it. Needs no quorum, so the list may be outdated. A learner refuses
-    /// the call. By default this is the linearizable list.
-    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.member_list(endpoint).await
-    }
+    /// the call.
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList>;
 
     /// Returns when the certificate that is served at this client or peer URL expires, if that is known.
-    async fn certificate_end(&self, _url: &str) -> Option<Timestamp> {
-        None
-    }
+    async fn certificate_end(&self, url: &str) -> Option<Timestamp>;
 
     /// Returns the endpoint's own status. Needs no quorum, and learners answer too.
     async fn status(&self, endpoint: &str) -> Result<MemberStatus>;
@@ -71,16 +65,10 @@ pub trait Cluster: Send + Sync {
     async fn linearizable_read(&self, endpoint: &str) -> Result<()>;
 
     /// Returns the revision of the endpoint's own keys, or `None` if it does not tell. Needs no quorum, and learners answer too.
-    async fn read_revision(&self, _endpoint: &str) -> Option<u64> {
-        unchecked::note("Cluster::read_revision", "whether the learner has the leader's revision");
-        None
-    }
+    async fn read_revision(&self, endpoint: &str) -> Option<u64>;
 
     /// Returns the revision of a linearizable read at this voter, or `None` if this client cannot tell.
-    async fn read_linearizable_revision(&self, _endpoint: &str) -> Result<Option<u64>> {
-        unchecked::note("Cluster::read_linearizable_revision", "whether the members have the same revision");
-        Ok(None)
-    }
+    async fn read_linearizable_revision(&self, endpoint: &str) -> Result<Option<u64>>;
 
     /// Returns the member list as the member at this *peer* URL knows it. Needs no quorum, so the list may be outdated.
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList>;
@@ -88,122 +76,62 @@ pub trait Cluster: Send + Sync {
     /// Connects to a member's peer port as the new member will: from this node, with the new member's certificate.
     /// Returns the time on the other member's clock, if it tells it. Succeeds without a connection if nothing is known of
     /// the new member's certificate.
-    async fn try_peer_port(&self, peer_url: &str) -> Result<Option<Timestamp>> {
-        unchecked::note(
-            "Cluster::try_peer_port",
-            "whether the members accept the new member's certificate, and whether their clocks agree",
-        );
-        self.peer_members(peer_url).await.map(|_| None)
-    }
+    async fn try_peer_port(&self, peer_url: &str) -> Result<Option<Timestamp>>;
 
     /// Whether anything accepts connections at this peer URL. An etcd that loads its data does, but answers nothing yet.
-    async fn listens(&self, peer_url: &str) -> bool {
-        !self.peer_members(peer_url).await.is_err_and(|error| error.reason == Reason::Unreachable)
-    }
+    async fn listens(&self, peer_url: &str) -> bool;
 
     /// Whether the member at this endpoint is connected to another one. `None` if that is not known.
-    async fn connected(&self, _endpoint: &str, _other: MemberId) -> Result<Option<bool>> {
-        unchecked::note("Cluster::connected", "whether the members are connected to each other");
-        Ok(None)
-    }
+    async fn connected(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>>;
 
     /// Whether the member at this endpoint receives messages from another one now. A connection
     /// can outlive the process at its other end, and this cannot. May take a few seconds.
     ///
     /// `None` if that is not known: only the leader hears from every member that works.
-    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
-        self.connected(endpoint, other).await
-    }
+    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>>;
 
     /// Returns how many bytes the member at this endpoint has received from another one, if known.
-    async fn received_bytes(&self, _endpoint: &str, _from: MemberId) -> Option<u64> {
-        None
-    }
+    async fn received_bytes(&self, endpoint: &str, from: MemberId) -> Option<u64>;
 
     /// Whether the `voter` at this endpoint is known to have opened a connection to the learner.
     /// If not, [`connected`](Self::connected) may be true only because the voter's first attempt
-    /// has not timed out yet. By default, that answer is trusted at once.
-    async fn has_dialled(&self, _endpoint: &str, _voter: &Member, _learner: &Member) -> bool {
-        unchecked::note("Cluster::has_dialled", "whether each voter has opened its connection to the learner");
-        true
-    }
+    /// has not timed out yet.
+    async fn has_dialled(&self, endpoint: &str, voter: &Member, learner: &Member) -> bool;
 
     /// Returns the cluster's stored policies and its requirement, as the voter at this endpoint has them. Needs no quorum.
-    ///
-    /// The default calls [`read_requirement`](Self::read_requirement), and fails while the cluster stores a policy.
-    async fn read_policy_keys(&self, endpoint: &str) -> Result<PolicyKeys> {
-        let requirement = self.read_requirement(endpoint).await?;
-        PolicyKeys::from_marked_requirement(requirement).map_err(|text| ClusterError::new(Reason::Other, text, endpoint))
-    }
-
-    /// Returns which policy the cluster requires. While the cluster stores a policy, no node meets that requirement.
-    ///
-    /// Only the default of [`read_policy_keys`](Self::read_policy_keys) calls this. By default a cluster requires no policy.
-    async fn read_requirement(&self, _endpoint: &str) -> Result<Option<Requirement>> {
-        unchecked::note("Cluster::read_policy_keys", "whether the cluster stores or requires a policy");
-        Ok(None)
-    }
+    async fn read_policy_keys(&self, endpoint: &str) -> Result<PolicyKeys>;
 
     /// Makes the keys those of `after` at once, if they are still as they were read. Returns whether they were.
-    #[doc(hidden)]
-    async fn write_policy_keys(&self, endpoint: &str, _before: &PolicyKeys, _after: &PolicyKeys) -> Result<bool> {
-        Err(ClusterError::new(Reason::Other, "this client cannot write the cluster's policies", endpoint))
-    }
+    async fn write_policy_keys(&self, endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool>;
 
     /// Returns at most this many of the history's newest keys, as the voter at this endpoint has them. Needs no quorum.
-    #[doc(hidden)]
-    async fn read_history(&self, endpoint: &str, _limit: usize) -> Result<ClusterHistory> {
-        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::read_history", endpoint))
-    }
+    async fn read_history(&self, endpoint: &str, limit: usize) -> Result<ClusterHistory>;
 
     /// Returns the revision of the write, or `None` if somebody else has written to the history first.
-    #[doc(hidden)]
-    async fn write_history(&self, endpoint: &str, _write: &HistoryWrite) -> Result<Option<i64>> {
-        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::write_history", endpoint))
-    }
+    async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>>;
 
     /// Grants a lease that ends after this time, and returns its id.
-    #[doc(hidden)]
-    async fn grant_lease(&self, endpoint: &str, _ttl: Duration) -> Result<i64> {
-        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::grant_lease", endpoint))
-    }
+    async fn grant_lease(&self, endpoint: &str, ttl: Duration) -> Result<i64>;
 
     /// Renews the lease. Returns false if the cluster has no such lease.
-    #[doc(hidden)]
-    async fn renew_lease(&self, endpoint: &str, _lease: i64) -> Result<bool> {
-        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::renew_lease", endpoint))
-    }
+    async fn renew_lease(&self, endpoint: &str, lease: i64) -> Result<bool>;
 
     /// Ends the lease, which deletes its keys. Succeeds if the lease is gone already.
-    #[doc(hidden)]
-    async fn revoke_lease(&self, endpoint: &str, _lease: i64) -> Result<()> {
-        Err(ClusterError::new(Reason::Other, "this program does not implement Cluster::revoke_lease", endpoint))
-    }
+    async fn revoke_lease(&self, endpoint: &str, lease: i64) -> Result<()>;
 
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer
     /// port. `list` has the other members, whose connections may be there.
-    async fn lacks_connection_from(&self, _voter: &Member, _learner: &Member, _list: &MemberList) -> bool {
-        unchecked::note("Cluster::lacks_connection_from", "whether a voter without metrics is connected to the learner");
-        false
-    }
+    async fn lacks_connection_from(&self, voter: &Member, learner: &Member, list: &MemberList) -> bool;
 
     /// Whether the member at this endpoint was started with `--force-new-cluster`, or `None` if it does not tell.
-    async fn is_forced(&self, _endpoint: &str) -> Option<bool> {
-        unchecked::note("Cluster::is_forced", "whether a member runs with --force-new-cluster");
-        None
-    }
+    async fn is_forced(&self, endpoint: &str) -> Option<bool>;
 
     /// Makes the leader at this endpoint hand over to another voter, and returns once that one
-    /// leads. By default this fails, so that no leader is removed.
-    async fn move_leader(&self, endpoint: &str, _to: MemberId) -> Result<()> {
-        Err(ClusterError::new(Reason::Other, "this client cannot move the leadership", endpoint))
-    }
+    /// leads.
+    async fn move_leader(&self, endpoint: &str, to: MemberId) -> Result<()>;
 
     /// Returns the version that the cluster is being downgraded to, or `None` if it is not.
-    async fn downgrade_target(&self, _endpoint: &str) -> Result<Option<String>> {
-        unchecked::note("Cluster::downgrade_target", "whether the cluster is being downgraded");
-        Ok(None)
-    }
+    async fn downgrade_target(&self, endpoint: &str) -> Result<Option<String>>;
 
     /// Returns what a starting member shows on its metrics listener (`http://127.0.0.1:2381`) before its client port is
     /// open.

@@ -60,13 +60,15 @@ impl View {
     ///
     /// Fails if no known endpoint leads to a member list, with the error that says most; if the endpoints belong to two
     /// clusters, as either could be meant; and if no leader can be reached.
-    pub async fn observe(cluster: &dyn Cluster, known: &[String]) -> Result<Self> {
-        Self::observe_only(cluster, known, None).await
+    #[doc(hidden)]
+    pub async fn read(cluster: &dyn Cluster, known: &[String]) -> Result<Self> {
+        Self::read_cluster(cluster, known, None).await
     }
 
-    /// Like [`observe`](Self::observe). If the cluster's id is given in `only`, endpoints of other clusters count as
+    /// Like [`Self::read`]. If the cluster's id is given in `only`, endpoints of other clusters count as
     /// silent.
-    pub async fn observe_only(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Result<Self> {
+    #[doc(hidden)]
+    pub async fn read_cluster(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Result<Self> {
         let Found { reference, answers: told, silent } = find(cluster, known, only).await?;
         let splits = join_all(told.iter().map(|(endpoint, status)| reference.detect_split(cluster, endpoint, status))).await;
         if let Some(split) = splits.into_iter().flatten().next() {

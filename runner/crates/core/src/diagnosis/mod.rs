@@ -117,11 +117,11 @@ pub struct Cause {
 
 /// Asks the cluster, and explains its answers.
 pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
-    let (observed, mut survey) = join(View::observe(cluster, &known.endpoints), Survey::take(cluster, known)).await;
+    let (observed, mut survey) = join(View::read(cluster, &known.endpoints), Survey::take(cluster, known)).await;
     let error = observed.as_ref().err().cloned();
     let working = match (observed, survey.find_working(known)) {
         (Ok(view), _) => Some(view),
-        (Err(_), Some(witness)) => View::observe(cluster, std::slice::from_ref(&witness.url)).await.ok(),
+        (Err(_), Some(witness)) => View::read(cluster, std::slice::from_ref(&witness.url)).await.ok(),
         (Err(_), None) => None,
     };
     let mut diagnosis = match working {
@@ -146,7 +146,7 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
 pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis {
     let is_well =
         |view: &View| view.members.iter().all(|seen| seen.healthy()) && view.alarms.is_empty() && view.silent.is_empty();
-    if let Some(view) = View::observe(cluster, &known.endpoints).await.ok().filter(is_well)
+    if let Some(view) = View::read(cluster, &known.endpoints).await.ok().filter(is_well)
         && OldMembers::read_first(cluster, &view.endpoints()).await.is_ok_and(|old| old.list().is_empty())
     {
         let disagreements = Box::pin(disagreement::find(cluster, &view)).await;

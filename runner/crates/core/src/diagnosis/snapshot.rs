@@ -22,7 +22,7 @@ pub struct SnapshotSource {
 ///
 /// Fails if no member serves clients, if one refuses this client, or if the endpoints lead to two clusters.
 pub async fn choose_snapshot_source(cluster: &dyn RecoveryClient, known: &Known) -> Result<SnapshotSource, Failure> {
-    let error = match View::observe(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
+    let error = match View::read(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
         Ok(Some(source)) => return Ok(SnapshotSource { source, has_quorum: true }),
         Ok(None) => None,
         Err(error) if error.class() == Class::Fatal => {

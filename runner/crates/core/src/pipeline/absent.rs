@@ -78,7 +78,8 @@ impl Absent {
     ///
     /// After a long pause between two looks, every member gets its time again, also if this machine was suspended.
     /// A pause of more than 20 s does not count, and neither does a look during which this process was held up.
-    pub async fn look(
+    #[doc(hidden)]
+    pub async fn find(
         &mut self,
         cluster: &dyn Cluster,
         voters: &[String],

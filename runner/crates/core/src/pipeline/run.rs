@@ -217,7 +217,7 @@ impl Run {
 
     /// Makes a new observation of the whole cluster.
     pub(super) async fn observe(&mut self) -> ClusterResult<Arc<View>> {
-        let view = Arc::new(View::observe_only(&*self.services.cluster, &self.known(), self.cluster).await?);
+        let view = Arc::new(View::read_cluster(&*self.services.cluster, &self.known(), self.cluster).await?);
         self.cluster = Some(view.cluster_id);
         self.endpoints = view.endpoints();
         self.view = Some(Arc::clone(&view));

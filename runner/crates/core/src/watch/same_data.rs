@@ -42,7 +42,7 @@ pub async fn follow_agreement(
 }
 
 async fn compare(cluster: Arc<dyn Cluster>, endpoints: Vec<String>) -> Agreement {
-    match View::observe(&*cluster, &endpoints).await {
+    match View::read(&*cluster, &endpoints).await {
         Ok(view) => compare_voters(&*cluster, &view).await,
         Err(_) => Agreement::Unknown,
     }

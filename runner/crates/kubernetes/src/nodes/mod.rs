@@ -10,8 +10,8 @@ use super::{Api, ApiError, WarningLog, discover};
 use mark::Marked;
 pub(super) use mark::mark_with;
 pub use metadata::NodeReader;
-use runner_core::cluster::View;
-use runner_core::pipeline::{Finding, Newcomer, Platform, Severity};
+use runner_core::cluster::{Member, View};
+use runner_core::pipeline::{Finding, Newcomer, Platform, Severity, SuccessorNode};
 
 mod facts;
 mod judge;
@@ -108,5 +108,17 @@ impl Platform for Nodes {
                 vec![self.api_error(Severity::Warning, "the node could not be marked as a control-plane node", &error)]
             }
         }
+    }
+
+    async fn objection(&self) -> Option<String> {
+        None
+    }
+
+    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        None
     }
 }

@@ -5,7 +5,8 @@ use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::cluster::{Member, MemberId};
+use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
 use serde::{Deserialize, Serialize};
 
 use super::units::UnitReading;
@@ -196,5 +197,41 @@ impl Launcher for ForeignUnit {
 
     async fn data_size(&self) -> u64 {
         data_dir::sized(&self.config.member.data_dir).await
+    }
+
+    fn etcd_compares(&self) -> bool {
+        false
+    }
+
+    async fn check_new_member(&self, _: &[String], _: &[String], _: &[Member]) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    async fn check_former_member(&self, _: Option<MemberId>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    async fn restart(&self, _spec: &MemberSpec) -> Result<bool, Problem> {
+        Ok(false)
+    }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        None
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
+
+    async fn taken_over(&self, _whose: &Identity) -> Result<Option<String>, Problem> {
+        Ok(None)
+    }
+
+    async fn free_space(&self) -> Option<u64> {
+        None
     }
 }

@@ -50,7 +50,8 @@ impl Installation {
     /// # Errors
     ///
     /// Fails if the file cannot be changed, or the pod must not or cannot be replaced now.
-    pub async fn forbid_bootstrap(
+    #[doc(hidden)]
+    pub async fn disable_bootstrap(
         &self,
         cluster: &dyn Cluster,
         client_urls: &[String],
@@ -81,12 +82,12 @@ impl Installation {
     /// Fails if the running member must not be restarted now. Returns whether it serves.
     async fn check_restart(&self, cluster: &dyn Cluster, urls: &[String], restart: PodRestart) -> Result<bool, Problem> {
         let postpone = |why: &str| Problem::new(format!("changing it restarts etcd, and {why}"));
-        let DataDir::Member { member_id, .. } = self.launcher().data_dir().await? else { return Ok(false) };
+        let DataDir::Member { member_id, .. } = self.get_launcher().data_dir().await? else { return Ok(false) };
         if restart == PodRestart::Never {
             return Err(postpone("the member may still have a vote"));
         }
 
-        let view = match View::observe(cluster, urls).await {
+        let view = match View::read(cluster, urls).await {
             Ok(view) => view,
             // A member that is too busy to answer still votes.
             Err(error) if error.class() != Class::Retry => {

@@ -109,7 +109,7 @@ fn find_own_program(installation: &Installation) -> Option<PathBuf> {
         Installation::ForeignUnit(launcher) => Some(launcher.config().etcd.clone()),
         _ => find_named_program(installation).map(Path::to_owned),
     };
-    let data_dir = installation.launcher().data_dir_path();
+    let data_dir = installation.get_launcher().data_dir_path();
     let processes = process_table::find(&data_dir, configured.as_deref().unwrap_or(Path::new("etcd")));
     let running = processes.first().and_then(|pid| {
         let program = fs::read_link(format!("/proc/{pid}/exe")).ok()?;

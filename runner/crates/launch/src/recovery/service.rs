@@ -101,7 +101,7 @@ pub async fn reinstate(installation: &Installation, folder: &Path, spec: Option<
     }
     let Some(spec) = spec else { return Ok(()) };
     assign_identity(installation, &spec.name, spec.identity.as_ref())?;
-    installation.launcher().start(spec).await.map(drop)
+    installation.get_launcher().start(spec).await.map(drop)
 }
 
 /// Lets etcd start on the member's data again, and starts nothing.

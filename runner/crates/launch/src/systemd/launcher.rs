@@ -323,4 +323,12 @@ impl Launcher for SystemdLauncher {
     async fn taken_over(&self, _: &Identity) -> Result<Option<String>, Problem> {
         Ok(None)
     }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
 }

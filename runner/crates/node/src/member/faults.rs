@@ -58,7 +58,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
 
 /// Says so if no etcd uses the database, and it cannot be read. etcd makes a missing or empty one by itself if it can.
 pub(crate) async fn find_damage(installation: &Installation) -> Option<Refusal> {
-    let path = installation.launcher().data_dir_path().join("member/snap/db");
+    let path = installation.get_launcher().data_dir_path().join("member/snap/db");
     let file = path.metadata().is_ok_and(|found| found.is_file() && found.len() > 0).then(|| File::open(&path).ok())??;
     match Contents::read_index(&file) {
         Err(ContentsError::Database(error))

@@ -44,7 +44,7 @@ pub(crate) async fn forbid_bootstraps(
             continue;
         };
         let corrected = match config.cluster_without_quorum().or_else(|_| current.1.cluster_without_quorum()) {
-            Ok(cluster) => installation.forbid_bootstrap(&*cluster, &plan.client_urls, restart).await,
+            Ok(cluster) => installation.disable_bootstrap(&*cluster, &plan.client_urls, restart).await,
             Err(failure) => Err(failure.problem),
         };
         match corrected {

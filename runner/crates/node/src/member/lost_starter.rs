@@ -91,7 +91,7 @@ pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: boo
     let Some(installation) = member.installation() else { return Ok(None) };
     let Some(path) = installation.find_missing_starter() else { return Ok(None) };
     let witness = if has_snapshot || installation.is_data_in_use().await { Witness::Other } else { Witness::Nobody };
-    let data_dir = installation.launcher().data_dir_name();
+    let data_dir = installation.get_launcher().data_dir_name();
     // A recovery tries its own etcd on the data.
     let starter = NewStarter { path, data_dir, image: None, data_version: None, witness, has_untried_flags: false };
     Ok(Some(format!(

@@ -2,6 +2,7 @@
 
 pub mod certificates;
 pub mod etcd_user;
+pub mod issuer;
 pub mod launcher;
 mod news;
 pub mod planned;

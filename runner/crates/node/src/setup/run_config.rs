@@ -259,7 +259,7 @@ impl RunConfig {
         let version_file = self.plugin_cache.as_deref().and_then(Path::parent).map(|cache| cache.join("etcd-version.json"));
         let launcher = self.launcher.build(version_file, announce);
         let platform: Option<Arc<dyn Platform>> = Some(Arc::new(ControlPlane {
-            nodes: session.map(KubernetesSession::platform),
+            nodes: session.map(KubernetesSession::open_platform),
             endpoint: self.endpoint_check.clone(),
             successor: self.node_proof.as_ref().map(|proof| proof.open(&plan.run)),
         }));

@@ -221,7 +221,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
             record.begin_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
-            let forbidden = installation.forbid_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
+            let forbidden = installation.disable_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
                 None => return Err(unfinished(Failure::interrupted()).into()),
@@ -320,7 +320,7 @@ fn refuse_second_founding(
     let text = format!(
         "this node has a member already ({}), but {} does not hold its data: runner does not found a second cluster",
         evidence.display(),
-        installation.launcher().data_dir_name()
+        installation.get_launcher().data_dir_name()
     );
     Err(Failure::bad_input(text)
         .hint("if a disk of this node is not mounted, mount it")

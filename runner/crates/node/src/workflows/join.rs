@@ -37,7 +37,7 @@ impl Prepared {
         let Some(installation) = self.run_config.launcher.installation() else { return Ok(false) };
         let cluster = self.run_config.cluster_without_quorum()?;
         let restart = Restart {
-            launcher: installation.launcher(),
+            launcher: installation.get_launcher(),
             cluster: &*cluster,
             plan: &self.plan,
             state: &JournalState::default(),
@@ -52,7 +52,7 @@ impl Prepared {
             return Ok(true);
         }
         // The run itself refuses a cluster without a quorum, and the data of a member that the cluster does not list.
-        let view = View::observe(&*cluster, &self.plan.endpoints).await;
+        let view = View::read(&*cluster, &self.plan.endpoints).await;
         let has_member = |view: &View| view.members.iter().any(|listed| listed.member.id == own.member_id);
         if view.is_ok_and(|view| view.cluster_id != own.cluster_id || !has_member(&view)) {
             return Ok(false);

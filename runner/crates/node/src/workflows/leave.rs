@@ -399,7 +399,7 @@ impl Leaving {
         if retired.has_moved_manifest {
             host.say(&format!("moved its manifest to {}", kept.display()));
         }
-        let data_dir = installation.launcher().data_dir_path();
+        let data_dir = installation.get_launcher().data_dir_path();
         for place in retired.places {
             host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
             if matches!(installation, Installation::StaticPod(_)) && place.starts_with(&data_dir) {

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jiff::Timestamp;
 use runner_core::cluster::{
-    Alarm, Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
+    Alarm, Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
 use runner_core::history::{ClusterHistory, HistoryWrite};
+use runner_core::policy_keys::PolicyKeys;
 use tokio::time::sleep;
 
 use super::world::{Data, Process, State, World, find_host};
@@ -161,6 +163,66 @@ impl Cluster for Client {
 
     async fn read_linearizable_revision(&self, endpoint: &str) -> Result<Option<u64>> {
         self.read(endpoint, true, |data| Some(data.revision)).await
+    }
+
+    async fn certificate_end(&self, _url: &str) -> Option<Timestamp> {
+        None
+    }
+
+    async fn try_peer_port(&self, peer_url: &str) -> Result<Option<Timestamp>> {
+        self.peer_members(peer_url).await.map(|_| None)
+    }
+
+    async fn hears_from(&self, endpoint: &str, other: MemberId) -> Result<Option<bool>> {
+        self.connected(endpoint, other).await
+    }
+
+    async fn received_bytes(&self, _: &str, _: MemberId) -> Option<u64> {
+        None
+    }
+
+    async fn has_dialled(&self, _: &str, _: &Member, _: &Member) -> bool {
+        true
+    }
+
+    async fn read_policy_keys(&self, _: &str) -> Result<PolicyKeys> {
+        Ok(PolicyKeys::default())
+    }
+
+    async fn write_policy_keys(&self, _: &str, _: &PolicyKeys, _: &PolicyKeys) -> Result<bool> {
+        panic!("this cluster has no policies")
+    }
+
+    async fn write_history(&self, endpoint: &str, _: &HistoryWrite) -> Result<Option<i64>> {
+        Err(ClusterError::new(Reason::Other, "this cluster keeps no history", endpoint))
+    }
+
+    async fn grant_lease(&self, _: &str, _: std::time::Duration) -> Result<i64> {
+        panic!("a recovery takes no lease")
+    }
+
+    async fn renew_lease(&self, _: &str, _: i64) -> Result<bool> {
+        panic!("a recovery takes no lease")
+    }
+
+    async fn revoke_lease(&self, _: &str, _: i64) -> Result<()> {
+        panic!("a recovery takes no lease")
+    }
+
+    async fn lacks_connection_from(&self, _: &Member, _: &Member, _: &MemberList) -> bool {
+        false
+    }
+
+    async fn is_forced(&self, _: &str) -> Option<bool> {
+        None
+    }
+
+    async fn move_leader(&self, _: &str, _: MemberId) -> Result<()> {
+        panic!("a recovery moves no leader")
+    }
+
+    async fn downgrade_target(&self, _: &str) -> Result<Option<String>> {
+        Ok(None)
     }
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::history::{ClusterHistory, HistoryWrite};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::Requirement;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::answers::{self, TIMED_OUT_APPLY};
@@ -95,10 +94,6 @@ impl Cluster for SimulatedCluster {
 
     async fn read_policy_keys(&self, _endpoint: &str) -> Result<PolicyKeys> {
         Ok(self.caller.shared.policy_keys.lock().unwrap().clone())
-    }
-
-    async fn read_requirement(&self, endpoint: &str) -> Result<Option<Requirement>> {
-        self.read_policy_keys(endpoint).await?.to_marked_requirement(endpoint)
     }
 
     async fn write_policy_keys(&self, _endpoint: &str, before: &PolicyKeys, after: &PolicyKeys) -> Result<bool> {
@@ -270,6 +265,14 @@ impl Cluster for SimulatedCluster {
 
     async fn downgrade_target(&self, _: &str) -> Result<Option<String>> {
         Ok(None)
+    }
+
+    async fn certificate_end(&self, _url: &str) -> Option<Timestamp> {
+        None
+    }
+
+    async fn listens(&self, peer_url: &str) -> bool {
+        !self.peer_members(peer_url).await.is_err_and(|error| error.reason == Reason::Unreachable)
     }
 }
 

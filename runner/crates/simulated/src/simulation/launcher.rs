@@ -14,7 +14,9 @@ use super::node::{Data, Node};
 use super::state::{Done, LaunchCall, Pending, State};
 use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId, Reason};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::pipeline::{
+    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+};
 
 /// Starts and stops etcd on one simulated machine. The machine outlives the launcher: a process that it started keeps
 /// running after it is dropped.
@@ -159,6 +161,42 @@ impl Launcher for SimulatedLauncher {
 
     async fn free_space(&self) -> Option<u64> {
         None
+    }
+
+    fn etcd_compares(&self) -> bool {
+        false
+    }
+
+    fn knows_log_dir(&self) -> bool {
+        true
+    }
+
+    fn data_dir_name(&self) -> String {
+        self.data_dir_path().display().to_string()
+    }
+
+    fn restart_takes(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    async fn age(&self) -> Option<Duration> {
+        None
+    }
+
+    async fn is_orphaned(&self) -> bool {
+        false
+    }
+
+    fn max_learners(&self) -> usize {
+        1
+    }
+
+    fn election_timeout(&self) -> Duration {
+        DEFAULT_ELECTION_TIMEOUT
+    }
+
+    async fn where_to_look(&self) -> Vec<String> {
+        Vec::new()
     }
 }
 

@@ -111,6 +111,18 @@ impl Seeder for SimulatedSeeder {
     async fn discard(&self, folder: bool) -> Result<bool, Problem> {
         self.local(Op::DiscardCopy, |s| s.discard_copy(self.at, folder)).await
     }
+
+    async fn can_skip_initial_check(&self) -> bool {
+        false
+    }
+
+    async fn finish_at_start(&self, whose: &Identity) -> Result<(), Problem> {
+        self.finish(whose).await
+    }
+
+    async fn read_kept_entries(&self, _endpoint: &str) -> Option<u64> {
+        None
+    }
 }
 
 impl State {

@@ -65,6 +65,10 @@ impl Platform for ControlPlane {
     fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
         Some(self.0.clone())
     }
+
+    async fn objection(&self) -> Option<String> {
+        None
+    }
 }
 
 fn make_world(voters: usize, is_down: bool) -> (World, Arc<Node>) {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::compat::{self, Adapter};
 use runner_core::event::EventKind;
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
@@ -41,7 +42,7 @@ impl Balancer {
 }
 
 #[async_trait]
-impl Cluster for Balancer {
+impl compat::Cluster for Balancer {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
         self.cluster.member_list(&self.any(endpoint)).await
     }
@@ -90,7 +91,7 @@ fn the_address_is_asked_only_who_is_there() {
         let noted = Arc::clone(&misled);
         world.over(Box::new(move |cluster| {
             let (members, misled) = (members.clone(), Arc::clone(&noted));
-            Arc::new(Balancer { cluster, members, calls: AtomicUsize::new(first), misled })
+            Arc::new(Adapter(Box::new(Balancer { cluster, members, calls: AtomicUsize::new(first), misled })))
         }));
         let end = virtually(world.run(Operation::Join));
         assert_eq!(end.outcome, Outcome::Joined, "{first}: {end:?}\n{}", world.story());
@@ -104,7 +105,12 @@ fn a_run_names_the_checks_that_a_wrapper_does_not_forward() {
         let mut world = World::of("3.6.16", 3, Faults::none());
         if is_wrapped {
             world.over(Box::new(|cluster| {
-                Arc::new(Balancer { cluster, members: Vec::new(), calls: AtomicUsize::new(0), misled: Arc::default() })
+                Arc::new(Adapter(Box::new(Balancer {
+                    cluster,
+                    members: Vec::new(),
+                    calls: AtomicUsize::new(0),
+                    misled: Arc::default(),
+                })))
             }));
         }
         assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);

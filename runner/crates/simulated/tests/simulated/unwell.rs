@@ -160,7 +160,7 @@ fn a_voter_with_a_hanging_disk_leaves_first_even_if_nobody_writes() {
     let mut world = prepare(Command::Replace(3), VERSIONS[1], 3, 0);
     world.simulation.incident(Incident::Freeze(node(3)));
     let planned = virtually(async {
-        let view = View::observe(&*world.cluster(), &world.simulation.endpoints()).await.unwrap();
+        let view = View::read(&*world.cluster(), &world.simulation.endpoints()).await.unwrap();
         plan_replacement(&*world.cluster(), &view, voter(&world, 3).id).await.unwrap()
     });
     assert!(planned.first);
@@ -182,10 +182,10 @@ fn a_second_cluster_with_the_same_ids_is_refused_in_any_order() {
         let mut endpoints = world.simulation.endpoints();
         for _ in 0..3 {
             endpoints.rotate_left(1);
-            let error = virtually(View::observe(&*world.cluster(), &endpoints)).unwrap_err();
+            let error = virtually(View::read(&*world.cluster(), &endpoints)).unwrap_err();
             assert_eq!(error.reason, Reason::ClusterIdMismatch);
         }
-        let view = virtually(View::observe(&*world.cluster(), &endpoints[1..])).unwrap();
+        let view = virtually(View::read(&*world.cluster(), &endpoints[1..])).unwrap();
         assert_eq!(view.healthy_voters(), 2);
     }
 }

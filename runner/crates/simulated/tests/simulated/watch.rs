@@ -275,7 +275,7 @@ fn a_lost_voter_is_replaced_also_where_there_is_room_for_another_one() {
     let mut watcher = Watcher::new(wanted(5), world.simulation.endpoints());
     let voter = world.simulation.members().voters().last().cloned();
     watcher.set_lost(voter.clone(), &|_| ());
-    match virtually(watcher.look(&*cluster, &*lock, &|_| ())) {
+    match virtually(watcher.observe(&*cluster, &*lock, &|_| ())) {
         Look::Ready { in_place_of, .. } => assert_eq!(in_place_of, voter),
         other => panic!("{other:?}"),
     }
@@ -289,7 +289,7 @@ fn a_learner_takes_a_free_place_before_that_of_a_lost_voter() {
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher = Watcher::new(wanted(5), world.simulation.endpoints());
     watcher.set_lost(Some(lost), &|_| ());
-    match virtually(watcher.look(&*cluster, &*lock, &|_| ())) {
+    match virtually(watcher.observe(&*cluster, &*lock, &|_| ())) {
         Look::Ready { in_place_of, .. } => assert_eq!(in_place_of, None),
         other => panic!("{other:?}"),
     }
@@ -401,7 +401,7 @@ fn a_voter_stays_if_nobody_tells_whether_it_runs() {
     let mut absent = Absent::new(Duration::ZERO);
     let (cluster, list) = (world.cluster(), world.simulation.members());
     let voters: Vec<_> = list.voters().cloned().collect();
-    let found = virtually(absent.look(&*cluster, &world.simulation.endpoints(), &list, &voters));
+    let found = virtually(absent.find(&*cluster, &world.simulation.endpoints(), &list, &voters));
     assert!(found.is_none() && absent.trouble().is_some(), "{found:?}");
 }
 
@@ -413,7 +413,7 @@ fn a_voter_is_looked_at_again_after_each_try() {
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher = Watcher::new(wanted(3), world.simulation.endpoints());
     let hands_out =
-        |watcher: &mut Watcher| matches!(virtually(watcher.look(&*cluster, &*lock, &|_| ())), Look::Ready { .. });
+        |watcher: &mut Watcher| matches!(virtually(watcher.observe(&*cluster, &*lock, &|_| ())), Look::Ready { .. });
     watcher.set_lost(Some(lost.clone()), &|_| ());
     assert!(hands_out(&mut watcher));
     watcher.doubt_lost();
@@ -501,7 +501,7 @@ async fn finds_unstarted(world: &World, seconds: u64, suspended: Duration) -> Op
     for second in 0..seconds {
         let list = world.simulation.members();
         let learners: Vec<_> = list.learners().cloned().collect();
-        if let Some(found) = unstarted.look(&*cluster, &endpoints, &list, &learners).await {
+        if let Some(found) = unstarted.find(&*cluster, &endpoints, &list, &learners).await {
             assert_eq!(found, learners[0]);
             return Some(second);
         }
@@ -556,10 +556,10 @@ fn a_learner_that_is_new_takes_nobodys_place_at_once() {
     let mut lost = Absent::new(Duration::from_secs(60));
     let mut ready_within = async |seconds: u64| {
         for _ in 0..seconds {
-            if matches!(watcher.look(&*cluster, &*lock, &|_| ()).await, Look::Ready { .. }) {
+            if matches!(watcher.observe(&*cluster, &*lock, &|_| ()).await, Look::Ready { .. }) {
                 return true;
             }
-            watcher.look_for_lost(&mut lost, &*cluster, &|_| ()).await;
+            watcher.find_lost(&mut lost, &*cluster, &|_| ()).await;
             sleep(Duration::from_secs(1)).await;
         }
         false

@@ -32,7 +32,7 @@ impl Trial {
         incidents.into_iter().for_each(|incident| self.world.simulation.incident(incident));
         sleep(self.pause).await;
         let (cluster, lock) = (self.world.cluster(), self.world.simulation.lock("watcher", "watcher"));
-        let look = self.watcher.look(&*cluster, &*lock, &|text| self.said.lock().unwrap().push(text)).await;
+        let look = self.watcher.observe(&*cluster, &*lock, &|text| self.said.lock().unwrap().push(text)).await;
         matches!(look, Look::Nothing).then(|| self.watcher.list().voters().count())
     }
 }

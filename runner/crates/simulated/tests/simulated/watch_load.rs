@@ -9,6 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::change::{Notice, Occasion};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
+use runner_core::compat::{self, Adapter};
 use runner_core::pipeline::Absent;
 use runner_core::watch::WatchSettings;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
@@ -35,7 +36,7 @@ async fn call<T>(url: &str, answer: impl Future<Output = Result<T>>) -> Result<T
 }
 
 #[async_trait]
-impl Cluster for Client {
+impl compat::Cluster for Client {
     async fn member_list(&self, url: &str) -> Result<MemberList> {
         call(url, self.0.member_list(url)).await
     }
@@ -81,7 +82,7 @@ impl Cluster for Client {
 fn watch_slowly(world: &mut World, delay: Duration, slow_time: Duration, duration: Duration) -> WatchLog {
     world.verdicts().triggers.lock().unwrap().notify_on = Some(vec![Occasion::Voters]);
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: Some(10 * MINUTE) };
-    world.over(Box::new(|cluster| Arc::new(Client(cluster))));
+    world.over(Box::new(|cluster| Arc::new(Adapter(Box::new(Client(cluster))))));
     virtually(async {
         let mut watcher = pin!(watch_until_promotion(world, settings, None, duration));
         assert!(timeout(MINUTE, &mut watcher).await.is_err());
@@ -106,7 +107,7 @@ fn a_slow_watcher_says_so_and_loses_no_healthy_voter() {
         assert!(log.runs.is_empty() && world.simulation.members() == members, "{delay:?}: {log:#?}");
         assert_eq!(log.said.iter().filter(|line| line.contains("overloaded")).count(), 1, "{delay:?}: {log:#?}");
         // This client leaves the calls for leases at their defaults.
-        assert_eq!(log.said.iter().filter(|line| line.contains("Cluster::grant_lease")).count(), 1, "{delay:?}: {log:#?}");
+        assert_eq!(log.said.iter().filter(|line| line.contains("cannot mark")).count(), 1, "{delay:?}: {log:#?}");
     }
 }
 
@@ -163,7 +164,7 @@ fn a_stall_within_a_look_does_not_count_at_the_next_look() {
     let mut found = Vec::new();
     virtually(async {
         for stall in [0, 8, 0, 0, 0] {
-            let mut look = pin!(absent.look(&*cluster, &endpoints, &list, &list.members));
+            let mut look = pin!(absent.find(&*cluster, &endpoints, &list, &list.members));
             assert!(poll_fn(|context| Poll::Ready(look.as_mut().poll(context))).await.is_pending());
             sleep(Duration::from_secs(stall)).await;
             found.push(look.await.is_some());

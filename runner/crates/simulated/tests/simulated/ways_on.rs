@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::compat::{self, Adapter};
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
 use runner_simulated::{Faults, Incident, Moment, Op, Simulation, When};
@@ -30,7 +31,7 @@ impl Flip {
 }
 
 #[async_trait]
-impl Cluster for Flip {
+impl compat::Cluster for Flip {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
         self.next().member_list(endpoint).await
     }
@@ -79,7 +80,9 @@ fn another_cluster_that_answers_is_never_believed() {
         let mut world = World::of("3.5.35", 3, Faults::none());
         let other = Simulation::builder().version("3.5.35").voters(3).seed(8).build();
         let cluster = other.cluster();
-        world.over(Box::new(move |ours| Arc::new(Flip { ours, other: cluster.clone(), from, calls: AtomicU64::new(0) })));
+        world.over(Box::new(move |ours| {
+            Arc::new(Adapter(Box::new(Flip { ours, other: cluster.clone(), from, calls: AtomicU64::new(0) })))
+        }));
         let end = virtually(world.run(Operation::Join));
         let context = format!("another cluster answers from call {from} on");
         assert!(other.mutations().is_empty(), "{context}");
@@ -97,7 +100,9 @@ fn endpoints_of_two_clusters_are_refused() {
     let mut world = World::of("3.5.35", 3, Faults::none());
     let other = Simulation::builder().version("3.5.35").voters(3).seed(8).build();
     let cluster = other.cluster();
-    world.over(Box::new(move |ours| Arc::new(Flip { ours, other: cluster.clone(), from: 0, calls: AtomicU64::new(0) })));
+    world.over(Box::new(move |ours| {
+        Arc::new(Adapter(Box::new(Flip { ours, other: cluster.clone(), from: 0, calls: AtomicU64::new(0) })))
+    }));
     let end = virtually(world.run(Operation::Join));
     assert_eq!(end.outcome, Outcome::CheckRefused, "{end:?}");
     assert!(end.message.contains("the endpoints belong to two clusters"), "{end:?}");

@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::cluster::{MemberId, MemberList, MemberMetrics, MemberStatus, Result};
+use runner_core::compat::{Adapter, Cluster};
 use runner_core::event::EventKind;
 use runner_core::pipeline::Operation;
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::terms::Outcome;
-use runner_simulated::Faults;
 use runner_simulated::world::{World, virtually};
+use runner_simulated::{Faults, SimulatedCluster};
 
-struct Wrapper(Arc<dyn Cluster>);
+struct Wrapper(Arc<SimulatedCluster>);
 
 #[async_trait]
 impl Cluster for Wrapper {
@@ -61,7 +62,8 @@ impl Cluster for Wrapper {
 fn join_through_wrapper(keys: &PolicyKeys) -> Outcome {
     let mut world = World::of("3.6.16", 3, Faults::none());
     world.simulation.edit_policy_keys(|_| keys.clone());
-    world.over(Box::new(|cluster| Arc::new(Wrapper(cluster))));
+    let cluster = world.simulation.cluster();
+    world.over(Box::new(move |_| Arc::new(Adapter(Box::new(Wrapper(Arc::clone(&cluster)))))));
     let outcome = virtually(world.run(Operation::Join)).outcome;
 
     let is_about_policies = |kind: &EventKind| matches!(kind, EventKind::Finding { code, message, .. } if code == "not-checked" && message.contains("policy"));

@@ -4,12 +4,12 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Stdio;
 
+use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_report::ColorChoice;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 
 use crate::cli::invocation::context::{Context, Output};
-use crate::pipeline::{Failure, Interrupt, Outcome};
-use crate::report::ColorChoice;
 
 /// Starts this program again, with other arguments.
 pub(super) struct Children {

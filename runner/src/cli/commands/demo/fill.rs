@@ -7,9 +7,8 @@ use futures::stream::{self, StreamExt};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
-
-use crate::pipeline::{Failure, Outcome};
-use crate::report::{Printer, human};
+use runner_core::pipeline::{Failure, Outcome};
+use runner_report::{Printer, human};
 
 /// The size of one value in bytes: large for speed, and well below the 1.5 MiB that etcd accepts in one request.
 const VALUE: u64 = 500_000;

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::{Failure, Outcome};
+use runner_host as plugins;
+use runner_host::PluginSource;
 use runner_node::member::process::identify_program;
 
 use self::play::Play;
 use self::stage::Stage;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
-use crate::pipeline::{Failure, Outcome};
-use crate::plugins::{self, PluginSource};
 
 mod child;
 mod fill;

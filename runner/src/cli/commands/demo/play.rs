@@ -3,6 +3,9 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use runner_core::cluster::View;
+use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_report::{human, status};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -14,9 +17,6 @@ use super::summary::{Join, Summary};
 use super::writer::{self, Writer};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cluster::View;
-use crate::pipeline::{Failure, Interrupt, Outcome};
-use crate::report::{human, status};
 
 /// Settings that make steady-sync refuse every candidate: it wants 600 samples, which take half a minute, and gives up
 /// after one second. The join is refused at the promotion and not at the checks, so that there is a started learner to
@@ -173,7 +173,7 @@ impl<'a> Play<'a> {
         let endpoints: Vec<String> =
             self.stage.nodes.iter().filter(|n| n.data_dir().exists()).map(Node::client_url).collect();
         let cluster = self.stage.cluster()?;
-        View::observe(&cluster, &endpoints).await.map_err(|e| Failure::cluster("cannot read the cluster", &e))
+        View::read(&cluster, &endpoints).await.map_err(|e| Failure::cluster("cannot read the cluster", &e))
     }
 
     /// Counts how many of the client's writes can be read through the member that joined last.

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::terms::Word;
 use serde::Deserialize;
-
-use crate::pipeline::{Failure, Outcome};
 
 /// The largest record that is read, in bytes.
 const MAX_RECORD_SIZE: u64 = 64 << 20;

@@ -6,15 +6,13 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use futures::future::join_all;
-use runner_node::member::process::end_demo_member;
-use tempfile::TempDir;
-
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
-
-use crate::cluster::etcd::EtcdCluster;
-use crate::launch::{MemberConfig, ProcessConfig};
-use crate::pipeline::{Failure, Outcome};
-use crate::tls::ClientTls;
+use runner_etcd::EtcdCluster;
+use runner_launch::{MemberConfig, ProcessConfig};
+use runner_node::member::process::end_demo_member;
+use runner_tls::ClientTls;
+use tempfile::TempDir;
 
 /// The demo's folder, and the nodes in it.
 pub(super) struct Stage {
@@ -109,7 +107,7 @@ impl Stage {
         let members = self.nodes.iter().filter(|node| node.data_dir().exists());
         let endpoints: Vec<String> = members.map(Node::client_url).collect();
         let tls = ClientTls::from_pki_dir(&first.pki());
-        let path = |path: Option<PathBuf>| crate::text::quote_for_shell(&path.unwrap_or_default().to_string_lossy());
+        let path = |path: Option<PathBuf>| runner_core::text::quote_for_shell(&path.unwrap_or_default().to_string_lossy());
         let folder = path(Some(self.folder().to_owned()));
         format!(
             "\nThe cluster keeps running. To use it with etcdctl and {}:\n\

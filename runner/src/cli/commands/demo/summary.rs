@@ -1,12 +1,12 @@
 //! Summarizes the demo in a few lines.
 
+use runner_core::cluster::MemberList;
+use runner_report::text::{pad, pad_left};
+use runner_report::{Style, changes, human};
 use serde_json::{Value, json};
 
 use super::record::Record;
 use super::writer::Tally;
-use crate::cluster::MemberList;
-use crate::report::text::{pad, pad_left};
-use crate::report::{Style, changes, human};
 
 /// The widths of the column of names and of each join's column.
 const NAME: usize = 15;
@@ -105,7 +105,7 @@ impl Summary {
             })
             .collect();
         json!({
-            "at": crate::clock::now(),
+            "at": runner_core::clock::now(),
             "kind": "demo-finished",
             "ok": ok,
             "megabytes": self.megabytes,
@@ -134,8 +134,9 @@ fn row(name: &str, cells: impl Iterator<Item = String>) -> String {
 mod tests {
     use std::time::Duration;
 
+    use runner_core::cluster::{Member, MemberId};
+
     use super::*;
-    use crate::cluster::{Member, MemberId};
 
     fn list(names: &[&str]) -> MemberList {
         let member = |(n, name): (usize, &&str)| Member {

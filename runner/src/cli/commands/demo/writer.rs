@@ -4,11 +4,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use etcd_client::{Client, GetOptions};
+use runner_report::human;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::report::human;
 
 /// The time between an answer and the next write.
 const PAUSE: Duration = Duration::from_millis(2);

@@ -1,5 +1,6 @@
 //! `runner explain`
 
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
 use runner_core::terms::Word;
 use runner_core::text::one_line;
@@ -8,7 +9,6 @@ use runner_report::text::wrap;
 use self::catalogue::{Explanation, list_explanations};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::{Failure, Outcome};
 
 mod catalogue;
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! The commands that `runner kubeadm-join` prints: the three of `--print`, and itself.
 
+use runner_launch::kubeadm::{Plan, Secrets, shell};
+
 use crate::cli::args::kubeadm_line::respell_verbosity;
 use crate::cli::args::policy::spell_labels_variable;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::kubeadm::{Plan, Secrets, shell};
 
 /// Prints the three commands.
 pub(super) fn print(plan: &Plan, standby: bool, secrets: &Secrets, context: &Context) -> CommandResult {
@@ -64,8 +65,9 @@ pub(super) fn own_arguments(all: impl Iterator<Item = String>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use runner_launch::kubeadm::{Known, PlanInput};
+
     use super::*;
-    use crate::kubeadm::{Known, PlanInput};
 
     #[test]
     fn the_three_commands() {

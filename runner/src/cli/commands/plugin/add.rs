@@ -1,9 +1,10 @@
 //! `runner plugin add`: fetch, verify, show, accept.
 
+use runner_supply::{Candidate, Difference, Digest, Entry, FetchSpec, Source, SupplyError};
+
 use crate::cli::args::store::{KeyArgs, RegistryArgs, StoreArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::supply::{Candidate, Difference, Digest, Entry, FetchSpec, Source, SupplyError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -35,7 +36,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let store = args.store.create(&context.defaults)?;
     let mut change = store.change()?;
     let candidate = Candidate::fetch(&args.source, &spec, &progress(context)).await.map_err(|error| {
-        let failure = crate::pipeline::Failure::from(error);
+        let failure = runner_core::pipeline::Failure::from(error);
         runner_node::policy::builtins::suggest(failure.problem, &args.source.to_string()).ends(failure.outcome)
     })?;
     let entry = &candidate.entry;

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 
-use crate::authoring::{self, Project};
+use runner_core::pipeline::Failure;
+use runner_devkit::authoring;
+use runner_devkit::authoring::Project;
+
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
 
 /// Arguments of `runner plugin build`.
 #[derive(Debug, clap::Args)]

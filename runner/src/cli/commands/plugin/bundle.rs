@@ -4,17 +4,18 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
+use runner_config::policy::PolicyFile;
+use runner_core::pipeline::Failure;
 use runner_core::runner;
 use runner_node::paths::absolute;
 use runner_node::policy::bundled::list_needs;
+use runner_report::human::bytes;
+use runner_supply as supply;
+use runner_supply::{Bundle, MAX_POLICY};
 
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::config::policy::PolicyFile;
-use crate::pipeline::Failure;
-use crate::report::human::bytes;
-use crate::supply::{self, Bundle, MAX_POLICY};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

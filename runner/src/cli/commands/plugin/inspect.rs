@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
+use runner_host as plugins;
+use runner_host::Builtin;
 use runner_node::policy::{builtins, plugin_entries};
 
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::plugins::{self, Builtin};
 
 /// Arguments of `runner plugin inspect`.
 #[derive(Debug, clap::Args)]

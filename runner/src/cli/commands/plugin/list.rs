@@ -1,12 +1,12 @@
 //! `runner plugin list`
 
 use runner_core::runner;
+use runner_host::Builtin;
+use runner_supply::{Entry, Store};
 
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::plugins::Builtin;
-use crate::supply::{Entry, Store};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

@@ -4,13 +4,14 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use runner_config::grants::Capability;
+use runner_core::pipeline::Failure;
+use runner_devkit::authoring;
+use runner_devkit::authoring::{Language, Project};
+use runner_host::Role;
 
-use crate::authoring::{self, Language, Project};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::grants::Capability;
-use crate::pipeline::Failure;
-use crate::plugins::Role;
 
 /// Arguments of `runner plugin new`.
 #[derive(Debug, clap::Args)]

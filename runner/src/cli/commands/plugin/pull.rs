@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
+use runner_supply as supply;
+use runner_supply::{Candidate, Digest, FetchSpec, Source};
 use serde_json::json;
 
 use crate::cli::args::store::{KeyArgs, RegistryArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::supply::{self, Candidate, Digest, FetchSpec, Source};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

@@ -3,14 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use runner_core::pipeline::Failure;
+use runner_host as plugins;
+use runner_host::ComponentNames;
+use runner_supply as supply;
+use runner_supply::{Digest, Reference, SigningKey};
 use serde_json::json;
 
 use crate::cli::args::store::{RegistryArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::plugins::{self, ComponentNames};
-use crate::supply::{self, Digest, Reference, SigningKey};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_core::change::ChangeContext;
-use runner_core::runner;
-use runner_core::user_file;
-use runner_devkit::recording::{read_with_contexts, replay_with_context};
+use runner_core::pipeline::Failure;
+use runner_core::{runner, user_file};
+use runner_devkit::recording;
+use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read_with_contexts, replay_with_context};
+use runner_host::{StandalonePlugin, digest_of};
 use runner_node::policy::builtins;
 use runner_node::state::{RecordingFile, StateDir};
 use serde::Serialize;
@@ -16,9 +18,6 @@ use serde::Serialize;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::plugins::{StandalonePlugin, digest_of};
-use crate::recording::{self, Recorded, RecordedPlugin, Recording};
 
 /// The number of differences that are shown for each plugin. Further ones are only counted.
 const SHOWN: usize = 10;

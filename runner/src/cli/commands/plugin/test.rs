@@ -4,18 +4,20 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
+use runner_config::policy;
+use runner_config::policy::PolicyFile;
+use runner_core::pipeline::Failure;
+use runner_devkit::authoring::Project;
+use runner_devkit::scenario::{Difference, Report, Scenario, Subject};
+use runner_devkit::{authoring, scenario};
+use runner_host::{PluginSource, Role, StandalonePlugin};
 use runner_node::policy::rule_files::RuleFiles;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::authoring::{self, Project};
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::config::policy::{self, PolicyFile};
-use crate::pipeline::Failure;
-use crate::plugins::{PluginSource, Role, StandalonePlugin};
-use crate::scenario::{self, Difference, Report, Scenario, Subject};
 
 /// How long to wait for further changes after one: editors and builds write several files.
 const QUIET: Duration = Duration::from_millis(200);
@@ -257,9 +259,9 @@ const PROJECT_LOCK: &str = "package-lock.json";
 mod tests {
     use notify::event::{AccessKind, CreateKind, DataChange, ModifyKind};
     use notify::{Event, EventKind};
+    use runner_devkit::authoring::PROJECT_FILE;
 
     use super::*;
-    use crate::authoring::PROJECT_FILE;
 
     #[test]
     fn only_what_people_write_starts_a_test() {

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
+use runner_core::pipeline::Failure;
 use runner_node::policy::bundled;
+use runner_supply::{Candidate, Difference, Digest, Loaded, Lock, SupplyError};
 use serde_json::json;
 
 use super::add::only_signature_differs;
 use crate::cli::args::store::{KeyArgs, StoreArgs, accept, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::supply::{Candidate, Difference, Digest, Loaded, Lock, SupplyError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -76,7 +76,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 /// Returns the candidates that differ from an accepted plugin, and those that are new.
-fn sort<'a>(candidates: &'a [Candidate], lock: &Lock) -> (Vec<(crate::supply::Entry, &'a Candidate)>, Vec<&'a Candidate>) {
+fn sort<'a>(candidates: &'a [Candidate], lock: &Lock) -> (Vec<(runner_supply::Entry, &'a Candidate)>, Vec<&'a Candidate>) {
     let (mut changed, mut new) = (Vec::new(), Vec::new());
     for candidate in candidates {
         match lock.get(&candidate.entry.name) {

@@ -1,10 +1,11 @@
 //! `runner plugin update`: fetch again, show the difference, ask.
 
+use runner_supply::{Candidate, Difference, Digest, FetchSpec, Source, SupplyError};
+
 use super::add::only_signature_differs;
 use crate::cli::args::store::{KeyArgs, RegistryArgs, StoreArgs, accept, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::supply::{Candidate, Difference, Digest, FetchSpec, Source, SupplyError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -72,7 +73,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 /// Returns a note if the tag points to another manifest than when the plugin was accepted.
-fn moved_tag(source: &Source, old: &crate::supply::Entry, new: &crate::supply::Entry) -> Option<String> {
+fn moved_tag(source: &Source, old: &runner_supply::Entry, new: &runner_supply::Entry) -> Option<String> {
     let Source::Oci(reference) = source else { return None };
     let tag = reference.tag.as_ref().filter(|_| old.source == new.source && old.manifest != new.manifest)?;
     let (before, now) = (old.manifest?, new.manifest?);

@@ -1,12 +1,12 @@
 //! `runner plugin verify`: everything in the lock again, without a network.
 
+use runner_core::pipeline::Failure;
+use runner_supply::{Entry, SupplyError};
 use serde::Serialize;
 
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::supply::{Entry, SupplyError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
+use runner_core::pipeline::Failure;
+use runner_devkit::authoring::contract;
+use runner_supply as supply;
 
-use crate::authoring::contract;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::pipeline::Failure;
-use crate::supply;
 
 /// Arguments of `runner plugin wit`.
 #[derive(Debug, clap::Args)]

@@ -1,5 +1,6 @@
 //! `runner policy get`
 
+use runner_core::pipeline::Failure;
 use runner_core::refusal::CommandError;
 use serde_json::json;
 
@@ -10,7 +11,6 @@ use crate::cli::args::store::show;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::policy_status::StoredStatus;
-use crate::pipeline::Failure;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {

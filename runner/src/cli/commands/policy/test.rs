@@ -3,17 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use runner_config::capabilities::NoCapabilities;
+use runner_core::pipeline::{Failure, PolicyEngine};
+use runner_devkit::scenario;
+use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
+use runner_host::{PluginConfig, Plugins, StandalonePlugin};
 use runner_node::defaults::Defaults;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
+use runner_report::Buffer;
 
-use crate::capabilities::NoCapabilities;
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
-use crate::pipeline::{Failure, PolicyEngine};
-use crate::plugins::{PluginConfig, Plugins, StandalonePlugin};
-use crate::report::Buffer;
-use crate::scenario::{self, PolicyPlugin, Report, Scenario, Subject};
 
 /// The flag that a scenario's `overrideReason` stands for.
 const OVERRIDE_FLAG: &str = "--override-policy";

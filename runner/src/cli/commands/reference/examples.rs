@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 
 use clap::FromArgMatches;
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
+use runner_config::clusters::ClusterList;
 use runner_config::document::Format;
 use runner_config::kubeadm::{Documents, NodeKind};
+use runner_config::policy::PolicyFile;
+use runner_config::profile::ProfileFile;
 use runner_node::defaults::Defaults;
 
 use crate::cli::args::kubeadm_line;
 use crate::cli::{Cli, command};
-use crate::config::clusters::ClusterList;
-use crate::config::policy::PolicyFile;
-use crate::config::profile::ProfileFile;
 
 /// The folders with pages for users, and how deep below each they lie.
 const PAGE_FOLDERS: [(&str, usize); 4] = [(".", 0), (".github", 0), ("docs", 2), ("plugins", 2)];
@@ -104,7 +104,7 @@ fn parse_file(language: &str, text: &str) -> Result<&'static str, String> {
         fs::write(&file, text).expect("it can be written");
         ClusterList::read(file.path()).map(|_| "clusters")
     } else if text.contains("\nexpect:") {
-        crate::scenario::of_bytes(path, text.as_bytes()).map(|_| "scenario")
+        runner_devkit::scenario::of_bytes(path, text.as_bytes()).map(|_| "scenario")
     } else if text.contains("\nkind: JoinConfiguration") {
         Documents::of_bytes(path, text.as_bytes(), NodeKind::Join).map(|_| "kubeadm")
     } else if text.starts_with("old_nodes:") {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::pipeline::Outcome;
 use runner_node::workflows::overview::{ClusterLine, ClusterState, MAX_OPEN_CLUSTERS, read_all};
 use serde_json::json;
 
@@ -10,7 +11,6 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
 use crate::cli::wiring::cluster_list::{allow_files, read_entries};
-use crate::pipeline::Outcome;
 
 const NOT_CHECKED: &str = "the policies; and where all members answer, their peer ports, their links and their flags";
 

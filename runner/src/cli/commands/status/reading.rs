@@ -2,8 +2,13 @@
 
 use std::cmp::Reverse;
 
+use runner_core::clock;
+use runner_core::cluster::{Cluster as _, ClusterError};
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
 use runner_core::history::HistoryReport;
+use runner_core::pipeline::{Failure, Outcome};
+use runner_kubernetes as kubernetes;
+use runner_kubernetes::{Api, Joins};
 use runner_node::setup::rehearsal::Rehearsal;
 use runner_node::state::unfinished::Run;
 use runner_report::{Stream, status};
@@ -14,10 +19,6 @@ use crate::cli::invocation::context::Context;
 use crate::cli::print::joins;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus, list_warnings, render_rehearsal};
-use crate::clock;
-use crate::cluster::{Cluster as _, ClusterError};
-use crate::kubernetes::{self, Api, Joins};
-use crate::pipeline::{Failure, Outcome};
 
 pub(super) struct Reading {
     pub(super) diagnosis: Diagnosis,

@@ -4,7 +4,10 @@ use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
 use std::time::Duration;
 
+use runner_core::clock;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_node::state::unfinished::find_unfinished;
+use runner_report::{Printer, Stream};
 use tokio::io::Interest;
 use tokio::net::unix::pipe::Sender;
 
@@ -14,9 +17,6 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
 use crate::cli::wiring::inquiry::Inquiry;
-use crate::clock;
-use crate::pipeline::{Failure, Outcome};
-use crate::report::{Printer, Stream};
 
 /// The pause between two looks at the cluster.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);

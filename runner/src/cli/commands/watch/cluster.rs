@@ -7,17 +7,26 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use runner_config::clusters::ClusterEntry;
+use runner_config::policy::Watch;
 use runner_core::change::Occasion;
+use runner_core::cluster::{Cluster, MemberList};
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::history::{HistoryEntry, Members};
 use runner_core::overload::Overload;
-use runner_core::pipeline::Continuity;
+use runner_core::pipeline::{Continuity, Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Outcome, Services, Wanted};
+use runner_core::terms::RunKind;
 use runner_core::watch::{
     LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, deliver_alerts, follow_agreement, follow_history,
     follow_old_members, watch,
 };
+use runner_core::{Problem, clock};
+use runner_etcd::{EtcdCluster, EtcdLock};
+use runner_kubernetes::NodeReader;
 use runner_node::policy::cluster_policies::ClusterPolicies;
+use runner_report::Printer;
 use runner_telemetry::WatchMetrics;
+use runner_tls::pem;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{sleep, timeout};
 
@@ -25,19 +34,8 @@ use super::Args;
 use super::health::{Health, State};
 use super::policy::WatchedPolicy;
 use super::rehearsals::Rehearsals;
-use crate::Problem;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::promotions::Promotions;
-use crate::clock;
-use crate::cluster::etcd::{EtcdCluster, EtcdLock};
-use crate::cluster::{Cluster, MemberList};
-use crate::config::clusters::ClusterEntry;
-use crate::config::policy::Watch;
-use crate::kubernetes::NodeReader;
-use crate::pipeline::{Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Outcome, Services, Wanted};
-use crate::report::Printer;
-use crate::terms::RunKind;
-use crate::tls::pem;
 
 /// How often the policy's files are looked at, and the cluster's rules.
 const POLICY_POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -171,7 +169,7 @@ impl Watched {
         let count = |count| self.metrics.set_old_members(self.health.cluster, count);
         let connect_to_voters = || {
             let (client, endpoints) = connect();
-            (client as Arc<dyn crate::cluster::Cluster>, endpoints)
+            (client as Arc<dyn runner_core::cluster::Cluster>, endpoints)
         };
         let note_difference = |differs| self.metrics.set_data_differs(self.health.cluster, differs);
         tokio::select! {

@@ -11,12 +11,11 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
+use runner_core::pipeline::Failure;
 use runner_telemetry::WatchMetrics;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
-
-use crate::pipeline::Failure;
 
 /// After how long without a look a watcher hangs. Every request of a look has a deadline of seconds.
 const HANGS: Duration = Duration::from_secs(5 * 60);

@@ -4,6 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::join_all;
+use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_report::Printer;
 use tokio::time::sleep;
 
 use super::Args;
@@ -11,8 +13,6 @@ use super::cluster::Watched;
 use super::health::State;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::cluster_list::{allow_files, read_entries};
-use crate::pipeline::{Failure, Interrupt, Outcome};
-use crate::report::Printer;
 
 /// The time between the starts of two clusters, so that their handshakes and looks do not all come at once.
 const STAGGER: Duration = Duration::from_millis(20);

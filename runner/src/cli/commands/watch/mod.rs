@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use runner_config::policy::{HumanDuration, Watch};
+use runner_core::pipeline::{Failure, Selector};
 use runner_node::policy::effective::WatchFlags;
 use runner_telemetry::WatchMetrics;
 
@@ -12,8 +14,6 @@ use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
 use crate::cli::wiring::promotions::PromotionArgs;
-use crate::config::policy::{HumanDuration, Watch};
-use crate::pipeline::{Failure, Selector};
 
 mod cluster;
 mod health;

@@ -4,7 +4,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use runner_core::Problem;
 use runner_core::change::Occasion;
+use runner_core::pipeline::Failure;
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::refusal::Code;
 use runner_core::requirement::AppliedPolicy;
@@ -13,10 +15,8 @@ use runner_node::policy::cluster_policies::ClusterPolicies;
 use runner_node::policy::policy_source::Stamp;
 use tokio::time::Instant;
 
-use crate::Problem;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::promotions::Promotions;
-use crate::pipeline::Failure;
 
 /// How soon a policy that could not be used is tried again although its text is the same. A plugin or a secret may be there now.
 const RETRY_DELAY: Duration = Duration::from_secs(10);

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::Problem;
 use runner_core::change::InitiatorKind;
+use runner_core::cluster::View;
+use runner_etcd::EtcdCluster;
 use runner_node::distribution::Distribution;
 use runner_node::setup::rehearsal::Rehearsal;
 use tokio::time::Instant;
 
 use super::policy::WatchedPolicy;
-use crate::Problem;
 use crate::cli::wiring::policy_status::describe_repairs;
-use crate::cluster::View;
-use crate::cluster::etcd::EtcdCluster;
 
 /// A rehearsal loads every plugin, so the clusters of a list have theirs less often.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -55,7 +55,7 @@ impl Rehearsals {
             return;
         }
         self.next = Some((Instant::now() + RETRY_DELAY, version));
-        let Ok(view) = View::observe(&*client, endpoints).await else {
+        let Ok(view) = View::read(&*client, endpoints).await else {
             // An old answer is no answer.
             self.last.iter_mut().for_each(|last| last.repairs.clear());
             return;

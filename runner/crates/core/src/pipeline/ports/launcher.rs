@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use crate::Problem;
 use crate::cluster::{Member, MemberId};
 use crate::pipeline::Finding;
-use crate::unchecked;
 
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
 pub const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -133,9 +132,7 @@ pub trait Launcher: Send + Sync {
     /// start. If its flags ask for that, etcd does it at every start with existing data; each voter then reads all of
     /// its own data, and accepts no writes meanwhile. So a launcher whose flags apply to a single start omits the flag
     /// from this one: runner compares the data with one voter in any case.
-    fn etcd_compares(&self) -> bool {
-        false
-    }
+    fn etcd_compares(&self) -> bool;
 
     /// Checks everything that can be checked before the cluster is changed: the binary, its version, ports, files,
     /// folders. Changes nothing.
@@ -143,23 +140,12 @@ pub trait Launcher: Send + Sync {
 
     /// Returns what speaks against a new member with these URLs beside these other members, such as
     /// a host name that leads elsewhere. Changes nothing.
-    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
-        unchecked::note("Launcher::check_new_member", "whether the new member's addresses and files fit this node");
-        let _ = (peer_urls, client_urls, others);
-        Vec::new()
-    }
+    async fn check_new_member(&self, peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding>;
 
     /// Fails if the unit or manifest of an earlier member would start etcd during a join, in the
     /// directory that is being prepared. `ours` is the joining member, if it has been added.
     /// Changes nothing.
-    async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem> {
-        unchecked::note(
-            "Launcher::check_former_member",
-            "whether an earlier member's unit or manifest would start during the join",
-        );
-        let _ = ours;
-        Ok(())
-    }
+    async fn check_former_member(&self, ours: Option<MemberId>) -> Result<(), Problem>;
 
     /// Returns the version of the etcd that will be started, or `None` if it is not known.
     fn version(&self) -> Option<String>;
@@ -171,14 +157,10 @@ pub trait Launcher: Send + Sync {
     fn data_dir_path(&self) -> PathBuf;
 
     /// Whether runner knows where the member keeps its write-ahead log. It does not if another program starts the member.
-    fn knows_log_dir(&self) -> bool {
-        true
-    }
+    fn knows_log_dir(&self) -> bool;
 
     /// Returns what messages call the place of the member's data. It names all directories, if there are several.
-    fn data_dir_name(&self) -> String {
-        self.data_dir_path().display().to_string()
-    }
+    fn data_dir_name(&self) -> String;
 
     /// Starts the member, unless it is running. Returns when the member was handed over, not when it is healthy. The
     /// caller must make sure that the data directory holds no other member's data.
@@ -187,29 +169,20 @@ pub trait Launcher: Send + Sync {
     /// Restarts the member with its existing data. Returns true once it was handed over, and false if nothing was done:
     /// the launcher cannot do that within a second or two (if an operator starts the member, for example), or cannot tell
     /// that the process is this member's. Only called for a learner. An error undoes the join.
-    async fn restart(&self, spec: &MemberSpec) -> Result<bool, Problem> {
-        let _ = spec;
-        Ok(false)
-    }
+    async fn restart(&self, spec: &MemberSpec) -> Result<bool, Problem>;
 
     /// Returns how long a restart takes longer than etcd itself needs.
-    fn restart_takes(&self) -> Duration {
-        Duration::ZERO
-    }
+    fn restart_takes(&self) -> Duration;
 
     /// Returns how long the member's etcd has been running, or `None` if it is not, or if that is not known.
-    async fn age(&self) -> Option<Duration> {
-        None
-    }
+    async fn age(&self) -> Option<Duration>;
 
     /// Returns whether the member's etcd runs.
     async fn running(&self) -> Running;
 
     /// Whether the member's etcd runs only until its supervisor notices that its file is gone, as a pod without a manifest does.
     /// Such a member needs [`start`](Self::start) as much as a stopped one, but its data is still in use.
-    async fn is_orphaned(&self) -> bool {
-        false
-    }
+    async fn is_orphaned(&self) -> bool;
 
     /// Stops this member and waits until it has ended. Succeeds if there is nothing to stop. What belongs to another
     /// member keeps running: right before a process, a manifest or a unit is touched, its owner is determined from the
@@ -218,11 +191,7 @@ pub trait Launcher: Send + Sync {
 
     /// Returns what shows, as a clause, that another operator or tool starts this member now and continues the join
     /// that this run began. `None` if nothing shows that, or if the data that they start belongs to another member.
-    async fn taken_over(&self, whose: &Identity) -> Result<Option<String>, Problem> {
-        unchecked::note("Launcher::taken_over", "whether another tool has taken over the learner");
-        let _ = whose;
-        Ok(None)
-    }
+    async fn taken_over(&self, whose: &Identity) -> Result<Option<String>, Problem>;
 
     /// Removes this member's data, or moves it aside and returns the new path. Only called for a directory that was
     /// absent or empty before. Fails while an etcd uses the directory. Never touches another member's data.
@@ -230,36 +199,24 @@ pub trait Launcher: Send + Sync {
 
     /// Returns the database size in bytes at which the member will raise NOSPACE, or `None` if it never does or that is
     /// not known.
-    fn quota(&self) -> Option<u64> {
-        unchecked::note("Launcher::quota", "whether the database fits the new member's quota");
-        None
-    }
+    fn quota(&self) -> Option<u64>;
 
     /// Returns how many learners the member allows in its cluster: etcd's `--max-learners`.
-    fn max_learners(&self) -> usize {
-        1
-    }
+    fn max_learners(&self) -> usize;
 
     /// Returns the member's election timeout, which is the same in the whole cluster. etcd waits for a proposal for 5 s
     /// plus two election timeouts.
-    fn election_timeout(&self) -> Duration {
-        DEFAULT_ELECTION_TIMEOUT
-    }
+    fn election_timeout(&self) -> Duration;
 
     /// Returns hints on where to find out why the member does not start, one line each.
-    async fn where_to_look(&self) -> Vec<String> {
-        Vec::new()
-    }
+    async fn where_to_look(&self) -> Vec<String>;
 
     /// Returns the size in bytes of the database and of incoming snapshots in the data directory, or 0 if there are
     /// none.
     async fn data_size(&self) -> u64;
 
     /// Returns the free space in bytes for the member's data on this node, or `None` if that is not known.
-    async fn free_space(&self) -> Option<u64> {
-        unchecked::note("Launcher::free_space", "whether the database fits the new member's disk");
-        None
-    }
+    async fn free_space(&self) -> Option<u64>;
 
     /// Returns the URL where the member shows its metrics before its client port is open, or `None` if it does not.
     fn metrics_url(&self) -> Option<String>;

@@ -18,23 +18,15 @@ pub trait Platform: Send + Sync {
 
     /// Returns why the learner must not get its vote now, or `None` if it may. Asked right before the first change that
     /// cannot be undone: the promotion, or the removal of the voter that makes way for it.
-    async fn objection(&self) -> Option<String> {
-        None
-    }
+    async fn objection(&self) -> Option<String>;
 
     /// Does what the platform was asked to do after the join, once the new member is a verified voter. May be called
     /// again for the same voter.
     async fn joined(&self) -> Vec<Finding>;
 
     /// Checks whether the platform can do without this working voter. Changes nothing.
-    #[doc(hidden)]
-    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
-        Vec::new()
-    }
+    async fn check_departure(&self, leaving: &Member) -> Vec<Finding>;
 
     /// Returns the new member's node if that node must work before the replaced voter leaves.
-    #[doc(hidden)]
-    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
-        None
-    }
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>>;
 }

@@ -15,7 +15,6 @@ use crate::pipeline::Waiver;
 use crate::policy_keys::StoredEntry;
 use crate::summary::{PolicySummary, StoredRules, UnusablePlugin};
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
-use crate::unchecked;
 
 /// The joining member, as planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,66 +126,37 @@ pub trait PolicyEngine: Send + Sync {
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>>;
 
     /// Returns what the plugins are given besides the cluster.
-    fn input(&self) -> PolicyInput {
-        PolicyInput::default()
-    }
+    fn input(&self) -> PolicyInput;
 
     /// Says which change the following questions are about.
-    fn set_change(&self, _change: &Arc<Change>) {}
+    fn set_change(&self, change: &Arc<Change>);
 
     /// Says who makes that change, and what came before it. Without this call, a plugin that reads the history gets an error.
-    #[doc(hidden)]
-    fn set_context(&self, _context: &Arc<ChangeContext>) {}
+    fn set_context(&self, context: &Arc<ChangeContext>);
 
     /// Whether some plugin may be asked about a change of this kind.
-    fn is_asked_about(&self, change: ChangeKind) -> bool {
-        if change == ChangeKind::Remove {
-            unchecked::note("PolicyEngine::is_asked_about", "whether the policy allows this removal");
-        }
-        change != ChangeKind::Remove
-    }
+    fn is_asked_about(&self, change: ChangeKind) -> bool;
 
     /// Whether some notifier may want to be told on this occasion.
-    fn is_told(&self, occasion: Occasion) -> bool {
-        occasion == Occasion::End
-    }
+    fn is_told(&self, occasion: Occasion) -> bool;
 
     /// Passes the events so far, and then the notice, to the notifiers that want it.
-    async fn send_notice(&self, _events: &[Event], _notice: &Notice) -> Vec<Answer<()>> {
-        Vec::new()
-    }
+    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>>;
 
-    /// Returns which policies the plugins come from. By default none, which meets no cluster's requirement.
-    #[doc(hidden)]
-    fn summarize(&self) -> PolicySummary {
-        PolicySummary::default()
-    }
+    /// Returns which policies the plugins come from.
+    fn summarize(&self) -> PolicySummary;
 
     /// If the policy's files have changed since the last call, returns the plugins that they have now and this engine lacks.
-    #[doc(hidden)]
-    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
-        unchecked::note("PolicyEngine::reload", "whether the policy's files have changed during the run");
-        Ok(None)
-    }
+    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem>;
 
-    /// Waits until the plugins are loaded, and returns those that cannot be used. By default they fail together.
-    #[doc(hidden)]
-    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
-        let problem = self.ready().await.err();
-        Vec::from_iter(problem.map(|problem| UnusablePlugin { problem, has_say: self.is_asked_about(change) }))
-    }
+    /// Waits until the plugins are loaded, and returns those that cannot be used.
+    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
 
     /// Waits until the plugins are loaded, and returns whether any of them can be called.
-    #[doc(hidden)]
-    async fn is_partly_ready(&self) -> bool {
-        self.ready().await.is_ok()
-    }
+    async fn is_partly_ready(&self) -> bool;
 
-    /// Starts to load the policies that the cluster stores. By default none of them can be used.
-    #[doc(hidden)]
-    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
-        StoredRules::refuse_all(stored)
-    }
+    /// Starts to load the policies that the cluster stores.
+    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules;
 }
 
 impl Verdict {

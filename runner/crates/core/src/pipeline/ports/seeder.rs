@@ -98,9 +98,7 @@ pub trait Seeder: Send + Sync {
     async fn finish(&self, whose: &Identity) -> Result<(), Problem>;
 
     /// Whether [`Self::finish_at_start`] keeps etcd from its initial corruption check on this node. Changes nothing.
-    async fn can_skip_initial_check(&self) -> bool {
-        false
-    }
+    async fn can_skip_initial_check(&self) -> bool;
 
     /// Like [`Self::finish`], but the data appears only while etcd starts, so that it skips its initial corruption check as at
     /// any first start. If this process ends before, the member starts without data.
@@ -108,14 +106,10 @@ pub trait Seeder: Send + Sync {
     /// # Errors
     ///
     /// Fails like [`Self::finish`].
-    async fn finish_at_start(&self, whose: &Identity) -> Result<(), Problem> {
-        self.finish(whose).await
-    }
+    async fn finish_at_start(&self, whose: &Identity) -> Result<(), Problem>;
 
     /// Returns the `--snapshot-catchup-entries` of the member at this endpoint, or `None` if it is not known to have one.
-    async fn read_kept_entries(&self, _endpoint: &str) -> Option<u64> {
-        None
-    }
+    async fn read_kept_entries(&self, endpoint: &str) -> Option<u64>;
 
     /// Compares the data of this node's member, which has the peer URL `own`, with that of the member at the endpoint
     /// `other`, at a revision that both have. Each of them reads all of its data for that; meanwhile it accepts no

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::selection::{FRESH, LeftAlone, Selection};
 use crate::cluster::{Member, View};
-use crate::pipeline::{Finding, Newcomer, Platform};
+use crate::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
 
 /// The consent of the learner's Node, and of that of the voter that makes way. As a run's [`Platform`], it reads them once
 /// more right before the members change.
@@ -51,5 +51,13 @@ impl Platform for Consent {
 
     async fn joined(&self) -> Vec<Finding> {
         Vec::new()
+    }
+
+    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
+        None
     }
 }

@@ -204,7 +204,8 @@ impl Watcher {
     /// `lock` is only read.
     ///
     /// Without a learner that may get a vote, this costs one member list.
-    pub async fn look(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
+    #[doc(hidden)]
+    pub async fn observe(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
         match self.next(cluster, lock, tell).await {
             Ok(ready) => {
                 if self.silent.take().is_some() {
@@ -255,9 +256,10 @@ impl Watcher {
     }
 
     /// Looks for a voter that has been absent for too long and may lose its place, and calls [`Self::set_lost`].
-    pub async fn look_for_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
+    #[doc(hidden)]
+    pub async fn find_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
         let voters = self.replaceable();
-        absent.look(cluster, &self.known, &self.list, &voters).await;
+        absent.find(cluster, &self.known, &self.list, &voters).await;
         self.protected.retain(|id| absent.has(*id));
         self.overdue = false;
         let mut lost = None;
@@ -374,7 +376,7 @@ impl Watcher {
         }
         let given = self.given.iter().filter(|url| !self.known.contains(url));
         let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
-        let view = View::observe_only(cluster, &endpoints, self.cluster).await?;
+        let view = View::read_cluster(cluster, &endpoints, self.cluster).await?;
         self.continuity.follow(cluster, &view, tell).await?;
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
         for finding in find_untested(&view, None) {

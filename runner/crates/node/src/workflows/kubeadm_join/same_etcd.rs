@@ -24,9 +24,9 @@ pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), 
     let compare = async {
         let id = match &run.members {
             Some(list) => list.cluster_id,
-            None => View::observe(&*cluster, &known).await?.cluster_id,
+            None => View::read(&*cluster, &known).await?.cluster_id,
         };
-        Ok::<_, ClusterError>(View::observe(&*cluster, named).await?.cluster_id == id)
+        Ok::<_, ClusterError>(View::read(&*cluster, named).await?.cluster_id == id)
     };
     let reason = match compare.await {
         Ok(true) => return Ok(()),

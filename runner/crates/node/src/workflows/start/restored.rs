@@ -49,7 +49,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
         check_restored(&installation, &plan, &earlier).await?;
     let sketch = member.sketch_journal_with(identity, members.clone())?;
     let restart = Restart {
-        launcher: installation.launcher(),
+        launcher: installation.get_launcher(),
         cluster: &*client,
         plan: &plan,
         state: sketch.state(),
@@ -73,7 +73,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
         ClusterSearch::Found => host.warn(&format!(
             "the data in {} has a cluster id that this node has had before; if you have restored again since then, stop etcd, \
              check that folder, and see {}",
-            installation.launcher().data_dir_name(),
+            installation.get_launcher().data_dir_name(),
             runner!("explain restore-repeats-ids").elsewhere()
         )),
         search => {

@@ -46,7 +46,7 @@ fn removed(folder: bool) -> Discard {
 /// Adds and starts a member, without waiting for it.
 async fn begin(simulation: &Simulation, name: &str) -> Result<(String, MemberId)> {
     let (cluster, launcher) = (simulation.cluster(), simulation.launcher(name));
-    let view = View::observe(&*cluster, &simulation.endpoints()).await?;
+    let view = View::read(&*cluster, &simulation.endpoints()).await?;
     let leader = view.membership_endpoint()?.to_owned();
     let id = cluster.add_learner(&leader, &[simulation.peer_url(name)]).await?;
     let list = cluster.member_list(&leader).await?;
@@ -92,7 +92,7 @@ async fn one_member_grows_to_three_on_every_version() {
             assert!(member.voter() && member.name == name, "{version}: {member:?}");
             sleep(seconds(6)).await;
         }
-        let view = View::observe(&*simulation.cluster(), &simulation.endpoints()).await.unwrap();
+        let view = View::read(&*simulation.cluster(), &simulation.endpoints()).await.unwrap();
         assert_eq!((view.healthy_voters(), view.fault_tolerance()), (3, 1), "{version}");
         assert_eq!(simulation.quorum_lost(), Duration::ZERO);
         assert_eq!(simulation.added().len(), 2);

@@ -88,7 +88,7 @@ async fn a_split_leaves_the_minority_without_a_leader() {
     cluster.linearizable_read(&simulation.endpoints()[1]).await.unwrap();
     let error = cluster.linearizable_read(&simulation.endpoints()[0]).await.unwrap_err();
     assert_eq!(error.reason, Reason::RequestTimedOut);
-    let view = View::observe(&*cluster, &simulation.endpoints()[1..]).await.unwrap();
+    let view = View::read(&*cluster, &simulation.endpoints()[1..]).await.unwrap();
     assert_eq!((view.healthy_voters(), view.leader), (2, simulation.leader()));
     simulation.incident(Incident::Heal);
     cluster.linearizable_read(&simulation.endpoints()[0]).await.unwrap();
@@ -169,7 +169,7 @@ async fn rivals_add_remove_and_promote() {
 async fn a_member_that_mistakes_itself_disagrees_with_the_list() {
     let simulation = Simulation::builder().build();
     simulation.incident(Incident::MistakesItself("node-2".to_owned(), true));
-    let view = View::observe(&*simulation.cluster(), &simulation.endpoints()).await.unwrap();
+    let view = View::read(&*simulation.cluster(), &simulation.endpoints()).await.unwrap();
     let disagree = |m: &&runner_core::cluster::MemberView| m.status.as_ref().is_ok_and(|s| s.learner != m.member.learner);
     assert_eq!(view.members.iter().filter(disagree).count(), 1);
 }

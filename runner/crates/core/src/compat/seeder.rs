@@ -1,0 +1,102 @@
+//! The released trait [`Seeder`].
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use crate::Problem;
+use crate::cluster::Result as ClusterResult;
+use crate::pipeline::{self, Comparison, Copied, CopyError, Identity, Source, Tell};
+
+/// Copies a member's database to this node, and turns the copy into the new member's initial data.
+#[async_trait]
+pub trait Seeder: Send + Sync {
+    /// Checks whether the new member can start with a copy of this many bytes on this node. Changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the reason if it cannot.
+    async fn preflight(&self, bytes: u64) -> Result<(), Problem>;
+
+    /// Returns the most bytes that it copies per second, or `None` if there is no limit.
+    fn rate(&self) -> Option<u64>;
+
+    /// Copies the source's database. Removes an earlier copy first. Returns once the copy is on the disk and was read
+    /// back. A call that is cancelled halfway leaves what it has written.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source, the network or the disk fails, or if no member can start with this copy.
+    async fn copy(&self, source: &Source, tell: Tell<'_>) -> Result<Copied, CopyError>;
+
+    /// Turns the last copy into the data of this member, which was added after the copy was made. The data appears all
+    /// at once, when it is complete.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no copy, if the copy already contains this member, or if the disk fails.
+    async fn finish(&self, whose: &Identity) -> Result<(), Problem>;
+
+    /// Whether [`Self::finish_at_start`] keeps etcd from its initial corruption check on this node. Changes nothing.
+    async fn can_skip_initial_check(&self) -> bool {
+        false
+    }
+
+    /// Like [`Self::finish`], but the data appears only while etcd starts, so that it skips its initial corruption check as at
+    /// any first start. If this process ends before, the member starts without data.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Self::finish`].
+    async fn finish_at_start(&self, whose: &Identity) -> Result<(), Problem> {
+        self.finish(whose).await
+    }
+
+    /// Returns the `--snapshot-catchup-entries` of the member at this endpoint, or `None` if it is not known to have one.
+    async fn read_kept_entries(&self, _endpoint: &str) -> Option<u64> {
+        None
+    }
+
+    /// Compares the data of this node's member, which has the peer URL `own`, with that of the member at the endpoint
+    /// `other`, at a revision that both have. Each of them reads all of its data for that; meanwhile it accepts no
+    /// writes and answers hardly any requests. So this node's member goes first. If it takes longer than `at_most`, the
+    /// other member is not asked. The other member gets a few times as long before the comparison is given up.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one of them does not answer.
+    async fn compare(&self, own: &str, other: &str, at_most: Duration) -> ClusterResult<Comparison>;
+
+    /// Removes a copy that has not become a member's data, and returns whether there was anything to remove. With
+    /// `folder`, also removes the data directory if nothing else is in it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the disk fails.
+    async fn discard(&self, folder: bool) -> Result<bool, Problem>;
+
+    /// Returns the pipeline's own implementation, which has further methods, if this is one.
+    #[doc(hidden)]
+    fn as_builtin(&self) -> Option<&dyn pipeline::Seeder> {
+        None
+    }
+}
+
+connect_traits! {
+    Seeder, pipeline::Seeder;
+    async {
+        fn preflight(bytes: u64) -> Result<(), Problem>;
+        fn copy(source: &Source, tell: Tell<'_>) -> Result<Copied, CopyError>;
+        fn finish(whose: &Identity) -> Result<(), Problem>;
+        fn can_skip_initial_check() -> bool;
+        fn finish_at_start(whose: &Identity) -> Result<(), Problem>;
+        fn read_kept_entries(endpoint: &str) -> Option<u64>;
+        fn compare(own: &str, other: &str, at_most: Duration) -> ClusterResult<Comparison>;
+        fn discard(folder: bool) -> Result<bool, Problem>;
+    }
+    sync {
+        fn rate() -> Option<u64>;
+    }
+    only_released {}
+    only_private {}
+}
