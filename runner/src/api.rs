@@ -215,16 +215,16 @@ pub mod launch {
 pub mod pipeline {
     pub use crate::aliases::pipeline::*;
     pub use runner_core::compat::{
-        Launcher, Platform, PolicyEngine, Seeder, Services, check_for_worker, check_only, execute, observe_led,
-        plan_replacement, read_membership, remove, remove_absent, start_from_data, surely_takes_part, takes_part,
+        Failure, Launcher, Platform, PolicyEngine, Seeder, Services, check_for_worker, check_only, execute, observe_led,
+        plan_replacement, read_membership, removable, remove, remove_absent, start_from_data, surely_takes_part, takes_part,
     };
     pub use runner_core::pipeline::{
         Absent, Answer, Backup, Backups, Comparison, Conclusion, Consent, Copied, CopyError, DEFAULT_ELECTION_TIMEOUT,
-        DataDir, Discard, Failure, FailurePolicy, FaultKind, Finding, FromData, Gate, GateDecision, Guarded, Identity,
-        Interrupt, JoinLock, JoinPlan, Journal, JournalError, JournalState, Look, MemberSpec, Membership, Mode, Newcomer,
-        NodeMetadata, NodeSource, OnApprovalTimeout, Operation, Outcome, Peeked, PluginFault, Purpose, Queue, Record,
-        Replaced, Running, Sample, Seed, Selector, Severity, SilentLearner, Source, StaleLearner, Started, Tell, Timeouts,
-        Verdict, Waiver, Wanted, Watcher, Window, backup_source, removable,
+        DataDir, Discard, FailurePolicy, FaultKind, Finding, FromData, Gate, GateDecision, Guarded, Identity, Interrupt,
+        JoinLock, JoinPlan, Journal, JournalError, JournalState, Look, MemberSpec, Membership, Mode, Newcomer, NodeMetadata,
+        NodeSource, OnApprovalTimeout, Operation, Outcome, Peeked, PluginFault, Purpose, Queue, Record, Replaced, Running,
+        Sample, Seed, Selector, Severity, SilentLearner, Source, StaleLearner, Started, Tell, Timeouts, Verdict, Waiver,
+        Wanted, Watcher, Window, backup_source,
     };
 
     /// Decides whether a join may take over an existing member and the data on this node.

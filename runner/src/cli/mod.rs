@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use runner_core::refusal::CommandError;
+use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_report::{ColorChoice, Printer};
@@ -195,9 +195,9 @@ fn run(distribution: Distribution) -> ExitCode {
     let subcommand = matches.subcommand_name().unwrap_or_default().to_owned();
     let failures =
         FailurePrinter { printer, output: cli.global.output, subcommand, commands: commands.clone(), tally: Arc::default() };
-    let failed = |error: &CommandError| {
+    let failed = |error: &Failure| {
         failures.print(error);
-        ExitCode::from(error.outcome().exit_status())
+        ExitCode::from(error.outcome.exit_status())
     };
     let defaults = active_profile::defaults(&distribution, cli.profile).and_then(|defaults| {
         args::cluster::refuse_passwords(&matches)?;
@@ -210,7 +210,7 @@ fn run(distribution: Distribution) -> ExitCode {
         Ok(defaults) => defaults,
         Err(failure) => {
             telemetry.finish(failure.outcome.exit_status(), printer);
-            return failed(&failure.into());
+            return failed(&failure);
         }
     };
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
@@ -223,7 +223,7 @@ fn run(distribution: Distribution) -> ExitCode {
     let tally = Arc::clone(&failures.tally);
     let context = Context { global: cli.global, printer, defaults, commands, telemetry: telemetry.clone(), tally };
     let ended = runtime.block_on(cli.command.run(&context));
-    telemetry.finish(ended.as_ref().map_or_else(|error| error.outcome().exit_status(), |status| status.code()), printer);
+    telemetry.finish(ended.as_ref().map_or_else(|error| error.outcome.exit_status(), |status| status.code()), printer);
     // Threads that still compile plugins must not delay the exit.
     runtime.shutdown_background();
     match ended {
@@ -242,7 +242,7 @@ fn command(defaults: &Defaults) -> clap::Command {
 }
 
 impl Command {
-    async fn run(self, context: &Context) -> CommandResult<CommandError> {
+    async fn run(self, context: &Context) -> CommandResult {
         if matches!(self, Self::Join(_) | Self::Replace(_) | Self::Promote(_) | Self::Remove(_) | Self::Leave(_)) {
             invocation::stopwatch::start();
         }
@@ -250,7 +250,7 @@ impl Command {
             Self::Init(args) => init::run(*args, context).await?,
             Self::Join(args) => join::run(*args, context).await?,
             Self::KubeadmJoin(args) => kubeadm_join::run(*args, context).await?,
-            Self::Kubeadm(_) => return Err(kubeadm::refuse_flags().into()),
+            Self::Kubeadm(_) => return Err(kubeadm::refuse_flags()),
             Self::Check(args) => check::run(*args, context).await?,
             Self::Plan(args) => plan::run(args, context).await?,
             Self::Replace(args) => replace::run(*args, context).await?,

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::requirement::{AppliedPolicy, PolicyId, Requirement};
 use crate::stored_key::{self, KeyError};
 use crate::summary::Author;
@@ -62,7 +63,7 @@ pub struct StoredPolicy {
 }
 
 /// A stored policy, or why its key cannot be used.
-pub type StoredEntry = Result<StoredPolicy, Refusal>;
+pub type StoredEntry = Result<StoredPolicy, Failure>;
 
 /// A change of one key. `None` deletes the key.
 pub type KeyChange<'a> = (&'a [u8], Option<&'a [u8]>);
@@ -88,7 +89,7 @@ impl PolicyKeys {
         if stored.len() > MAX_POLICIES || self.values.keys().filter(|key| is_below_prefix(key)).count() >= Self::MAX_KEYS {
             let text = format!("there are too many keys that begin with {}", Self::PREFIX);
             let hint = format!("a cluster stores at most {MAX_POLICIES} policies; {} lists them", runner!("policy get"));
-            stored.push(Err(Refusal::new(Code::PolicyUnusable, text).hint(hint)));
+            stored.push(Err(Failure::refusal(Code::PolicyUnusable, text).hint(hint)));
         }
         stored
     }
@@ -125,16 +126,16 @@ impl PolicyKeys {
     }
 
     /// Returns which policy the nodes must have as a file, if any.
-    pub fn read_requirement(&self) -> Result<Option<Requirement>, Refusal> {
+    pub fn read_requirement(&self) -> Result<Option<Requirement>, Failure> {
         Ok(self.decode_requirement()?.and_then(marker::strip))
     }
 
     /// Returns why the requirement refuses a change under these policies, if it does.
-    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Refusal> {
+    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Failure> {
         match self.read_requirement() {
             Ok(requirement) => requirement?.find_objection(applied),
-            Err(damaged) => Some(Refusal::new(
-                damaged.code(),
+            Err(damaged) => Some(Failure::refusal(
+                Code::PolicyRequired,
                 format!("cannot read which policy the cluster requires: {}", damaged.message),
             )),
         }
@@ -156,7 +157,7 @@ impl PolicyKeys {
         self.values.iter().filter(|(key, _)| key.starts_with(STORED_PREFIX.as_bytes()))
     }
 
-    fn decode_requirement(&self) -> Result<Option<Requirement>, Refusal> {
+    fn decode_requirement(&self) -> Result<Option<Requirement>, Failure> {
         let key = Requirement::KEY.as_bytes();
         match self.values.get(key).map(|value| stored_key::decode(key, value)).transpose() {
             Ok(requirement) => Ok(requirement),
@@ -164,7 +165,7 @@ impl PolicyKeys {
             Err(KeyError::Damaged) => {
                 let (replace, lift) = (runner!("policy require FILE"), runner!("policy require --lift"));
                 let text = format!("the key {} is damaged; {replace} replaces it, and {lift} lifts it", Requirement::KEY);
-                Err(Refusal::new(Code::PolicyRequired, text))
+                Err(Failure::refusal(Code::PolicyRequired, text))
             }
         }
     }
@@ -188,9 +189,9 @@ impl StoredPolicy {
 }
 
 /// Returns the refusal of a change because the stored policy of this name cannot be used.
-pub fn refuse_stored(name: &str, cause: &str) -> Refusal {
+pub fn refuse_stored(name: &str, cause: &str) -> Failure {
     let name = stored_key::show_key(name.as_bytes());
-    Refusal::new(Code::PolicyUnusable, format!("the cluster's policy {name} cannot be used: {cause}")).hint(format!(
+    Failure::refusal(Code::PolicyUnusable, format!("the cluster's policy {name} cannot be used: {cause}")).hint(format!(
         "ask its owner to store it again with {}, or to run {}",
         runner!("policy apply FILE"),
         runner!("policy delete {}", quote_for_shell(&name))

@@ -9,7 +9,8 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::clock;
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::runner;
 use crate::stored_key::LaterKey;
 use crate::summary::Author;
@@ -102,7 +103,7 @@ impl Requirement {
 
     /// Returns why a change under these policies is refused, or `None` if one of them is accepted.
     #[doc(hidden)]
-    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Refusal> {
+    pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Failure> {
         if let Some(key) = &self.later_key {
             return Some(key.refuse());
         }
@@ -112,12 +113,12 @@ impl Requirement {
         }
         if let Some(flag) = accepted().find_map(|policy| policy.altered_by.as_ref()) {
             let message = format!("the cluster requires {self}, and {flag} alters it");
-            return Some(Refusal::new(Code::PolicyRequired, message).hint(format!("omit {flag}")));
+            return Some(Failure::refusal(Code::PolicyRequired, message).hint(format!("omit {flag}")));
         }
 
         let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
         let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
-        Some(Refusal::new(Code::PolicyRequired, format!("the cluster requires {self}, and this node has {own}")).hint(
+        Some(Failure::refusal(Code::PolicyRequired, format!("the cluster requires {self}, and this node has {own}")).hint(
             format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
              --policy; {} prints a file's digest", runner!("policy check FILE")),
         ))

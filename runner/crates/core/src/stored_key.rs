@@ -6,7 +6,8 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::runner;
 use crate::text::one_line;
 
@@ -50,8 +51,8 @@ struct Head {
 
 impl LaterKey {
     /// Returns the refusal of what depends on the key.
-    pub fn refuse(&self) -> Refusal {
-        Refusal::new(Code::UpgradeNeeded, self.to_string())
+    pub fn refuse(&self) -> Failure {
+        Failure::refusal(Code::UpgradeNeeded, self.to_string())
             .hint("install the runner that the other nodes have; do not change or delete the key")
             .hint(format!(
                 "if you cannot upgrade now, {} names the overrides",

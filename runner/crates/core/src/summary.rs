@@ -8,9 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::Problem;
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
-use crate::pipeline::{Backups, Finding, Gate, PolicyEngine};
+use crate::pipeline::{Backups, Failure, Finding, Gate, PolicyEngine};
 use crate::policy_keys::{StoredEntry, refuse_stored};
-use crate::refusal::Refusal;
 use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
@@ -69,7 +68,7 @@ pub struct StoredRules {
     /// How long the run waits for an approval, if they have a say in that.
     pub approval_timeout: Option<Duration>,
     /// Why some of them cannot be used.
-    pub unusable: Vec<Refusal>,
+    pub unusable: Vec<Failure>,
     /// What the run says about them.
     pub notes: Vec<Finding>,
 }

@@ -28,8 +28,8 @@ use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
-use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::StoredEntry;
 use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
 
@@ -188,11 +188,11 @@ impl Plugins {
         }
     }
 
-    /// Tells the notifiers how a run without events has ended.
+    /// Tells the notifiers how a run outside the pipeline has ended.
     #[doc(hidden)]
-    pub async fn notify_of_record(&self, record: &PlainRecord) -> Vec<Answer<()>> {
+    pub async fn notify_of_milestones(&self, milestones: &Milestones) -> Vec<Answer<()>> {
         let subject = self.lock_subject().clone();
-        self.tell(notifier_role::describe_record(record), News::of_end(&[], None), subject).await
+        self.tell(notifier_role::describe_ends(milestones), News::of_end(&[], None), subject).await
     }
 
     fn lock_subject(&self) -> MutexGuard<'_, Subject> {

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use runner_core::Problem;
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, JoinPlan, Journal, Operation, Outcome};
-use runner_core::plain_record::PlainRecord;
 
 use crate::defaults::Defaults;
 use crate::setup::run_config::RunConfig;
@@ -32,11 +33,14 @@ pub trait Host: Signals + Sync {
     /// Returns the text with this invocation's flags in its commands.
     fn complete(&self, text: &str) -> String;
 
+    /// Does the same for a problem and its hints.
+    fn complete_problem(&self, problem: &Problem) -> Problem;
+
     /// Writes the record of a run that does not go through the pipeline, and sends its spans. Neither changes the exit status.
-    fn keep_record(&self, state: &MemberState, record: &PlainRecord);
+    fn keep_record(&self, state: &MemberState, milestones: &Milestones, is_changed: bool);
 
     /// Tells the notifiers of this node's policy how such a run has ended.
-    async fn notify(&self, record: &PlainRecord, trust: Trust, endpoints: Vec<String>);
+    async fn notify(&self, milestones: &Milestones, trust: Trust, endpoints: Vec<String>);
 
     /// Executes a run through the pipeline, and shows how it ended.
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure>;

@@ -6,7 +6,8 @@ use std::cmp::Reverse;
 
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
 use runner_core::diagnosis::{Fact, Presence, USUAL_BUMP, choose_bump_above};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
@@ -28,13 +29,13 @@ pub(crate) struct Case<'a> {
 
 impl<'a> Case<'a> {
     /// Fails if a new cluster must not be made here. The tie among equal survivors is not looked at.
-    pub(crate) fn check(self) -> Result<(), Refusal> {
+    pub(crate) fn check(self) -> Result<(), Failure> {
         self.check_is_possible()?;
         self.find_risks(false).map_or(Ok(()), Err)
     }
 
     /// Fails for what no flag should be added to: another command or another node is the way on.
-    pub(crate) fn check_is_possible(self) -> Result<(), Refusal> {
+    pub(crate) fn check_is_possible(self) -> Result<(), Failure> {
         self.check_named_survivor()?;
         self.check_none_recovers()?;
         self.check_none_has_quorum()?;
@@ -43,10 +44,10 @@ impl<'a> Case<'a> {
     }
 
     /// Returns all risks that the operator has not accepted, each with its flag.
-    pub(crate) fn find_risks(self, with_tie: bool) -> Option<Refusal> {
+    pub(crate) fn find_risks(self, with_tie: bool) -> Option<Failure> {
         let of_data =
             self.find_newer().or_else(|| self.find_uncompared()).or_else(|| self.find_winner().filter(|_| with_tie));
-        self.find_unaskable().into_iter().chain(of_data.filter(|_| !self.request.ignores_newer)).reduce(Refusal::and)
+        self.find_unaskable().into_iter().chain(of_data.filter(|_| !self.request.ignores_newer)).reduce(Failure::and)
     }
 
     /// Returns a member on another node that has a quorum, unless the operator has said that it is another cluster's.
@@ -114,30 +115,30 @@ impl<'a> Case<'a> {
         }
     }
 
-    fn check_named_survivor(self) -> Result<(), Refusal> {
+    fn check_named_survivor(self) -> Result<(), Failure> {
         let own = &self.survey.own;
         match &self.request.survivor {
             Some(name) if !own.is_named_in(std::slice::from_ref(name)) => {
                 let text = format!("--survivor names {}, but this node's member is {}", quote_for_shell(name), own.label());
-                Err(Refusal::new(Code::SurvivorIsElsewhere, text)
+                Err(Failure::refusal(Code::SurvivorIsElsewhere, text)
                     .hint("run the same command on the node of that member, and on no other"))
             }
             _ => Ok(()),
         }
     }
 
-    fn check_none_recovers(self) -> Result<(), Refusal> {
+    fn check_none_recovers(self) -> Result<(), Failure> {
         let rival = self.survey.others.iter().find(|other| other.presence == Presence::Recovering);
         rival.map_or(Ok(()), |rival| Err(refuse_rival(&rival.label())))
     }
 
-    fn check_none_has_quorum(self) -> Result<(), Refusal> {
+    fn check_none_has_quorum(self) -> Result<(), Failure> {
         let own = &self.survey.own;
         let own_works =
             own.presence.status().is_some() && own.presence.has_quorum() != Fact::No && !self.is_going_back_alone();
         let Some(working) = own_works.then_some(own).or_else(|| self.find_working_other()) else { return Ok(()) };
         if working.presence.has_quorum() == Fact::Unknown {
-            return Err(Refusal::new(
+            return Err(Failure::refusal(
                 Code::QuorumNotRuledOut,
                 format!("{} names a leader, but serves no read: its cluster may have a quorum", own.label()),
             )
@@ -152,14 +153,16 @@ impl<'a> Case<'a> {
             true => Code::OtherClusterHasQuorum,
             false => Code::ClusterHasQuorum,
         };
-        let mut failure =
-            Refusal::new(code, format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()))
-                .hint(format!(
-                    "{} shows that cluster; to give it a voter for a lost one, use {} \
+        let mut failure = Failure::refusal(
+            code,
+            format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()),
+        )
+        .hint(format!(
+            "{} shows that cluster; to give it a voter for a lost one, use {} \
                      on a new node",
-                    runner!("status --endpoints {endpoints}"),
-                    runner!("replace MEMBER").elsewhere()
-                ));
+            runner!("status --endpoints {endpoints}"),
+            runner!("replace MEMBER").elsewhere()
+        ));
         let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
         let flags = format_ignore_flags(unrelated);
         if code == Code::SnapshotSourceWorks {
@@ -197,7 +200,7 @@ impl<'a> Case<'a> {
         Err(failure.hint(format!("only if that is another cluster, whose clients will never use this node: add {flags}")))
     }
 
-    fn check_majority_is_gone(self) -> Result<(), Refusal> {
+    fn check_majority_is_gone(self) -> Result<(), Failure> {
         let Self { survey, request } = self;
         let is_voter = |survivor: &&Survivor| survivor.is_listed && survivor.member.voter();
         let is_left = |voter: &&Survivor| match survey.is_own(voter) {
@@ -213,8 +216,10 @@ impl<'a> Case<'a> {
         let unaskable: Vec<_> =
             self.list_others().filter(is_voter).filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
         let text = format!("{} of {voters} voters are left ({}), which is a quorum", left.len(), join_labels(left));
-        let failure =
-            Refusal::new(Code::MajorityLeft, format!("{text}: the cluster can go on without a recovery, and lose nothing"));
+        let failure = Failure::refusal(
+            Code::MajorityLeft,
+            format!("{text}: the cluster can go on without a recovery, and lose nothing"),
+        );
         let failure = match (survey.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
             (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))),
@@ -233,13 +238,13 @@ impl<'a> Case<'a> {
         })
     }
 
-    fn check_own_data(self) -> Result<(), Refusal> {
+    fn check_own_data(self) -> Result<(), Failure> {
         let own = &self.survey.own;
         if self.request.snapshot.is_some() {
             return Ok(());
         }
         if self.is_corrupt(own) {
-            return Err(Refusal::new(
+            return Err(Failure::refusal(
                 Code::SurvivorIsCorrupt,
                 format!("the data of {} is corrupt, says an alarm", own.label()),
             )
@@ -247,7 +252,7 @@ impl<'a> Case<'a> {
         }
         // etcd would remove the last voter, and stop.
         if own.member.learner {
-            return Err(Refusal::new(
+            return Err(Failure::refusal(
                 Code::SurvivorIsLearner,
                 format!("{} is a learner, which etcd cannot force into a cluster", own.label()),
             )
@@ -257,7 +262,7 @@ impl<'a> Case<'a> {
         Ok(())
     }
 
-    fn find_unaskable(self) -> Option<Refusal> {
+    fn find_unaskable(self) -> Option<Failure> {
         let unknown: Vec<_> = self.list_others().filter(|other| other.presence.has_quorum() == Fact::Unknown).collect();
         let reasons = unknown.iter().map(|other| match &other.presence {
             Presence::Unaskable(reason) => format!("{} runs, but cannot be asked ({reason})", other.label()),
@@ -266,7 +271,7 @@ impl<'a> Case<'a> {
         let reasons = reasons.reduce(|all, reason| format!("{all}; {reason}"))?;
         let may_be_copy = self.survey.is_unrelated_snapshot() && unknown.iter().all(|other| !other.is_listed);
         let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
-        let problem = Refusal::new(
+        let problem = Failure::refusal(
             Code::MemberUnaskable,
             format!("{reasons}: a recovery might make a second cluster, or lose writes"),
         )
@@ -278,7 +283,7 @@ impl<'a> Case<'a> {
         Some(if may_be_copy { problem.hint(COPY_HINT) } else { problem })
     }
 
-    fn find_newer(self) -> Option<Refusal> {
+    fn find_newer(self) -> Option<Failure> {
         let survey = self.survey;
         let newer = self.list_counted().filter(|survivor| self.is_newer(survivor) == Fact::Yes);
         let newest = newer.max_by_key(|survivor| (survivor.position.revision, rank(survivor)))?;
@@ -301,12 +306,12 @@ impl<'a> Case<'a> {
                 newest.label(),
                 origin.revision
             );
-            let problem = Refusal::new(Code::SnapshotLacksWrites, text)
+            let problem = Failure::refusal(Code::SnapshotLacksWrites, text)
                 .hint("to give them up, and keep all that was written since that recovery, add --ignore-newer")
                 .hint(format!("to keep them, and give up all that was written since, {way}"));
             return Some(problem);
         }
-        let problem = Refusal::new(
+        let problem = Failure::refusal(
             Code::NewerDataElsewhere,
             format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()),
         )
@@ -315,7 +320,7 @@ impl<'a> Case<'a> {
         Some(problem)
     }
 
-    fn find_uncompared(self) -> Option<Refusal> {
+    fn find_uncompared(self) -> Option<Failure> {
         let Self { survey, request } = self;
         let is_unknown =
             |other: &&Survivor| self.is_newer(other) == Fact::Unknown && other.presence.has_quorum() != Fact::Unknown;
@@ -331,7 +336,7 @@ impl<'a> Case<'a> {
             false => ("this node", "then recover"),
         };
         let ours = survey.source.position;
-        let problem = Refusal::new(
+        let problem = Failure::refusal(
             Code::DataNotComparable,
             format!("{source} has data up to {ours}, and {names} may have more, which cannot be read from here"),
         )
@@ -346,7 +351,7 @@ impl<'a> Case<'a> {
     }
 
     /// Of survivors with the same data, every node must choose the same one, as `runner status` does.
-    fn find_winner(self) -> Option<Refusal> {
+    fn find_winner(self) -> Option<Failure> {
         let Self { survey, request } = self;
         if survey.is_from_file || request.survivor.is_some() {
             return None;
@@ -359,7 +364,7 @@ impl<'a> Case<'a> {
             .filter(is_rival)
             .max_by_key(|other| rank(other))
             .filter(|other| rank(other) > rank(&survey.own))?;
-        let problem = Refusal::new(
+        let problem = Failure::refusal(
             Code::SurvivorHasPrecedence,
             format!("{} has the same data as this node, and is the one to recover", winner.label()),
         )
@@ -369,8 +374,8 @@ impl<'a> Case<'a> {
     }
 }
 
-pub(crate) fn refuse_rival(label: &str) -> Refusal {
-    Refusal::new(Code::RecoveryUnderWay, format!("a recovery is under way on the node of {label}"))
+pub(crate) fn refuse_rival(label: &str) -> Failure {
+    Failure::refusal(Code::RecoveryUnderWay, format!("a recovery is under way on the node of {label}"))
         .hint("wait for it, and follow the steps that it prints")
 }
 

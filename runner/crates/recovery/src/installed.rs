@@ -8,11 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
-use runner_core::diagnosis::{Fence, Origin, Position};
+use runner_core::diagnosis::{Fence, Position};
 use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
-use runner_core::stored_key::LaterKey;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
@@ -20,6 +19,7 @@ use runner_launch::recovery::{
     Programs, Restore, Staging, check_service, is_member_database, lift_hold, reinstate, suspend,
 };
 use runner_launch::wal::read_header;
+use runner_seed::stored::Recoveries;
 use runner_seed::{Contents, stored};
 use tokio::sync::Mutex;
 
@@ -111,7 +111,7 @@ impl Node for InstalledNode {
         Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
     }
 
-    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem> {
         let unusable =
             |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", snapshot.path.display()));
         stored::read_origins(&File::open(&snapshot.path).map_err(|error| unusable(&error))?)

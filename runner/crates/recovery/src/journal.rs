@@ -105,6 +105,17 @@ pub struct RecoveryJournal {
     _lock: LockableFile,
 }
 
+impl Phase {
+    /// Returns the outcome in a record, or `None` while the recovery is unfinished.
+    pub fn name_outcome(self) -> Option<&'static str> {
+        match self {
+            Self::Preparing | Self::Exchanging => None,
+            Self::Recovered => Some("recovered"),
+            Self::RolledBack => Some("rolled-back"),
+        }
+    }
+}
+
 impl Request {
     /// Whether the bump is one that the way back from another recovery asks for.
     pub(crate) fn has_high_bump(&self) -> bool {

@@ -80,7 +80,8 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
         holdings.last_write = staging.find_last_write();
         let file = path.is_file().then(|| File::open(&path).ok()).flatten();
         match file.and_then(|file| stored::read_origins(&file).ok()) {
-            Some(origins) => holdings.lineage.origins = origins.ok(),
+            Some(stored::Recoveries::Known(origins)) => holdings.lineage.origins = Some(origins),
+            Some(stored::Recoveries::Later(_)) => holdings.lineage.origins = None,
             // The pages that cannot be read may have anything.
             None => holdings.position = Position::default(),
         }

@@ -6,8 +6,8 @@
 use futures::future::{join, join_all};
 use runner_core::cluster::{Member, MemberId, MemberList, quorum};
 use runner_core::diagnosis::{Lineage, OriginsError, RecoveryClient, Relation, Survey, Witness, relate};
-use runner_core::pipeline::{Identity, JoinPlan};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
@@ -52,7 +52,7 @@ impl Neighbourhood<'_> {
     /// The members whose names or ids are `ignored` are not asked.
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
-    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Refusal> {
+    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
         let former = self.recoveries.iter().flat_map(|recovery| &recovery.former_members).chain(&self.left_behind);
         let others = self.members.iter().chain(former.filter(|former| !self.has_node_of(former)));
         let others: Vec<_> =
@@ -141,7 +141,7 @@ impl Neighbourhood<'_> {
     }
 
     /// Refuses the start, or returns a warning.
-    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Refusal> {
+    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Failure> {
         let (name, list, endpoint) = (&self.plan.name, &sighting.list, sighting.endpoint.as_deref());
         let (place, label) = (endpoint.unwrap_or(url), other.label());
         if let (Some(OriginsError::Later(key)), None) = (&sighting.lineage.error, list.get(self.identity.member_id)) {
@@ -242,8 +242,8 @@ impl Neighbourhood<'_> {
         ignored.any(|names| list.members.iter().any(|member| is_among(member, names)))
     }
 
-    fn refuse(&self, code: Code, reason: &str) -> Refusal {
-        Refusal::new(code, format!("{} was not started: {reason}", self.plan.name))
+    fn refuse(&self, code: Code, reason: &str) -> Failure {
+        Failure::refusal(code, format!("{} was not started: {reason}", self.plan.name))
     }
 
     /// Names a command that compares the two clusters before this node's data is given up.

@@ -6,10 +6,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId};
-use runner_core::diagnosis::{Fence, Origin, Position};
+use runner_core::diagnosis::{Fence, Position};
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
-use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
+use runner_seed::stored::Recoveries;
 
 use crate::{Request, Snapshot};
 
@@ -56,8 +56,8 @@ pub(crate) trait Node: Send + Sync {
     /// Reads a snapshot. Returns `None` if it is the member's own database.
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem>;
 
-    /// Returns the recoveries that a snapshot's data has gone through, unless a later release has recorded one. Reads the whole file.
-    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem>;
+    /// Returns the recoveries that a snapshot's data has gone through. Reads the whole file.
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem>;
 
     /// Returns the index of the last write in the member's log.
     fn find_last_write(&self) -> u64;

@@ -7,7 +7,6 @@ use runner_core::Problem;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Fence, Origin, Presence, Separation};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::refusal::{CommandError, Refusal};
 
 use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
@@ -29,7 +28,7 @@ pub(crate) struct Preparation<'a> {
 
 impl Preparation<'_> {
     /// Returns whose the new data is, and where it comes from.
-    pub(crate) async fn run(&self) -> Result<(Identity, Option<Origin>), CommandError> {
+    pub(crate) async fn run(&self) -> Result<(Identity, Option<Origin>), Failure> {
         let Self { local, journal, recovery, host, .. } = *self;
         let request = &recovery.request;
 
@@ -56,7 +55,7 @@ impl Preparation<'_> {
         self.interrupt.undo.run_until_cancelled(work).await.ok_or_else(Failure::interrupted)
     }
 
-    async fn take_survey(&self, is_suspended: bool) -> Result<Survey, CommandError> {
+    async fn take_survey(&self, is_suspended: bool) -> Result<Survey, Failure> {
         let Self { local, journal, recovery, .. } = *self;
         let clues = Clues { remembered: recovery.former_members.clone(), ..Clues::default() };
         let last = journal.find_last_origin(local);
@@ -69,7 +68,7 @@ impl Preparation<'_> {
 
     /// Shows this recovery to the other nodes, and only then looks for theirs. Of two that see each other, the one with
     /// the higher peer URL yields at once, and the other one waits for that.
-    async fn claim(&self, survey: &Survey) -> Result<(), Refusal> {
+    async fn claim(&self, survey: &Survey) -> Result<(), Failure> {
         let local = self.local;
         for url in &local.plan.peer_urls {
             if let Err(problem) = local.node.hold_peer_port(url).await {

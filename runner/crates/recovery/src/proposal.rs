@@ -3,8 +3,8 @@
 use runner_core::cluster::Member;
 use runner_core::diagnosis::Separation;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::{CommandError, Refusal};
 use runner_core::{Problem, clock};
+use runner_seed::stored::Recoveries;
 
 use crate::advice::{LOGIN_HINT, describe_risks, describe_separation};
 use crate::decision::Case;
@@ -35,7 +35,7 @@ impl Proposal {
         given: GivenPrograms,
         clues: &Clues,
         journal: &RecoveryJournal,
-    ) -> Result<Self, CommandError> {
+    ) -> Result<Self, Failure> {
         let origin = journal.find_last_origin(local);
         let survey =
             Survey::take(Inquiry { local, request: &request, clues, origin: origin.as_ref(), is_suspended: false }).await?;
@@ -46,8 +46,8 @@ impl Proposal {
         let problem =
             find_missing_login(local, &survey).into_iter().chain(programs.as_ref().err().cloned()).reduce(Problem::and);
         match (case.find_risks(true), problem) {
-            (Some(risks), problem) => return Err(problem.into_iter().fold(risks, Refusal::and_problem).into()),
-            (None, Some(problem)) => return Err(Failure::bad_input(problem).into()),
+            (Some(risks), problem) => return Err(problem.into_iter().fold(risks, Failure::and_problem)),
+            (None, Some(problem)) => return Err(Failure::bad_input(problem)),
             (None, None) => {}
         }
 
@@ -102,7 +102,10 @@ impl Proposal {
 
 /// Records that cannot be read cost little: a fenced cluster's list of removed members has the same ids.
 fn read_past(local: &LocalMember, request: &Request, journal: &RecoveryJournal) -> Past {
-    let read = |snapshot: &Snapshot| local.node.read_origins(snapshot).ok().and_then(Result::ok).unwrap_or_default();
+    let read = |snapshot: &Snapshot| match local.node.read_origins(snapshot) {
+        Ok(Recoveries::Known(origins)) => origins,
+        _ => Vec::new(),
+    };
     let stored = read(&Snapshot::describe(local.node.database_path(), 0));
     Past {
         own: [journal.list_origins(), stored].concat(),

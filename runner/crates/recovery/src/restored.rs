@@ -7,7 +7,6 @@ use runner_core::diagnosis::{
     suggest_recovery_above,
 };
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
-use runner_core::refusal::{CommandError, Refusal};
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
@@ -54,7 +53,7 @@ pub async fn check_restored(
     installation: &Installation,
     plan: &JoinPlan,
     earlier: &EarlierCluster<'_>,
-) -> Result<RestoredData, CommandError> {
+) -> Result<RestoredData, Failure> {
     let (path, staging) = (installation.get_launcher().data_dir_name(), Staging::of(installation));
     let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
@@ -65,7 +64,7 @@ pub async fn check_restored(
     // This comes first, because the hint of the next refusal leads to a further restore.
     let (left_behind, warning) = earlier.check(plan, &list, &staging.live_database()).await?;
     if !list.get(identity.member_id).is_some_and(|member| member.voter() && member.has_peer_urls(&plan.peer_urls)) {
-        return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")).into());
+        return Err(refusals::refuse_other_url(&path, &plan.peer_urls.join(",")));
     }
     Ok(RestoredData { identity, members: list, left_behind, warning })
 }
@@ -80,11 +79,10 @@ pub async fn check_superseded(
     endpoints: &[String],
     member: &FormerMember<'_>,
     ignores_newer: bool,
-) -> Result<Option<String>, CommandError> {
+) -> Result<Option<String>, Failure> {
     if endpoints.is_empty() {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
-            .hint(format!("give the --endpoints that {} has printed", runner!("recover").mentioned()))
-            .into());
+            .hint(format!("give the --endpoints that {} has printed", runner!("recover").mentioned())));
     }
     let (ours, mut sides) = (member.describe(), None);
     for endpoint in endpoints {
@@ -110,7 +108,7 @@ pub async fn check_is_given_up(
     member: &FormerMember<'_>,
     run: &str,
     warn: impl Fn(&str),
-) -> Result<String, Refusal> {
+) -> Result<String, Failure> {
     let (name, lineage) = (&member.plan.name, member.describe());
     if !lineage.has_come_through(run) {
         return Err(refusals::refuse_other_recovery(name, run));
@@ -140,7 +138,7 @@ pub async fn check_not_dropped(
     list: &MemberList,
     member: &FormerMember<'_>,
     ignores_newer: bool,
-) -> Result<Option<String>, Refusal> {
+) -> Result<Option<String>, Failure> {
     let (ours, theirs) = (member.describe(), Lineage::from(list).with_records(cluster, endpoint).await);
     let Some(comparison) = compare(cluster, endpoint, member, &theirs).await else { return Ok(None) };
     match (relate(&ours, &theirs), comparison.has_more) {
@@ -186,7 +184,7 @@ fn judge(
     theirs: &Lineage,
     relation: Relation<'_>,
     ignores_newer: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), Failure> {
     if ignores_newer || comparison.has_more == Fact::No {
         return Ok(());
     }
@@ -204,7 +202,7 @@ fn check_is_successor(
     list: &MemberList,
     theirs: &Lineage,
     relation: Relation<'_>,
-) -> Result<(), Refusal> {
+) -> Result<(), Failure> {
     let id = member.identity.member_id;
     if list.get(id).is_some() {
         return Err(refusals::refuse_listed(endpoint, id));

@@ -11,11 +11,12 @@ use crate::{Host, LocalMember, Recovery, restored_policies};
 
 /// Removes what the old members have left behind, and writes the recovery's origin. Can be repeated.
 ///
+/// Returns the failure for an alarm that remains: the recovery is over then, but clients cannot write.
+///
 /// # Errors
 ///
-/// The outer error says that the member has applied no entry. The inner one is an alarm that remains: the recovery is
-/// over, but clients cannot write.
-pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -> Result<Result<(), Failure>, Failure> {
+/// Fails if the member has applied no entry.
+pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -> Result<Option<Failure>, Failure> {
     let (cluster, endpoint) = (&local.cluster, local.endpoint());
     let read_status =
         async || cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read the member's status", &error));
@@ -47,16 +48,16 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
     let remaining = read_status().await?.alarms().first().map(|alarm| alarm.kind);
     let is_full = written.as_ref().is_err_and(|error| error.reason == Reason::NoSpace);
     if let Some(kind) = remaining.or(is_full.then_some(AlarmKind::Nospace)) {
-        return Ok(Err(explain_alarm(recovery, kind)));
+        return Ok(Some(explain_alarm(recovery, kind)));
     }
     match written {
         Err(error) if error.reason == Reason::PermissionDenied => {
             host.warn(&format!(
                 "this user may not write, so old nodes will not find out what the new cluster has of their data: {error}"
             ));
-            Ok(Ok(()))
+            Ok(None)
         }
-        written => written.map(Ok).map_err(|error| Failure::cluster("the member takes no write", &error)),
+        written => written.map(|()| None).map_err(|error| Failure::cluster("the member takes no write", &error)),
     }
 }
 

@@ -7,9 +7,10 @@ use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
 use runner_core::diagnosis::{self, Fact, Lineage, MAX_ROUNDS, Origin, Position, Presence, Relation, relate};
 use runner_core::pipeline::{Failure, Identity};
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_seed::stored::Recoveries;
 use tokio::time::{Instant, sleep};
 
 use crate::advice::suggest_own_database;
@@ -84,7 +85,7 @@ pub(crate) struct Inquiry<'a> {
 
 impl Survey {
     /// Asks this node's member and the others. Fails only if the data or the snapshot cannot be used.
-    pub(crate) async fn take(inquiry: Inquiry<'_>) -> Result<Self, CommandError> {
+    pub(crate) async fn take(inquiry: Inquiry<'_>) -> Result<Self, Failure> {
         let Inquiry { local, request, origin, .. } = inquiry;
         let stored = local.node.read_data();
         let (own, identity) = match (&request.snapshot, find_own_entry(local, stored.clone())) {
@@ -120,10 +121,10 @@ impl Survey {
             let mut alive = [&own].into_iter().chain(&others).filter(|survivor| survivor.position.index.is_some());
             if alive.any(|survivor| data.members.iter().all(|member| member.id != survivor.member.id)) {
                 source_origins = match local.node.read_origins(file).map_err(Failure::bad_input)? {
-                    Ok(origins) => origins,
+                    Recoveries::Known(origins) => origins,
                     // The records tell which writes the snapshot lacks, and the operator has given up all of those.
-                    Err(_) if request.ignores_newer => Vec::new(),
-                    Err(key) => return Err(key.refuse().into()),
+                    Recoveries::Later(_) if request.ignores_newer => Vec::new(),
+                    Recoveries::Later(key) => return Err(key.refuse()),
                 };
             }
         }
@@ -387,35 +388,33 @@ impl Survivor {
 }
 
 /// Returns this node's entry in its own data. Fails if the data is not whole, or not this node's.
-fn find_own_entry(local: &LocalMember, stored: Result<StoredData, Problem>) -> Result<(Member, Identity), CommandError> {
+fn find_own_entry(local: &LocalMember, stored: Result<StoredData, Problem>) -> Result<(Member, Identity), Failure> {
     let path = local.node.data_dir_name();
     let identity = local.node.read_identity().map_err(Failure::bad_input)?;
     let identity = identity.ok_or_else(|| refuse_incomplete(&path))?;
     let members = stored.map_err(|problem| refuse_unusable(problem.message))?.members;
     match members.into_iter().find(|member| member.id == identity.member_id && local.is_at(member)) {
         Some(own) => Ok((own, identity)),
-        None => {
-            Err(refuse_unlisted(&path, identity.member_id, &local.plan.peer_urls).hint(suggest_own_database(local)).into())
-        }
+        None => Err(refuse_unlisted(&path, identity.member_id, &local.plan.peer_urls).hint(suggest_own_database(local))),
     }
 }
 
-fn refuse_incomplete(path: &str) -> Refusal {
+fn refuse_incomplete(path: &str) -> Failure {
     refuse_unusable(format!("{path} does not hold a member's whole data"))
 }
 
-fn refuse_unusable(reason: String) -> Refusal {
-    Refusal::new(Code::SurvivorDataUnusable, reason)
+fn refuse_unusable(reason: String) -> Failure {
+    Failure::refusal(Code::SurvivorDataUnusable, reason)
         .hint("if a disk of this node is not mounted, mount it")
         .hint(format!("otherwise recover on another survivor, or here with {}", runner!("recover --snapshot FILE")))
 }
 
-fn refuse_unlisted(path: &str, id: MemberId, peer_urls: &[String]) -> Refusal {
-    Refusal::new(Code::SurvivorNotInItsData, format!("the data in {path} lists no member {id} at {}", peer_urls.join(", ")))
-        .hint(format!(
-            "it was removed from its cluster, or had another address; if the cluster works, run {}",
-            runner!("leave")
-        ))
+fn refuse_unlisted(path: &str, id: MemberId, peer_urls: &[String]) -> Failure {
+    Failure::refusal(
+        Code::SurvivorNotInItsData,
+        format!("the data in {path} lists no member {id} at {}", peer_urls.join(", ")),
+    )
+    .hint(format!("it was removed from its cluster, or had another address; if the cluster works, run {}", runner!("leave")))
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@ use std::time::Duration;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::recovery::format_archive_time;
@@ -41,12 +40,12 @@ pub async fn run(
     timeout: Duration,
     interrupt: &Interrupt,
     host: &dyn Host,
-) -> Result<(), CommandError> {
+) -> Result<(), Failure> {
     reopen_unless_exchanged(local, journal, recovery)?;
     let is_checked = recovery.phase == Phase::Preparing;
     if is_checked {
         let prepared = match (Preparation { local, journal, recovery, timeout, interrupt, host }).run().await {
-            Ok(_) if interrupt.undo.is_cancelled() => Err(Failure::interrupted().into()),
+            Ok(_) if interrupt.undo.is_cancelled() => Err(Failure::interrupted()),
             other => other,
         };
         match prepared {
@@ -63,20 +62,20 @@ pub async fn run(
     if !is_checked && !local.node.is_running().await {
         check_none_works(local, recovery).await?;
     }
-    let settled = start(local, journal, recovery, identity, timeout, interrupt, host).await.map_err(mark_unfinished)?;
+    let alarm = start(local, journal, recovery, identity, timeout, interrupt, host).await.map_err(mark_unfinished)?;
     finish(journal, recovery, Phase::Recovered).map_err(mark_unfinished)?;
 
     // Nothing shows this recovery to the others between its last step and the start of its etcd.
     match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
         Some(other) => {
-            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label()))
-                .hint(format!(
+            Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label())).hint(
+                format!(
                     "keep all clients away from one of them; {} here says how to end either",
                     runner!("status").without_endpoints()
-                ))
-                .into())
+                ),
+            ))
         }
-        None => Ok(settled?),
+        None => alarm.map_or(Ok(()), Err),
     }
 }
 
@@ -115,7 +114,7 @@ pub async fn roll_back(local: &LocalMember, journal: &RecoveryJournal, recovery:
         let spec = identity.map(|identity| local.make_spec(Some(identity)));
         local.node.reinstate(&journal.work_folder(), spec.as_ref()).await
     };
-    undo.await.map_err(|problem| problem.ends(Outcome::Stuck))?;
+    undo.await.map_err(|problem| problem.into_failure(Outcome::Stuck))?;
     finish(journal, recovery, Phase::RolledBack)
 }
 
@@ -179,7 +178,7 @@ async fn start(
     timeout: Duration,
     interrupt: &Interrupt,
     host: &dyn Host,
-) -> Result<Result<(), Failure>, Failure> {
+) -> Result<Option<Failure>, Failure> {
     host.begin_step("start", &format!("starting {}", local.plan.name));
     local.node.release_peer_ports().await;
     let spec = local.make_spec(Some(identity));
@@ -257,7 +256,7 @@ fn finish(journal: &RecoveryJournal, recovery: &mut Recovery, phase: Phase) -> R
     Ok(())
 }
 
-fn conclude_undo(mut failure: CommandError, undone: Option<Result<(), Failure>>, recovery: &Recovery) -> CommandError {
+fn conclude_undo(mut failure: Failure, undone: Option<Result<(), Failure>>, recovery: &Recovery) -> Failure {
     match undone {
         Some(Ok(())) => {
             let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
@@ -267,9 +266,9 @@ fn conclude_undo(mut failure: CommandError, undone: Option<Result<(), Failure>>,
         Some(Err(undo)) => {
             failure.hints.push(format!("the undo failed, too: {}", undo.message));
             failure.hints.extend(undo.problem.hints);
-            Failure { outcome: Outcome::Stuck, ..failure.without_code() }
+            failure
+                .with_outcome(Outcome::Stuck)
                 .hint(format!("the old data is in place: {} tries again", runner!("rollback")))
-                .into()
         }
         None => failure.hint(format!("{} finishes the recovery, and {} undoes it", runner!("resume"), runner!("rollback"))),
     }
@@ -277,5 +276,5 @@ fn conclude_undo(mut failure: CommandError, undone: Option<Result<(), Failure>>,
 
 fn mark_unfinished(failure: Failure) -> Failure {
     let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-    Failure { outcome, ..failure }.hint(format!("the recovery is unfinished: {} continues it", runner!("resume")))
+    failure.with_outcome(outcome).hint(format!("the recovery is unfinished: {} continues it", runner!("resume")))
 }

@@ -16,10 +16,10 @@ use super::text::shape;
 use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
-use runner_core::summary::RunSummary;
+use runner_core::milestone::{Milestone, Milestones};
+use runner_core::summary::{Author, RunSummary};
 use runner_core::terms::{self, Severity, VerdictKind};
 
-mod plain;
 pub(crate) mod summary;
 
 /// How many differently worded verdicts of one plugin, or reasons for waiting, are told apart; further ones are counted
@@ -208,6 +208,17 @@ impl RunRecord {
     }
 }
 
+impl From<&Milestones> for RunRecord {
+    fn from(milestones: &Milestones) -> Self {
+        let mut record = Record::default();
+        record.summary.author = Some(Author::current());
+        for (at, milestone) in milestones.list.clone() {
+            record.take_milestone(at, milestone);
+        }
+        Self { record: Mutex::new(record) }
+    }
+}
+
 impl EventSink for RunRecord {
     fn mark_changed(&self) {
         self.record.lock().unwrap_or_else(PoisonError::into_inner).changed = true;
@@ -235,53 +246,25 @@ impl Record {
         if matches!(event.kind, EventKind::Undoing { .. } | EventKind::StepStarted { .. } | EventKind::RunFinished { .. }) {
             self.undo.iter_mut().filter(|u| u.state == "running").for_each(|u| u.state = "nothing");
         }
+        if let Some(milestone) = Milestone::of(&event.kind) {
+            return self.take_milestone(at, milestone);
+        }
         match event.kind {
-            EventKind::RunStarted { run, operation, member } => {
-                *self = Self {
-                    record_version: RECORD_VERSION,
-                    run,
-                    operation: Some(operation.name()),
-                    member,
-                    started: Some(at),
-                    ..std::mem::take(self)
-                };
-            }
             EventKind::PluginLoaded { plugin, roles, digest, notes } => {
                 let plugin = self.plugins.entry(plugin).or_default();
                 (plugin.roles, plugin.digest, plugin.notes) = (roles, Some(digest), notes);
             }
-            EventKind::PluginLog { .. } | EventKind::PluginCompiling { .. } => {}
             EventKind::PluginVerdict { plugin, verdict, would, reason, usage } => {
                 self.plugins.entry(plugin).or_default().take(at, (verdict, would), reason, &usage);
             }
-            EventKind::StepStarted { step } => self.steps.push(Step {
-                name: step.name(),
-                started: at,
-                state: "running",
-                duration_ms: None,
-                summary: None,
-                error: None,
-            }),
-            EventKind::StepFinished { step, duration, summary } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step.name()) {
-                    (step.state, step.duration_ms, step.summary) = ("done", Some(millis(duration)), Some(summary));
-                }
-            }
-            EventKind::StepFailed { step, error } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step.name()) {
-                    (step.state, step.duration_ms, step.error) = ("failed", Some(between(step.started, at)), Some(error));
-                }
-            }
-            EventKind::Finding { source, severity, code, message, remedy, member, waived, monitored } => {
-                if self.findings.len() < FINDINGS {
-                    self.findings.push(Finding { source, severity, code, message, remedy, member, waived, monitored });
-                }
+            EventKind::Finding { source, severity, code, message, remedy, member, waived, monitored }
+                if self.findings.len() < FINDINGS =>
+            {
+                self.findings.push(Finding { source, severity, code, message, remedy, member, waived, monitored });
             }
             EventKind::Waiting { step, reason, .. } => self.wait(at, step, reason),
-            EventKind::Forecast(forecast) => {
-                if self.forecasts.len() < FINDINGS {
-                    self.forecasts.push(Told { at, forecast });
-                }
+            EventKind::Forecast(forecast) if self.forecasts.len() < FINDINGS => {
+                self.forecasts.push(Told { at, forecast });
             }
             EventKind::MemberAdded { id } => self.member_id = Some(id),
             EventKind::CopyProgress(progress) => self.copy = Some(progress),
@@ -313,9 +296,53 @@ impl Record {
                     undo.duration_ms = Some(between(undo.started, at));
                 }
             }
-            EventKind::RunFinished { outcome, exit_status, message, hints, duration } => {
+            _ => {}
+        }
+    }
+
+    fn take_milestone(&mut self, at: Timestamp, milestone: Milestone) {
+        match milestone {
+            Milestone::RunStarted { run, operation, member } => {
+                *self = Self {
+                    record_version: RECORD_VERSION,
+                    run,
+                    operation: Some(operation),
+                    member,
+                    started: Some(at),
+                    ..std::mem::take(self)
+                };
+            }
+            Milestone::StepStarted { step } => self.steps.push(Step {
+                name: step,
+                started: at,
+                state: "running",
+                duration_ms: None,
+                summary: None,
+                error: None,
+            }),
+            Milestone::StepFinished { step, duration, summary } => {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                    (step.state, step.duration_ms, step.summary) = ("done", Some(millis(duration)), Some(summary));
+                }
+            }
+            Milestone::StepFailed { step, error } => {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                    (step.state, step.duration_ms, step.error) = ("failed", Some(between(step.started, at)), Some(error));
+                }
+            }
+            Milestone::Warning { message } => self.findings.push(Finding {
+                source: "runner".to_owned(),
+                severity: Severity::Warning,
+                code: self.operation.unwrap_or_default().to_owned(),
+                message,
+                remedy: None,
+                member: None,
+                waived: None,
+                monitored: false,
+            }),
+            Milestone::RunFinished { outcome, exit_status, message, hints, duration } => {
                 (self.finished, self.duration_ms) = (Some(at), Some(millis(duration)));
-                (self.outcome, self.exit_status) = (Some(outcome.name()), Some(exit_status));
+                (self.outcome, self.exit_status) = (Some(outcome), Some(exit_status));
                 (self.message, self.hints) = (Some(message), hints);
             }
         }

@@ -33,24 +33,34 @@ struct KeyValue {
     value: Vec<u8>,
 }
 
-/// Returns the recoveries that the data has gone through, the oldest first, unless a later release has recorded one of them.
-/// Reads the whole file.
-pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Result<Vec<Origin>, LaterKey>, ContentsError> {
+/// The recoveries that a database has gone through.
+pub enum Recoveries {
+    /// Their records, the oldest first.
+    Known(Vec<Origin>),
+    /// A later release has recorded one of them.
+    Later(LaterKey),
+}
+
+/// Returns the recoveries that the data has gone through. Reads the whole file.
+pub fn read_origins<F: ReadAt + ?Sized>(file: &F) -> Result<Recoveries, ContentsError> {
     let database = Database::open_preallocated(file)?.allow_large_pages();
     let keys = database.bucket(b"key")?.ok_or(ContentsError::Missing("bucket `key`"))?;
-    let (mut origins, mut is_whole) = (Vec::new(), true);
+    let (mut origins, mut later_keys, mut is_whole) = (Vec::new(), Vec::new(), true);
     database.visit(&keys, Direction::Ascending, &mut |_, value| {
         let pair = KeyValue::decode(value).ok();
         is_whole = pair.is_some();
         let pair = pair.filter(|pair| pair.key.starts_with(Origin::KEY_PREFIX.as_bytes()));
         match pair.map(|pair| stored_key::decode(&pair.key, &pair.value)) {
-            Some(Ok(origin)) => origins.push(Ok(origin)),
-            Some(Err(KeyError::Later(key))) => origins.push(Err(key)),
+            Some(Ok(origin)) => origins.push(origin),
+            Some(Err(KeyError::Later(key))) => later_keys.push(key),
             Some(Err(KeyError::Damaged)) | None => {}
         }
         is_whole
     })?;
-    if is_whole { Ok(origins.into_iter().collect()) } else { Err(ContentsError::Malformed("keys")) }
+    if !is_whole {
+        return Err(ContentsError::Malformed("keys"));
+    }
+    Ok(later_keys.into_iter().next().map_or(Recoveries::Known(origins), Recoveries::Later))
 }
 
 /// Returns the keys in which the data keeps its rules. Reads the whole file.

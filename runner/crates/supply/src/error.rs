@@ -394,6 +394,6 @@ impl From<SupplyError> for Problem {
 impl From<SupplyError> for Failure {
     fn from(error: SupplyError) -> Self {
         let outcome = error.outcome();
-        Problem::from(error).ends(outcome)
+        Problem::from(error).into_failure(outcome)
     }
 }

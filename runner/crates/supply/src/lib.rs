@@ -21,6 +21,7 @@ pub use store::{Change, Store};
 mod bundle;
 mod candidate;
 mod check;
+mod compat;
 mod detached;
 mod difference;
 mod digest;

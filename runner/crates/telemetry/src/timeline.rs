@@ -3,12 +3,14 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use jiff::Timestamp;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
-use runner_core::terms::{Outcome, RunKind, VerdictKind};
+use runner_core::milestone::{Milestone, Milestones};
+use runner_core::terms::VerdictKind;
 
 /// Receives the parts of one run. Steps do not overlap, and every step that begins also ends.
 pub(crate) trait Observer: Send {
-    fn begin_run(&mut self, _id: String, _operation: RunKind, _member: String, _at: SystemTime) {}
+    fn begin_run(&mut self, _id: String, _operation: &'static str, _member: String, _at: SystemTime) {}
 
     fn begin_step(&mut self, _name: &str, _at: SystemTime) {}
 
@@ -16,7 +18,7 @@ pub(crate) trait Observer: Send {
 
     fn end_call(&mut self, call: &PluginCall);
 
-    fn end_run(&mut self, _outcome: Outcome, _exit_status: u8, _at: SystemTime) {}
+    fn end_run(&mut self, _outcome: &'static str, _exit_status: u8, _at: SystemTime) {}
 }
 
 /// A step, or the undo of one.
@@ -60,6 +62,17 @@ impl<O> Timeline<O> {
     }
 }
 
+impl<O: Observer> Timeline<O> {
+    /// Reads a run that is over.
+    pub(crate) fn replay(self, milestones: &Milestones) {
+        let mut state = self.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+        for (at, milestone) in milestones.list.clone() {
+            state.advance_to(at);
+            state.take_milestone(milestone);
+        }
+    }
+}
+
 impl<O: Observer> EventSink for Timeline<O> {
     fn emit(&self, event: Event) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).take(event);
@@ -67,23 +80,37 @@ impl<O: Observer> EventSink for Timeline<O> {
 }
 
 impl<O: Observer> State<O> {
+    fn advance_to(&mut self, at: Timestamp) {
+        self.latest = self.latest.max(at.try_into().unwrap_or(self.latest));
+    }
+
     fn take(&mut self, event: Event) {
-        self.latest = self.latest.max(event.at.try_into().unwrap_or(self.latest));
-        let at = self.latest;
+        self.advance_to(event.at);
+        if let Some(milestone) = Milestone::of(&event.kind) {
+            return self.take_milestone(milestone);
+        }
         match event.kind {
-            EventKind::RunStarted { run, operation, member } => self.observer.begin_run(run, operation, member, at),
-            EventKind::StepStarted { step } => self.begin_step(step.name().to_owned(), false),
             EventKind::Undoing { step } => self.begin_step(format!("undo-{step}"), true),
-            EventKind::StepFinished { .. } | EventKind::Undone { .. } => self.end_step(false),
-            EventKind::StepFailed { .. } | EventKind::UndoFailed { .. } => self.end_step(true),
+            EventKind::Undone { .. } => self.end_step(false),
+            EventKind::UndoFailed { .. } => self.end_step(true),
             EventKind::PluginVerdict { plugin, verdict, would, usage, .. } => {
-                self.observer.end_call(&PluginCall { plugin, verdict, would, at, usage });
-            }
-            EventKind::RunFinished { outcome, exit_status, .. } => {
-                self.end_unreported_step();
-                self.observer.end_run(outcome, exit_status, at);
+                self.observer.end_call(&PluginCall { plugin, verdict, would, at: self.latest, usage });
             }
             _ => {}
+        }
+    }
+
+    fn take_milestone(&mut self, milestone: Milestone) {
+        match milestone {
+            Milestone::RunStarted { run, operation, member } => self.observer.begin_run(run, operation, member, self.latest),
+            Milestone::StepStarted { step } => self.begin_step(step.to_owned(), false),
+            Milestone::StepFinished { .. } => self.end_step(false),
+            Milestone::StepFailed { .. } => self.end_step(true),
+            Milestone::Warning { .. } => {}
+            Milestone::RunFinished { outcome, exit_status, .. } => {
+                self.end_unreported_step();
+                self.observer.end_run(outcome, exit_status, self.latest);
+            }
         }
     }
 

@@ -12,8 +12,7 @@ use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider};
 use runner_core::event::EventSink;
 use runner_core::human;
-use runner_core::plain_record::PlainRecord;
-use runner_core::terms::{Outcome, RunKind};
+use runner_core::milestone::Milestones;
 
 use crate::exporter::{Exporter, Settings, Warn};
 use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
@@ -77,26 +76,9 @@ impl Traces {
         Arc::new(Timeline::new(self.create_spans(cluster)))
     }
 
-    /// Sends the spans of a run that is over, and has had no events.
-    pub fn add_run(&self, record: &PlainRecord) {
-        let mut spans = self.create_spans(None);
-        spans.begin(
-            record.run.clone(),
-            record.operation,
-            record.member.clone(),
-            to_system_time(record.started.as_microsecond()),
-        );
-        for step in &record.steps {
-            let (began, duration) = (to_system_time(step.started.as_microsecond()), Duration::from_millis(step.duration_ms));
-            spans.begin_step(step.name, began);
-            spans.end_step(&EndedStep {
-                name: step.name.to_owned(),
-                at: began + duration,
-                duration,
-                has_failed: step.error.is_some(),
-            });
-        }
-        spans.end(record.outcome, record.exit_status, to_system_time(record.finished.as_microsecond()));
+    /// Sends the spans of a run that is over.
+    pub fn add_run(&self, milestones: &Milestones) {
+        Timeline::new(self.create_spans(None)).replay(milestones);
     }
 
     fn create_spans(&self, cluster: Option<&'static str>) -> RunSpans {
@@ -128,18 +110,14 @@ fn describe_program(program: &'static str, version: &'static str) -> Resource {
     resource.build()
 }
 
-fn to_system_time(microseconds: i64) -> SystemTime {
-    SystemTime::UNIX_EPOCH + Duration::from_micros(microseconds.unsigned_abs())
-}
-
 fn read_caller() -> Context {
     let read = |name: &str| Some((name.to_ascii_lowercase(), std::env::var(name).ok()?));
     let headers: HashMap<String, String> = ["TRACEPARENT", "TRACESTATE"].into_iter().filter_map(read).collect();
     TraceContextPropagator::new().extract_with_context(&Context::new(), &headers)
 }
 
-impl RunSpans {
-    fn begin(&mut self, id: String, operation: &'static str, member: String, at: SystemTime) {
+impl Observer for RunSpans {
+    fn begin_run(&mut self, id: String, operation: &'static str, member: String, at: SystemTime) {
         let attributes = [
             KeyValue::new("runner.run.id", id),
             KeyValue::new("runner.operation", operation),
@@ -153,7 +131,7 @@ impl RunSpans {
         self.run = Some(self.caller.with_span(span));
     }
 
-    fn end(&mut self, outcome: &'static str, exit_status: u8, at: SystemTime) {
+    fn end_run(&mut self, outcome: &'static str, exit_status: u8, at: SystemTime) {
         let Some(context) = self.run.take() else { return };
         let omitted: u32 = self.calls.values().map(|count| count.saturating_sub(MAX_EQUAL_CALLS)).sum();
         let span = context.span();
@@ -166,12 +144,6 @@ impl RunSpans {
             span.set_status(Status::error(outcome));
         }
         span.end_with_timestamp(at);
-    }
-}
-
-impl Observer for RunSpans {
-    fn begin_run(&mut self, id: String, operation: RunKind, member: String, at: SystemTime) {
-        self.begin(id, operation.name(), member, at);
     }
 
     fn begin_step(&mut self, name: &str, at: SystemTime) {
@@ -212,10 +184,6 @@ impl Observer for RunSpans {
         }
         span.end_with_timestamp(call.at);
     }
-
-    fn end_run(&mut self, outcome: Outcome, exit_status: u8, at: SystemTime) {
-        self.end(outcome.name(), exit_status, at);
-    }
 }
 
 #[cfg(test)]
@@ -225,7 +193,7 @@ mod tests {
     use opentelemetry_sdk::error::OTelSdkResult;
     use opentelemetry_sdk::trace::{SpanData, SpanExporter};
     use runner_core::event::{Event, EventKind, Usage};
-    use runner_core::terms::{Step, VerdictKind};
+    use runner_core::terms::{Outcome, RunKind, Step, VerdictKind};
 
     use super::*;
 

@@ -2,7 +2,6 @@
 
 use runner_config::kubeadm::NodeKind;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_core::terms::{LauncherKind, Seed};
 use runner_kubernetes::Api;
 use runner_launch::{ClusterQuota, UnmanagedLauncher};
@@ -76,7 +75,7 @@ impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
     /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
-    pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, CommandError> {
+    pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
         let defaults = &self.resolve_defaults(api.as_ref(), context).await?;
         let plain = self.cluster.trust.plain();
@@ -242,7 +241,7 @@ mod tests {
             telemetry: Default::default(),
             tally: Default::default(),
         };
-        Line::parse_from(line).join.prepare(true, &context).await.map_err(CommandError::without_code)
+        Line::parse_from(line).join.prepare(true, &context).await
     }
 
     #[tokio::test]

@@ -105,8 +105,8 @@ impl JoinLine {
         // For kubeadm, an empty value is the same as none.
         for (name, kind, value) in self.flags.iter().filter(|(.., value)| !value.is_empty()) {
             match kind {
-                Kind::Token => secrets.add_token(name, value)?,
-                Kind::Key => secrets.add_key(name, value)?,
+                Kind::Token => secrets.take_token(name, value)?,
+                Kind::Key => secrets.take_key(name, value)?,
                 Kind::Switch | Kind::Value(_) => {}
             }
         }

@@ -1,7 +1,5 @@
 //! `runner check`
 
-use runner_core::refusal::CommandError;
-
 use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::wiring::trial::{NodeRole, check};
@@ -16,7 +14,7 @@ pub(crate) struct Args {
     join: JoinArgs,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let prepared = match args.role {
         NodeRole::ControlPlane => {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use runner_config::kubeadm::NodeKind;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_core::terms::LauncherKind;
 use runner_node::setup::planned::RunLimits;
 use runner_node::workflows::init;
@@ -40,11 +39,10 @@ pub(crate) struct Args {
     start_timeout: Duration,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     if args.launcher.kind(&context.defaults) == LauncherKind::External {
         return Err(Failure::bad_input("runner must start the first member of a cluster itself")
-            .hint("give --launcher process, static-pod or systemd")
-            .into());
+            .hint("give --launcher process, static-pod or systemd"));
     }
     let defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
     args.trust.check()?;

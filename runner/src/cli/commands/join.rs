@@ -1,7 +1,6 @@
 //! `runner join`
 
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::refusal::CommandError;
 use runner_core::terms::LauncherKind;
 use runner_core::workflow::plan_standby;
 use runner_launch::MemberExit;
@@ -25,11 +24,10 @@ pub(crate) struct Args {
     standby: bool,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     if args.supervise && args.join.launcher.kind(&context.defaults) != LauncherKind::Process {
         return Err(Failure::bad_input("--supervise works only with --launcher process")
-            .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running")
-            .into());
+            .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
     }
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(true, context).await?;

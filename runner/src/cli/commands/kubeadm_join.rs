@@ -5,10 +5,8 @@ use std::path::PathBuf;
 
 use async_trait::async_trait;
 use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
-use runner_core::Problem;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Failure, Outcome, Replaced};
-use runner_core::refusal::CommandError;
 use runner_core::terms::LauncherKind;
 use runner_kubernetes::Api;
 use runner_launch::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
@@ -51,22 +49,22 @@ pub(crate) struct Args {
     purpose: PurposeArgs,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let secrets = args.line.read_secrets()?;
     join_node(&mut args, &secrets, context).await.map_err(|mut error| {
-        *error = secrets.redact_failure(Failure::bad_input(Problem::clone(&error))).problem;
+        secrets.redact_problem(&mut error);
         error
     })
 }
 
-async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult<CommandError> {
+async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
     args.line.check(args.join.kubeadm.config.is_some())?;
     args.join.is_for_kubeadm = true;
     let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     args.join.cluster.trust.check_user()?;
     let (documents, discovery) = read_documents(args)?;
-    let program = Program::ask(&args.kubeadm).await?;
+    let program = Program::inspect(&args.kubeadm).await?;
     if program.is_untested() {
         context.print_warning(&format!(
             "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",
@@ -111,12 +109,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         if args.purpose.replace.is_some() {
             context.print_warning("these commands remove the old member without a proof that this node works");
         }
-        return Ok(print(
-            &Plan::documented(&input).with_kubeadm_arguments(&arguments),
-            args.purpose.standby,
-            secrets,
-            context,
-        )?);
+        return print(&Plan::documented(&input).with_kubeadm_arguments(&arguments), args.purpose.standby, secrets, context);
     }
     // Unreadable patches are refused before kubeadm has written anything.
     defaults.node.patches.clone_from(&args.join.kubeadm.patches);
@@ -190,7 +183,7 @@ impl JoinArguments for Arguments<'_> {
         self.join
             .prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() })
             .await
-            .map_err(CommandError::without_code)
+            .map_err(Failure::without_code)
     }
 
     async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure> {

@@ -3,7 +3,6 @@
 use async_trait::async_trait;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::refusal::CommandError;
 use runner_node::setup::trust::Trust;
 use runner_node::workflows::leave::{Departure, Leaving, Parting};
 
@@ -69,7 +68,7 @@ struct NamedCluster<'a> {
     context: &'a Context,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let parting = match &args.give_up_recovery {
         Some(run) => Parting::GiveUp(run),
@@ -114,7 +113,7 @@ impl Departure for NamedCluster<'_> {
         self.cluster.find().await.map(|()| self.cluster.endpoints.clone())
     }
 
-    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, CommandError> {
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure> {
         self.cluster.endpoints = endpoints;
         self.cluster.own_peer_urls = peer_urls.to_vec();
         remove::remove_member(&self.cluster, &id.to_string(), self.yes, self.context).await

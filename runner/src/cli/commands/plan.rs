@@ -51,7 +51,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let cluster = args.cluster.trust.reader(&context.defaults)?;
     let view = View::read(&*cluster, &endpoints)
         .await
-        .map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) })?;
+        .map_err(|error| Failure::cluster("cannot read the cluster", &error).with_outcome(Outcome::Unreachable))?;
     for voter in view.voters().filter(|voter| voter.status.is_ok() && !voter.healthy()) {
         context.printer.print_warning(&format!(
             "{} answers but does not work with the leader: it counts as down here, although etcd may count it as connected",

@@ -10,7 +10,6 @@ use runner_core::change::ChangeKind;
 use runner_core::event::EventKind;
 use runner_core::pipeline::{Failure, Mode, PolicyEngine};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::refusal::CommandError;
 use runner_core::requirement::PolicyId;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
@@ -98,9 +97,9 @@ struct CheckedPlugin {
     notes: Vec<String>,
 }
 
-pub(crate) async fn run(command: Command, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
     let shown = match command {
-        Command::Test(args) => return Ok(test::run(&args, context).await?),
+        Command::Test(args) => return test::run(&args, context).await,
         Command::Apply(args) => return apply::run(*args, context).await,
         Command::Get(args) => return get::run(*args, context).await,
         Command::Delete(args) => return delete::run(*args, context).await,

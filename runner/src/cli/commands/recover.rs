@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_node::paths::absolute;
 use runner_node::workflows::recover;
 use runner_node::workflows::recover::Order;
@@ -74,9 +73,9 @@ It refuses while a member that it can reach has a quorum, has newer data, or can
 would be lost, and asks. Old members stop when they reach this node, even with newer writes. It keeps the old data, and ends with the steps that bring the other nodes \
 back. If it is killed, run it again.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     if args.snapshot.is_some() && args.bump_revision == 0 {
-        return Err(Failure::bad_input("--bump-revision must be at least 1 with --snapshot").hint("omit it").into());
+        return Err(Failure::bad_input("--bump-revision must be at least 1 with --snapshot").hint("omit it"));
     }
     let folder = args.state.resolve(&context.defaults)?;
     let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));

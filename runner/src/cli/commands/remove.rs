@@ -5,7 +5,6 @@ use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
 use runner_core::pipeline::{Failure, Outcome, observe_led};
-use runner_core::refusal::CommandError;
 use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
 use runner_node::host::Host as _;
 use runner_report::plan;
@@ -58,7 +57,7 @@ To put another node in its place, use `runner replace`, which checks that node f
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
 Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.use_own_member(&args.state, context).await?;
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
     cluster.is_dry_run = args.dry_run;
@@ -93,7 +92,7 @@ async fn take_off_old_member(
     who: &str,
     yes: bool,
     context: &Context,
-) -> Result<bool, CommandError> {
+) -> Result<bool, Failure> {
     let client = cluster.trust.cluster()?;
     let old = read_old_members(&*client, view, context).await;
     let Some(member) = old.choose_gone(&*client, who).await? else { return Ok(false) };
@@ -120,7 +119,7 @@ pub(crate) async fn remove_member(
     who: &str,
     yes: bool,
     context: &Context,
-) -> Result<Outcome, CommandError> {
+) -> Result<Outcome, Failure> {
     let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
     remove_seen(cluster, &view, who, yes, context).await
 }
@@ -131,14 +130,14 @@ async fn remove_seen(
     who: &str,
     yes: bool,
     context: &Context,
-) -> Result<Outcome, CommandError> {
+) -> Result<Outcome, Failure> {
     let client = cluster.trust.cluster()?;
     let seen = member(view, who)?;
     let id = seen.member.id;
     if let Err(refusal) = check_removal(view, id) {
         let mut refusal = explain_refused_removal(&*client, view, id, refusal).await;
         context.commands.for_run(&cluster.endpoints, &cluster.trust).bind(&mut refusal);
-        return Err(refusal.into());
+        return Err(refusal);
     }
     let forecast = Links::observe(&*client, view).await.forecast(&Situation::of(view), &Change::Remove(id));
     let label = seen.member.label();
@@ -172,5 +171,5 @@ async fn remove_seen(
         old.take_off_succeeded(&*client).await;
     }
     let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
-    Ok(cluster.remove(plan, || signals::listen_for_removal(printer), context).await?)
+    cluster.remove(plan, || signals::listen_for_removal(printer), context).await
 }

@@ -3,7 +3,6 @@
 use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Failure, Replaced, observe_led, plan_replacement};
-use runner_core::refusal::CommandError;
 use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
@@ -48,7 +47,7 @@ checks, and the copy of the database, come before that. A member that has left s
 
 If the old member's data is corrupt, stop its etcd first: a running leader would send that data to the new one.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let mut prepared = match args.for_other_node {
         true => args.join.prepare_for_other_node(context).await?,

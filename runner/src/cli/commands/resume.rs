@@ -1,7 +1,6 @@
 //! `runner resume` and `runner rollback`
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_node::workflows::resume::WhichRun;
 use runner_node::workflows::{recover, resume};
 
@@ -47,7 +46,7 @@ impl Args {
     }
 }
 
-pub(crate) async fn resume(args: ResumeArgs, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn resume(args: ResumeArgs, context: &Context) -> CommandResult {
     let which = args.which.resolve(context)?;
     match recover::find_unfinished(&which.folder, which.name.as_deref())? {
         Some(state) => print_ending(recover::resume(&state, context).await?, context),

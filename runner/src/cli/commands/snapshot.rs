@@ -74,7 +74,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         () = signals::stop_requested() => return Err(Failure::interrupted()),
         saved = seed::save(&cluster, &source, &file, &tell) => saved,
     };
-    let bytes = saved.map_err(|problem| problem.ends(Outcome::RolledBack))?;
+    let bytes = saved.map_err(|problem| problem.into_failure(Outcome::RolledBack))?;
     let (name, path) = (source.name, file.display());
     if context.global.output == Output::Json {
         let said = serde_json::json!({ "file": file, "bytes": bytes, "member": source.id, "hasQuorum": chosen.has_quorum });

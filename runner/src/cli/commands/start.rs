@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use runner_core::refusal::CommandError;
 use runner_node::workflows::start::{self, StartOrder};
 
 use crate::cli::args::cluster::TrustArgs;
@@ -49,7 +48,7 @@ another member's node runs a different cluster.
 
 If a majority of the voters has lost its data for good, see `runner recover`.";
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
     let order = StartOrder {

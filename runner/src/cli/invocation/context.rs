@@ -64,4 +64,4 @@ impl Context {
 }
 
 /// How a subcommand ended. A failure is printed once, at the end of the program.
-pub(crate) type CommandResult<E = Failure> = Result<ExitStatus, E>;
+pub(crate) type CommandResult = Result<ExitStatus, Failure>;

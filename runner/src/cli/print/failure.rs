@@ -8,7 +8,7 @@ use std::time::Duration;
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{Failure, Outcome, Severity};
-use runner_core::refusal::{Code, CommandError};
+use runner_core::refusal::Code;
 use runner_report::printer::has_printed_data;
 use runner_report::{ColorChoice, FailureFields, Json, Printer};
 use serde_json::json;
@@ -39,21 +39,21 @@ pub(super) struct FailureObserver {
 }
 
 impl FailurePrinter {
-    pub(crate) fn print(&self, error: &CommandError) {
+    pub(crate) fn print(&self, error: &Failure) {
         let Problem { hints, .. } = self.commands.complete_problem(error);
         self.printer.print_error(&self.commands.complete(&error.write_headline()), &hints);
         self.print_json(error);
     }
 
     /// Prints nothing if the command has printed a document already, because a script reads only one.
-    fn print_json(&self, error: &CommandError) {
+    fn print_json(&self, error: &Failure) {
         if self.output != Output::Json || has_printed_data() {
             return;
         }
         let fields =
-            FailureFields { code: error.code(), commands: self.commands.list_suggested(&error.message, &error.hints) };
+            FailureFields { code: error.name_code(), commands: self.commands.list_suggested(&error.message, &error.hints) };
         let Problem { message, hints } = self.commands.complete_problem(error);
-        let (outcome, exit_status) = (error.outcome(), error.outcome().exit_status());
+        let (outcome, exit_status) = (error.outcome, error.outcome.exit_status());
         if !STREAMING_SUBCOMMANDS.contains(&self.subcommand.as_str()) {
             let document = json!({
                 "outcome": outcome, "exitStatus": exit_status, "code": fields.code, "message": message, "hints": hints,
@@ -89,7 +89,7 @@ pub(crate) fn print_usage_json(error: &clap::Error, words: &[OsString], program:
         commands: PrintedCommands::default(),
         tally: Arc::default(),
     };
-    printer.print_json(&Failure::bad_input(reason.split_whitespace().collect::<Vec<_>>().join(" ")).into());
+    printer.print_json(&Failure::bad_input(reason.split_whitespace().collect::<Vec<_>>().join(" ")));
 }
 
 impl FailureObserver {

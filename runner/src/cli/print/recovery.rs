@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_core::text::quote_for_shell;
 use runner_node::member::record::read_config;
 use runner_node::setup::launcher::ChosenLauncher;
@@ -18,10 +17,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 const KUBEADM_ADMIN_CONFIG: &str = "/etc/kubernetes/admin.conf";
 
 /// Prints the outcome of a recovery that has got so far, and returns the command's result.
-pub(crate) fn print_ending(
-    Ending { recovery, is_changed, ended }: Ending,
-    context: &Context,
-) -> CommandResult<CommandError> {
+pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, context: &Context) -> CommandResult {
     if !is_changed && recovery.request.snapshot.is_some() {
         context.printer.print_warning(
             "nothing was restored now, as this snapshot has been restored before; to give up the writes since then, copy the file \

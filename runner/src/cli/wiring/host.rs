@@ -1,8 +1,10 @@
 //! Lets the node's workflows print, hear signals and execute runs.
 
 use async_trait::async_trait;
+use runner_core::Problem;
+use runner_core::event::EventSink as _;
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
-use runner_core::plain_record::PlainRecord;
 use runner_node::defaults::Defaults;
 use runner_node::host::{Host, OpenRun, Signals};
 use runner_node::setup::trust::Trust;
@@ -47,18 +49,26 @@ impl Host for Context {
         self.commands.complete(text)
     }
 
-    fn keep_record(&self, state: &MemberState, record: &PlainRecord) {
+    fn complete_problem(&self, problem: &Problem) -> Problem {
+        self.commands.complete_problem(problem)
+    }
+
+    fn keep_record(&self, state: &MemberState, milestones: &Milestones, is_changed: bool) {
         if let Some(traces) = self.telemetry.start_traces(&self.defaults.distribution, self.printer) {
-            traces.add_run(record);
+            traces.add_run(milestones);
         }
-        let path = state.record_file(&record.run);
-        if let Err(error) = RunRecord::from(record).write(&path) {
+        let path = state.record_file(&milestones.run);
+        let document = RunRecord::from(milestones);
+        if is_changed {
+            document.mark_changed();
+        }
+        if let Err(error) = document.write(&path) {
             self.warn(&format!("the run's record could not be written to {}: {error}", path.display()));
         }
     }
 
-    async fn notify(&self, record: &PlainRecord, trust: Trust, endpoints: Vec<String>) {
-        OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults).notify(record, None, trust, endpoints, self).await;
+    async fn notify(&self, milestones: &Milestones, trust: Trust, endpoints: Vec<String>) {
+        OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults).notify(milestones, None, trust, endpoints, self).await;
     }
 
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure> {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
 use runner_core::cluster::View;
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Severity};
-use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::runner;
@@ -90,7 +90,7 @@ impl OwnPolicy {
     /// Calls the policy's notifiers, and warns if that fails.
     pub(crate) async fn notify(
         self,
-        record: &PlainRecord,
+        milestones: &Milestones,
         changed: Option<Vec<PolicyId>>,
         trust: Trust,
         endpoints: Vec<String>,
@@ -99,7 +99,7 @@ impl OwnPolicy {
         let notify = async {
             let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
             let config = run_config(&context.defaults, trust, launcher, self.0?, None);
-            Box::pin(config.notify(record, changed, endpoints, &context.defaults.distribution)).await
+            Box::pin(config.notify(milestones, changed, endpoints, &context.defaults.distribution)).await
         };
         let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
         warnings.iter().for_each(|warning| context.print_warning(warning));

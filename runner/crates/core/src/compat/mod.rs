@@ -8,6 +8,7 @@
 //! implementation answers. Only `api.rs` and the other crates' `compat` modules import this module.
 
 pub use self::cluster::Cluster;
+pub use self::failure::Failure;
 pub use self::launcher::Launcher;
 pub use self::pipeline::*;
 pub use self::platform::Platform;
@@ -54,6 +55,7 @@ macro_rules! connect_traits {
 }
 
 mod cluster;
+mod failure;
 mod launcher;
 mod pipeline;
 mod platform;

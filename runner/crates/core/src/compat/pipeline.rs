@@ -1,16 +1,18 @@
-//! The released functions and methods that take one of the released traits.
+//! The released functions and methods that name a released trait, or the released [`Failure`].
 
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{Adapter, Cluster, Launcher, Platform, PolicyEngine, Seeder};
+use super::{Adapter, Cluster, Failure, Launcher, Platform, PolicyEngine, Seeder};
+use crate::cluster::oracle::Forecast;
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, MemberView, View};
 use crate::event::EventSink;
 use crate::pipeline::{
-    self, Absent, Backups, Conclusion, Failure, FromData, Identity, Interrupt, JoinLock, JoinPlan, Journal, JournalState,
-    Look, Membership, Operation, Replaced, Watcher,
+    self, Absent, Backups, Conclusion, FromData, Identity, Interrupt, JoinLock, JoinPlan, Journal, JournalState, Look,
+    Membership, Operation, Replaced, Watcher,
 };
+use crate::workflow::{check_membership, check_removal};
 
 /// Everything outside the pipeline that a run uses.
 #[derive(Clone)]
@@ -138,7 +140,7 @@ pub async fn check_for_worker(plan: JoinPlan, services: Services, interrupt: Int
 ///
 /// Fails if the cluster or its leader cannot be reached.
 pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<View, Failure> {
-    pipeline::observe_led(&Adapter(cluster), endpoints).await
+    Ok(pipeline::observe_led(&Adapter(cluster), endpoints).await?)
 }
 
 /// Removes a member from the member list, under the join lock; a leader hands over first. `chosen` is the member as the
@@ -157,7 +159,7 @@ pub async fn remove(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    pipeline::remove(&Adapter(cluster), lock, endpoints, chosen, cancel).await
+    Ok(pipeline::remove(&Adapter(cluster), lock, endpoints, chosen, cancel).await?)
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`]. Lets joins in progress go first for a
@@ -173,7 +175,7 @@ pub async fn remove_absent(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    pipeline::remove_absent(&Adapter(cluster), lock, endpoints, chosen, cancel).await
+    Ok(pipeline::remove_absent(&Adapter(cluster), lock, endpoints, chosen, cancel).await?)
 }
 
 /// Reads the member list of the cluster that `member` belongs or belonged to.
@@ -193,7 +195,7 @@ pub async fn read_membership(
     given: &[String],
     known: &[String],
 ) -> Result<Membership, Failure> {
-    pipeline::read_membership(&Adapter(cluster), member, is_founder, given, known).await
+    Ok(check_membership(&Adapter(cluster), member, is_founder, given, known).await?)
 }
 
 /// Plans the replacement of this member. A voter that works leaves last; any other member leaves
@@ -203,7 +205,7 @@ pub async fn read_membership(
 ///
 /// Fails if the member cannot leave, or if this node cannot tell whether it works.
 pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) -> Result<Replaced, Failure> {
-    pipeline::plan_replacement(&Adapter(cluster), view, id).await
+    Ok(pipeline::plan_replacement(&Adapter(cluster), view, id).await?)
 }
 
 /// Starts the member of this plan and journal from its existing data, unless it is running. An empty journal state
@@ -222,7 +224,7 @@ pub async fn start_from_data(
     plan: &JoinPlan,
     state: &JournalState,
 ) -> Result<FromData, Failure> {
-    pipeline::start_from_data(&Adapter(launcher), &Adapter(cluster), plan, state).await
+    Ok(pipeline::start_from_data(&Adapter(launcher), &Adapter(cluster), plan, state).await?)
 }
 
 /// Whether a member takes part in the cluster, even if it does not answer this node: behind a firewall, with an expired
@@ -238,5 +240,14 @@ pub async fn takes_part(cluster: &dyn Cluster, view: &View, seen: &MemberView) -
 ///
 /// Fails if the other members do not tell: it may run out of this node's sight then.
 pub async fn surely_takes_part(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Result<bool, Failure> {
-    pipeline::surely_takes_part(&Adapter(cluster), view, seen).await
+    Ok(pipeline::surely_takes_part(&Adapter(cluster), view, seen).await?)
+}
+
+/// Forecasts the removal of a member.
+///
+/// # Errors
+///
+/// Fails if etcd would refuse it, or if the rest of the cluster would have no quorum.
+pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
+    Ok(check_removal(view, id)?)
 }

@@ -6,9 +6,9 @@ use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
+use crate::pipeline::Failure;
 use crate::pipeline::removal::refusals::refuse_out_of_reach;
 use crate::pipeline::surely_takes_part;
-use crate::refusal::Refusal;
 use crate::runner;
 use crate::terms::Severity;
 
@@ -44,7 +44,7 @@ pub async fn find_out_of_reach(cluster: &dyn Cluster, view: &View) -> Vec<Member
 }
 
 /// Returns the refusal of a removal with its true cause, if it takes voters for down that only this machine cannot reach.
-pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving: MemberId, refusal: Refusal) -> Refusal {
+pub async fn explain_refused_removal(cluster: &dyn Cluster, view: &View, leaving: MemberId, refusal: Failure) -> Failure {
     let mut unreached = find_out_of_reach(cluster, view).await;
     unreached.retain(|id| *id != leaving);
     let staying = || view.voters().filter(|seen| seen.member.id != leaving);

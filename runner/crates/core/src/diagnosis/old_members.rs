@@ -9,7 +9,7 @@ use super::outsiders::describe_leave;
 use super::{Cause, Fact, OriginsError, RecoveryClient};
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
 use crate::pipeline::Failure;
-use crate::refusal::{Code, CommandError, Refusal};
+use crate::refusal::Code;
 use crate::runner;
 use crate::terms::Severity;
 use crate::text::{one_line, quote_for_shell};
@@ -116,7 +116,7 @@ impl OldMembers {
     }
 
     /// Returns the old member with this name, id or URL, if there is one. Fails if it may still run.
-    pub async fn choose_gone(&self, cluster: &dyn RecoveryClient, who: &str) -> Result<Option<&Member>, CommandError> {
+    pub async fn choose_gone(&self, cluster: &dyn RecoveryClient, who: &str) -> Result<Option<&Member>, Failure> {
         let mut meant = self.list();
         meant.retain(|old| who == old.name || who == name_for_removal(old) || list_urls(old).any(|url| url == who));
         match meant[..] {
@@ -124,12 +124,12 @@ impl OldMembers {
             [] => Ok(None),
             [member] => match self.look_at(cluster, member).await {
                 None | Some(Fact::No) => Ok(Some(member)),
-                Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member).into()),
+                Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member)),
             },
             _ => {
                 let labels: Vec<_> = meant.into_iter().map(describe_old).collect();
                 let text = format!("several old members are called {who}: {}", labels.join(", "));
-                Err(Failure::bad_input(text).hint("give the URL").into())
+                Err(Failure::bad_input(text).hint("give the URL"))
             }
         }
     }
@@ -166,7 +166,7 @@ impl OldMembers {
         let mut causes = Vec::new();
         for Returnee { member, is_old } in running.iter().filter(|found| !explained.contains(&found.member.id)) {
             let refusal = self.refuse_running(member);
-            let mut cause = Cause::new(Severity::Error, refusal.code().name(), refusal.message.clone());
+            let mut cause = Cause::new(Severity::Error, refusal.name_code(), refusal.message.clone());
             cause.next_steps.clone_from(&refusal.hints);
             if *is_old == Fact::No {
                 let remove = describe_removal(member);
@@ -220,9 +220,9 @@ impl OldMembers {
         [Fact::Yes, Fact::No, Fact::Unknown].into_iter().find(|fact| answers.contains(fact))
     }
 
-    fn refuse_running(&self, member: &Member) -> Refusal {
+    fn refuse_running(&self, member: &Member) -> Failure {
         let text = format!("an etcd runs at the address of {}, which a recovery has left behind", describe_old(member));
-        Refusal::new(Code::OldMemberRuns, text)
+        Failure::refusal(Code::OldMemberRuns, text)
             .hint("keep all clients away from that address, because they could see other data there")
             .hint(format!("run {} on that node", describe_leave(&self.endpoint)))
     }

@@ -26,7 +26,7 @@ pub async fn choose_snapshot_source(cluster: &dyn RecoveryClient, known: &Known)
         Ok(Some(source)) => return Ok(SnapshotSource { source, has_quorum: true }),
         Ok(None) => None,
         Err(error) if error.class() == Class::Fatal => {
-            return Err(Failure { outcome: Outcome::Unreachable, ..Failure::cluster("cannot read the cluster", &error) });
+            return Err(Failure::cluster("cannot read the cluster", &error).with_outcome(Outcome::Unreachable));
         }
         Err(error) => Some(error),
     };

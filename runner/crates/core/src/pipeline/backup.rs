@@ -15,7 +15,7 @@ use super::{Failure, Source};
 use crate::cluster::View;
 use crate::event::{Event, EventKind};
 use crate::human;
-use crate::refusal::{Code, Refusal};
+use crate::refusal::Code;
 use crate::terms::Step;
 
 /// The time between two reports of progress.
@@ -68,7 +68,7 @@ pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
 }
 
 fn refuse(run: &mut Run, problem: crate::Problem) -> Failure {
-    findings::report(run, Refusal::new(Code::BackupFailed, problem))
+    findings::report(run, Failure::refusal(Code::BackupFailed, problem))
 }
 
 fn source(run: &mut Run, view: &View) -> Result<Source, Failure> {

@@ -60,10 +60,9 @@ pub(super) async fn claim(run: &mut Run) -> Result<Claim, Failure> {
             }
             Err(error) => {
                 let text = format!("cannot tell whether the member is a voter: {error}");
-                backoff
-                    .wait(run, &text)
-                    .await
-                    .map_err(|failure| Problem { message: text, hints: failure.problem.hints }.ends(failure.outcome))?;
+                backoff.wait(run, &text).await.map_err(|failure| {
+                    Problem { message: text, hints: failure.problem.hints }.into_failure(failure.outcome)
+                })?;
             }
         }
     }

@@ -10,7 +10,6 @@ use super::{Answer, Failure, Finding};
 use crate::clock;
 use crate::cluster::View;
 use crate::decision::{Ruling, describe_finding};
-use crate::refusal::CommandError;
 use crate::terms::{Mode, Severity};
 
 /// The number of findings of each kind.
@@ -50,15 +49,14 @@ pub(super) fn warn(run: &mut Run, code: &str, message: &str) {
 }
 
 /// Reports a refusal as a finding, which carries its code. Returns the failure that ends the step.
-pub(super) fn report(run: &mut Run, error: impl Into<CommandError>) -> Failure {
-    let error = error.into();
-    if let CommandError::Refused(refusal) = &error {
-        let (code, message) = (refusal.code().name().to_owned(), refusal.message.clone());
+pub(super) fn report(run: &mut Run, failure: Failure) -> Failure {
+    if let Some(code) = failure.code() {
+        let (code, message) = (code.name().to_owned(), failure.message.clone());
         let finding =
-            Finding { severity: Severity::Error, code, message, remedy: refusal.hints.first().cloned(), member: None };
+            Finding { severity: Severity::Error, code, message, remedy: failure.hints.first().cloned(), member: None };
         run.emit(describe_finding("runner", &finding, None, false));
     }
-    error.without_code()
+    failure.without_code()
 }
 
 /// Reports findings of runner itself, and counts them.

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
-use crate::refusal::{Code, CommandError, Refusal};
+use crate::refusal::Code;
 use crate::runner;
 use crate::terms::Outcome;
 
@@ -39,24 +39,13 @@ pub struct Membership {
 ///
 /// Fails if the cluster cannot be read, if a given endpoint belongs to another cluster, or if the
 /// answers disagree about the member.
-pub async fn read_membership(
-    cluster: &dyn Cluster,
-    member: Identity,
-    is_founder: bool,
-    given: &[String],
-    known: &[String],
-) -> Result<Membership, Failure> {
-    check_membership(cluster, member, is_founder, given, known).await.map_err(CommandError::without_code)
-}
-
-/// Does the same as [`read_membership`], and refuses with a code.
 pub async fn check_membership(
     cluster: &dyn Cluster,
     member: Identity,
     is_founder: bool,
     given: &[String],
     known: &[String],
-) -> Result<Membership, CommandError> {
+) -> Result<Membership, Failure> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
     let endpoints: Vec<&String> = given.iter().chain(known.iter().filter(|url| !given.contains(url))).collect();
     let is_sufficient = |url: &String| given.is_empty() || given.contains(url);
@@ -67,25 +56,25 @@ pub async fn check_membership(
         for (&url, answer) in endpoints.iter().zip(answers) {
             match answer {
                 Ok(list) if list.cluster_id == member.cluster_id => lists.push((url.clone(), list)),
-                Ok(list) if given.contains(url) => return Err(refuse_other_cluster(url, list.cluster_id, member).into()),
+                Ok(list) if given.contains(url) => return Err(refuse_other_cluster(url, list.cluster_id, member)),
                 Err(error) if is_sufficient(url) => errors.push(error),
                 Ok(_) | Err(_) => {}
             }
         }
         if lists.iter().any(|(url, _)| is_sufficient(url)) {
-            return Ok(reconcile(lists, member, is_founder)?);
+            return reconcile(lists, member, is_founder);
         }
 
         let may_pass = |error: &ClusterError| error.class() != Class::Fatal && error.reason != Reason::Unreachable;
         if !errors.iter().any(may_pass) || Instant::now() >= deadline {
-            return Err(explain_silence(&errors).into());
+            return Err(explain_silence(&errors));
         }
         sleep(RETRY_DELAY).await;
     }
 }
 
 /// Combines the endpoints' lists, of which there is at least one.
-fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: bool) -> Result<Membership, Refusal> {
+fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: bool) -> Result<Membership, Failure> {
     let id = member.member_id;
     // A founder that was started without its data is the only member of a second cluster.
     let is_refounded = |list: &MemberList| is_founder && list.members.iter().all(|other| other.id == id);
@@ -95,7 +84,7 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     let find = |is_listed: bool| lists.iter().find(|(_, list)| list.get(id).is_some() == is_listed);
     if let (Some((with, _)), Some((without, _))) = (find(true), find(false)) {
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
-        return Err(Refusal::new(Code::MemberListsDiffer, text)
+        return Err(Failure::refusal(Code::MemberListsDiffer, text)
             .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first")
             .hint(format!(
                 "if {} has made one of them, give that one alone as --endpoints, with --after-recovery",
@@ -106,9 +95,9 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     Ok(Membership { list: lists.swap_remove(0), endpoints })
 }
 
-fn refuse_other_cluster(url: &str, cluster_id: u64, member: Identity) -> Refusal {
+fn refuse_other_cluster(url: &str, cluster_id: u64, member: Identity) -> Failure {
     let text = format!("{url} belongs to cluster {cluster_id:x}, but this node's member to cluster {:x}", member.cluster_id);
-    Refusal::new(Code::EndpointOfOtherCluster, text)
+    Failure::refusal(Code::EndpointOfOtherCluster, text)
         .hint("correct --endpoints; if that cluster was recovered from this one, add --after-recovery")
 }
 
@@ -118,7 +107,7 @@ fn explain_silence(errors: &[ClusterError]) -> Failure {
         Some(error) => Failure::cluster("cannot read the cluster", error),
         None => Failure::new(Outcome::Unreachable, "no known endpoint belongs to the member's cluster"),
     };
-    Failure { outcome: Outcome::Unreachable, ..failure }.hint("give the client URLs of the other voters as --endpoints")
+    failure.with_outcome(Outcome::Unreachable).hint("give the client URLs of the other voters as --endpoints")
 }
 
 #[cfg(test)]
@@ -143,7 +132,7 @@ mod tests {
     fn a_second_cluster_on_another_node_does_not_prove_a_removal() {
         for real in [&[1, 2][..], &[1]] {
             let lists = vec![answer("second", &[9]), answer("real", real)];
-            assert_eq!(reconcile(lists, OURS, false).unwrap_err().code(), Code::MemberListsDiffer);
+            assert_eq!(reconcile(lists, OURS, false).unwrap_err().code(), Some(Code::MemberListsDiffer));
         }
     }
 

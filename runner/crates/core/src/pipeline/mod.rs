@@ -8,11 +8,12 @@
 pub use absent::Absent;
 pub use backup::backup_source;
 pub use execute::{Operation, execute, execute_since};
+pub use failure::Failure;
 pub use gate::{GateDecision, Window};
 pub use journal::{Journal, JournalError, JournalState, Peeked, Record};
-pub use leave::{Membership, read_membership};
+pub use leave::Membership;
 pub use liveness::{surely_takes_part, takes_part};
-pub use outcome::{Conclusion, Failure};
+pub use outcome::Conclusion;
 pub use plan::{Gate, JoinPlan, Purpose, Replaced, Timeouts};
 pub use ports::backups::{Backup, Backups};
 pub use ports::launcher::{
@@ -24,7 +25,7 @@ pub use ports::policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEng
 pub use ports::seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
-pub use removal::{observe_led, removable, remove, remove_absent};
+pub use removal::{observe_led, remove, remove_absent};
 pub use replacement::plan_replacement;
 pub use run::Interrupt;
 pub use start::{FromData, start_from_data};
@@ -52,6 +53,7 @@ mod claim;
 mod departure;
 pub(crate) mod describe;
 mod execute;
+mod failure;
 mod findings;
 pub(crate) mod forced;
 mod forecast;

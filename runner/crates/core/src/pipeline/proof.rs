@@ -11,7 +11,8 @@ use super::learner_link;
 use crate::cluster::same_data::describe_other_members;
 use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 use crate::diagnosis::Fact;
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::{runner, unchecked};
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
@@ -66,7 +67,15 @@ pub(super) enum Proof {
     /// No voter can take over from the leader. More tries would only disturb the clients.
     Refused { reason: String },
     /// The learner has the entry, but not the leader's keys or members.
-    Diverged(Refusal),
+    Diverged(Failure),
+}
+
+/// What has become of a fresh entry.
+enum Entry<'a> {
+    /// These voters of the future cluster have applied the entry, and so has its learner.
+    AppliedBy(Vec<Voter<'a>>),
+    /// Says what the proof lacks.
+    Unproved(Proof),
 }
 
 /// A voter of the future cluster that is healthy now.
@@ -110,14 +119,14 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     let (unreachable, unproved) = future.check_links_to_candidate().await.unwrap_or_default();
     // A learner that is cut off has both faults, and this one says more.
     let mut followers = match future.apply_entry(leader).await? {
-        Ok(followers) => followers,
-        Err(failed) => return Ok(failed),
+        Entry::AppliedBy(followers) => followers,
+        Entry::Unproved(proof) => return Ok(proof),
     };
     // Only a learner that has applied the entry must know of every change of the members.
     if has_other_members && let Some(difference) = future.compare_members(leader).await? {
         let text = format!("the learner's member list is not the leader's: it {difference}");
         let hint = "if etcd 3.5 runs on a voter, upgrade it to 3.5.26 or later, which repairs the list in its database";
-        return Ok(Proof::Diverged(Refusal::new(Code::LearnerMembersDiffer, text).hint(hint)));
+        return Ok(Proof::Diverged(Failure::refusal(Code::LearnerMembersDiffer, text).hint(hint)));
     }
     match unreachable {
         Some(reason) => Ok(Proof::OneWay { reason }),
@@ -134,8 +143,8 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
 impl<'a> FutureCluster<'a> {
     /// Writes an entry at this leader. Returns the voters that follow it, or what the proof lacks.
     /// Waits for more of them than needed only if this leader is to leave.
-    async fn apply_entry(&self, leader: Voter<'_>) -> Result<Result<Vec<Voter<'a>>, Proof>> {
-        let missing = |reason| Ok(Err(Proof::Missing { reason }));
+    async fn apply_entry(&self, leader: Voter<'_>) -> Result<Entry<'a>> {
+        let missing = |reason| Ok(Entry::Unproved(Proof::Missing { reason }));
         let received_before = match self.candidate {
             Some(learner) => self.cluster.received_bytes(leader.endpoint, learner.id).await,
             None => None,
@@ -178,7 +187,7 @@ impl<'a> FutureCluster<'a> {
         }
 
         // The learner comes last, because etcd would also promote one that has just died.
-        let Some(learner) = self.candidate else { return Ok(Ok(followers)) };
+        let Some(learner) = self.candidate else { return Ok(Entry::AppliedBy(followers)) };
         // It serves no linearizable read, so the leader's metrics must show its acknowledgement.
         let has_grown = || async { self.cluster.received_bytes(leader.endpoint, learner.id).await > received_before };
         let began = Instant::now();
@@ -196,12 +205,16 @@ impl<'a> FutureCluster<'a> {
         if let Some(wanted) = revision {
             match self.cluster.read_revision(&learner.client_url).await {
                 Some(reached) if reached >= wanted => {}
-                Some(reached) => return Ok(Err(Proof::Diverged(refuse_lower_revision(reached, wanted)))),
+                Some(reached) => return Ok(Entry::Unproved(Proof::Diverged(refuse_lower_revision(reached, wanted)))),
                 None => return missing("the learner does not tell its revision".to_owned()),
             }
         }
         let unheard = "the leader receives nothing from the learner: open the learner's peer port for the voters";
-        Ok(if is_heard { Ok(followers) } else { Err(Proof::OneWay { reason: unheard.to_owned() }) })
+        Ok(if is_heard {
+            Entry::AppliedBy(followers)
+        } else {
+            Entry::Unproved(Proof::OneWay { reason: unheard.to_owned() })
+        })
     }
 
     /// Says how the learner's member list differs from the leader's. A learner tells its list only at its peer port.
@@ -286,14 +299,16 @@ impl<'a> FutureCluster<'a> {
                 moved => moved.err().map(|error| format!("{label} did not take over: {error}")),
             };
             let mut applied = self.apply_entry(successor).await;
-            if matches!(applied, Ok(Ok(_))) {
+            if matches!(applied, Ok(Entry::AppliedBy(_))) {
                 sleep(HANDOVER_SETTLE_TIME).await;
                 applied = self.apply_entry(successor).await;
             }
             let reason = match applied {
-                Ok(Ok(_)) => return Ok(Proof::Given { leader: successor.endpoint.to_owned(), unproved: Vec::new() }),
-                Ok(Err(Proof::Missing { reason })) => reason,
-                Ok(Err(about_learner)) => return Ok(about_learner),
+                Ok(Entry::AppliedBy(_)) => {
+                    return Ok(Proof::Given { leader: successor.endpoint.to_owned(), unproved: Vec::new() });
+                }
+                Ok(Entry::Unproved(Proof::Missing { reason })) => reason,
+                Ok(Entry::Unproved(about_learner)) => return Ok(about_learner),
                 Err(error) => error.to_string(),
             };
             reasons.push(failed_move.unwrap_or(reason));
@@ -321,11 +336,11 @@ impl<'a> FutureCluster<'a> {
     }
 }
 
-fn refuse_lower_revision(reached: u64, wanted: u64) -> Refusal {
+fn refuse_lower_revision(reached: u64, wanted: u64) -> Failure {
     let text = format!(
         "the learner lacks the cluster's data: it has applied the whole log, but is at revision {reached} instead of {wanted}"
     );
-    Refusal::new(Code::LearnerDataDiffers, text)
+    Failure::refusal(Code::LearnerDataDiffers, text)
         .hint(format!("run {}, which compares the voters' data", runner!("status")))
         .hint("if this cluster was restored, its etcdutl may be newer than its etcd: restore it with the etcdutl of its own version")
 }

@@ -13,7 +13,6 @@ use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
-use crate::refusal::{CommandError, Refusal};
 use crate::runner;
 use crate::terms::Outcome;
 
@@ -106,7 +105,7 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
             )),
             Err(error) => {
                 let failure = Failure::cluster("cannot read the cluster", &error);
-                let failure = Failure { outcome: Outcome::Unreachable, ..failure };
+                let failure = failure.with_outcome(Outcome::Unreachable);
                 if error.class() == Class::Fatal {
                     return Err(failure);
                 }
@@ -125,12 +124,7 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
 /// # Errors
 ///
 /// Fails if etcd would refuse it, or if the rest of the cluster would have no quorum.
-pub fn removable(view: &View, id: MemberId) -> Result<Forecast, Failure> {
-    check_removal(view, id).map_err(Refusal::without_code)
-}
-
-/// Does the same as [`removable`], and refuses with a code.
-pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Refusal> {
+pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Failure> {
     let forecast = Forecast::of(&Situation::of(view), &Change::Remove(id));
     let others = || view.voters().filter(|other| other.member.id != id);
     let would_stop = others().filter(|other| other.healthy()).count() < quorum(others().count());
@@ -160,7 +154,7 @@ pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Refusal> {
 ///
 /// # Errors
 ///
-/// Fails if a node is joining, for the reasons of [`removable`], or if the cluster does not answer. The message says if
+/// Fails if a node is joining, for the reasons of [`check_removal`], or if the cluster does not answer. The message says if
 /// the member may have been removed all the same.
 pub async fn remove(
     cluster: &dyn Cluster,
@@ -169,9 +163,7 @@ pub async fn remove(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional)
-        .await
-        .map_err(CommandError::without_code)
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional).await
 }
 
 /// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
@@ -187,9 +179,7 @@ pub async fn remove_absent(
     chosen: &Member,
     cancel: &CancellationToken,
 ) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional)
-        .await
-        .map_err(CommandError::without_code)
+    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional).await
 }
 
 /// Takes the lock, and removes the member.
@@ -199,7 +189,7 @@ pub(super) async fn locked(
     endpoints: &[String],
     removal: Removal<'_>,
     decision: &mut dyn Decision,
-) -> Result<(), CommandError> {
+) -> Result<(), Failure> {
     let Removal { chosen, cancel, .. } = removal;
     let view = observe_led(cluster, endpoints).await?;
     let mut leader = leader(&view)?;
@@ -225,9 +215,9 @@ pub(super) async fn locked(
         Err(error) if matches!(error.reason, Reason::NoSpace | Reason::Corrupt) => {
             under_lock(cluster, None, &view, removal, decision, &mut requested).await
         }
-        Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted().into()),
-        Ok(Some(queue)) => Err(refusals::refuse_held_lock(&queue.node, &queue.run).into()),
-        Err(error) => Err(Failure::cluster("cannot take the join lock", &error).into()),
+        Ok(Some(_)) if cancel.is_cancelled() => Err(Failure::interrupted()),
+        Ok(Some(queue)) => Err(refusals::refuse_held_lock(&queue.node, &queue.run)),
+        Err(error) => Err(Failure::cluster("cannot take the join lock", &error)),
     };
     // If this fails, the lease expires by itself soon after the command has ended.
     let mut answers = true;
@@ -245,8 +235,7 @@ pub(super) async fn locked(
     if requested && !answers && chosen.voter() {
         let text = format!("the removal of {} was requested, and the cluster has stopped answering", chosen.label());
         return Err(Failure::new(Outcome::Stuck, text)
-            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status")))
-            .into());
+            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status"))));
     }
     ended.map_err(|mut failure| {
         if requested {
@@ -274,7 +263,7 @@ pub(super) async fn under_lock(
     removal: Removal<'_>,
     decision: &mut dyn Decision,
     requested: &mut bool,
-) -> Result<(), CommandError> {
+) -> Result<(), Failure> {
     let Removal { chosen, condition, cancel } = removal;
     let (label, began, mut answered) = (chosen.label(), Instant::now(), false);
     let endpoints = other_endpoints(before, chosen.id);
@@ -295,25 +284,25 @@ pub(super) async fn under_lock(
         }
         let Some(now) = view.get(chosen.id) else {
             let gone = Failure::new(Outcome::Overtaken, format!("{label} was removed by somebody else"));
-            return if *requested { Ok(()) } else { Err(gone.into()) };
+            return if *requested { Ok(()) } else { Err(gone) };
         };
         let of = |member: &Member| (member.learner, member.started(), member.peer_urls.clone());
         if of(&now.member) != of(chosen) {
-            return Err(refusals::refuse_changed_member(&label).into());
+            return Err(refusals::refuse_changed_member(&label));
         }
         if let Some(gone) = before.voters().find(|voter| chosen.voter() && view.get(voter.member.id).is_none()) {
-            return Err(refusals::refuse_changed_voters(&label, &gone.member.label()).into());
+            return Err(refusals::refuse_changed_voters(&label, &gone.member.label()));
         }
         let leader = leader(&view)?;
         match &condition {
             While::Down { successor: None } if now.member.voter() && takes_part(cluster, &view, now).await => {
-                return Err(refusals::refuse_answering(&label).into());
+                return Err(refusals::refuse_answering(&label));
             }
             While::Down { successor: Some(_) } if surely_takes_part(cluster, &view, now).await? => {
-                return Err(refusals::refuse_replaced_answering(&label).into());
+                return Err(refusals::refuse_replaced_answering(&label));
             }
             While::Absent if !matches!(is_absent(cluster, &leader, &view.list(), &now.member).await, Ok(true)) => {
-                return Err(refusals::refuse_started(&label).into());
+                return Err(refusals::refuse_started(&label));
             }
             While::Chosen | While::Replaced { .. } | While::Down { .. } | While::Absent => {}
         }
@@ -331,14 +320,14 @@ pub(super) async fn under_lock(
             }
         }
         let proof = match held {
-            _ if is_interrupted() => return Err(Failure::interrupted().into()),
-            Ok(false) => return Err(refusals::refuse_lost_lock().into()),
+            _ if is_interrupted() => return Err(Failure::interrupted()),
+            Ok(false) => return Err(refusals::refuse_lost_lock()),
             Ok(true) if chosen.voter() => prove(cluster, &view, change).await,
             Ok(true) => Ok(Proof::Given { leader, unproved: Vec::new() }),
             Err(error) => Err(error),
         };
         let problem = match proof {
-            _ if is_interrupted() => return Err(Failure::interrupted().into()),
+            _ if is_interrupted() => return Err(Failure::interrupted()),
             Ok(Proof::Given { .. })
                 if matches!(condition, While::Down { .. } | While::Absent) && looked.elapsed() > FRESH =>
             {
@@ -352,18 +341,18 @@ pub(super) async fn under_lock(
                     Ok(()) if !std::mem::replace(&mut answered, true) => continue,
                     Ok(()) => "it is still in the member list".to_owned(),
                     Err(error) if error.class() == Class::Fatal && error.reason != Reason::MemberNotFound => {
-                        return Err(Failure::cluster("cannot remove the member", &error).into());
+                        return Err(Failure::cluster("cannot remove the member", &error));
                     }
                     Err(error) => error.to_string(),
                 }
             }
             Ok(Proof::Missing { reason } | Proof::OneWay { reason }) => reason,
-            Ok(Proof::Refused { reason }) => return Err(refusals::refuse_unproved(&reason).into()),
-            Ok(Proof::Diverged(refusal)) => return Err(refusal.into()),
+            Ok(Proof::Refused { reason }) => return Err(refusals::refuse_unproved(&reason)),
+            Ok(Proof::Diverged(refusal)) => return Err(refusal),
             Err(error) => error.to_string(),
         };
         if began.elapsed() >= PATIENCE {
-            return Err(Failure::new(Outcome::TimedOut, format!("{label} could not be removed: {problem}")).into());
+            return Err(Failure::new(Outcome::TimedOut, format!("{label} could not be removed: {problem}")));
         }
         sleep(PAUSE).await;
     }

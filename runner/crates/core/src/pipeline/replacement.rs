@@ -1,7 +1,8 @@
 //! Decides, before the operator is asked, whether a chosen member may leave, and when.
 
 use super::plan::workflow::RemovalCondition;
-use super::{Failure, Replaced, observe_led, removable, surely_takes_part, takes_part};
+use super::removal::check_removal;
+use super::{Failure, Replaced, observe_led, surely_takes_part, takes_part};
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
 use crate::runner;
 use crate::terms::Outcome;
@@ -38,7 +39,7 @@ pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) 
     }
     let first = seen.member.learner || !seen.healthy();
     if first {
-        removable(&view, id)?;
+        check_removal(&view, id).map_err(Failure::without_code)?;
     }
     Ok(Replaced { member: seen.member.clone(), first })
 }
@@ -95,5 +96,5 @@ pub async fn check_lost_voter(
         };
         return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
     }
-    removable(view, old.member.id).map(drop)
+    check_removal(view, old.member.id).map(drop).map_err(Failure::without_code)
 }

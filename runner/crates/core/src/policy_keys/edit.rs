@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_POLICIES, PolicyKeys, RETIRED_KEY, StoredPolicy};
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::requirement::{PolicyId, Requirement};
 use crate::runner;
 use crate::stored_key::{self, KeyError};
@@ -20,7 +21,7 @@ struct Retired {
 #[doc(hidden)]
 impl PolicyKeys {
     /// Returns the keys with this policy in the place of the one of its name. `goes_back` allows a digest that was retired.
-    pub fn with_stored(&self, policy: &StoredPolicy, goes_back: bool) -> Result<Self, Refusal> {
+    pub fn with_stored(&self, policy: &StoredPolicy, goes_back: bool) -> Result<Self, Failure> {
         let before = self.find_replaceable(&policy.id.name)?;
         // Only a readable requirement can have the marker.
         self.read_replaceable_requirement()?;
@@ -29,8 +30,11 @@ impl PolicyKeys {
             return Ok(self.with_marker());
         }
         if self.find_key(&policy.id.name).is_none() && self.list_names().len() >= MAX_POLICIES {
-            return Err(Refusal::new(Code::TooManyPolicies, format!("the cluster stores {MAX_POLICIES} policies already"))
-                .hint(format!("put the plugins into one of those that {} lists", runner!("policy get"))));
+            return Err(Failure::refusal(
+                Code::TooManyPolicies,
+                format!("the cluster stores {MAX_POLICIES} policies already"),
+            )
+            .hint(format!("put the plugins into one of those that {} lists", runner!("policy get"))));
         }
 
         let before = before.map(|before| before.id);
@@ -40,7 +44,7 @@ impl PolicyKeys {
     }
 
     /// Returns the keys without the policy of this name. No other key stands in the way of that.
-    pub fn without_stored(&self, name: &str) -> Result<Self, Refusal> {
+    pub fn without_stored(&self, name: &str) -> Result<Self, Failure> {
         let before = self.find_replaceable(name)?.map(|before| before.id);
         let mut after = self.with_succession(before.as_slice(), &[], true).unwrap_or_else(|_| self.clone());
         after.values.retain(|key, _| Some(key) != self.find_key(name));
@@ -50,7 +54,7 @@ impl PolicyKeys {
     /// Returns the keys with a requirement of these policies, beside the accepted ones if `adds`.
     ///
     /// An added policy may be a retired one: that is the first step of a return to an earlier policy, and ends no other rule.
-    pub fn with_required(&self, policies: &[PolicyId], adds: bool, goes_back: bool) -> Result<Self, Refusal> {
+    pub fn with_required(&self, policies: &[PolicyId], adds: bool, goes_back: bool) -> Result<Self, Failure> {
         let before = self.read_replaceable_requirement()?;
         if adds {
             self.read_requirement()?;
@@ -64,7 +68,7 @@ impl PolicyKeys {
     }
 
     /// Returns the keys without a requirement. Its digests are not retired: the same policy may be stored next.
-    pub fn without_required(&self) -> Result<Self, Refusal> {
+    pub fn without_required(&self) -> Result<Self, Failure> {
         self.read_replaceable_requirement()?;
         Ok(self.with_requirement(None))
     }
@@ -89,15 +93,15 @@ impl PolicyKeys {
     }
 
     /// Returns the policy of this name, unless its key is damaged. Refuses if a later release has written the key.
-    fn find_replaceable(&self, name: &str) -> Result<Option<StoredPolicy>, Refusal> {
+    fn find_replaceable(&self, name: &str) -> Result<Option<StoredPolicy>, Failure> {
         match self.find_stored(name) {
-            Some(Err(refusal)) if refusal.code() == Code::UpgradeNeeded => Err(refusal),
+            Some(Err(refusal)) if refusal.code() == Some(Code::UpgradeNeeded) => Err(refusal),
             entry => Ok(entry.and_then(Result::ok)),
         }
     }
 
     /// Does the same for the requirement.
-    fn read_replaceable_requirement(&self) -> Result<Option<Requirement>, Refusal> {
+    fn read_replaceable_requirement(&self) -> Result<Option<Requirement>, Failure> {
         match self.read_requirement().unwrap_or_default() {
             Some(Requirement { later_key: Some(key), .. }) => Err(key.refuse()),
             requirement => Ok(requirement),
@@ -105,7 +109,7 @@ impl PolicyKeys {
     }
 
     /// Retires the policies that go, and refuses those that come back.
-    fn with_succession(&self, before: &[PolicyId], after: &[PolicyId], goes_back: bool) -> Result<Self, Refusal> {
+    fn with_succession(&self, before: &[PolicyId], after: &[PolicyId], goes_back: bool) -> Result<Self, Failure> {
         let has = |policies: &[PolicyId], wanted: &PolicyId| policies.iter().any(|policy| policy.digest == wanted.digest);
         let key = RETIRED_KEY.as_bytes();
         let mut retired = match self.read_retired() {
@@ -133,8 +137,8 @@ impl PolicyKeys {
     }
 }
 
-fn refuse_outdated(message: String) -> Refusal {
-    Refusal::new(Code::PolicyOutdated, message)
+fn refuse_outdated(message: String) -> Failure {
+    Failure::refusal(Code::PolicyOutdated, message)
         .hint(format!("this file may be stale: {} shows what the cluster has now", runner!("policy get")))
         .hint("only if exactly this policy is to apply again for all nodes, add --go-back")
 }

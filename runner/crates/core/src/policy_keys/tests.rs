@@ -31,10 +31,10 @@ fn is_old_node_refused(keys: &PolicyKeys, version: &str) -> bool {
 fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
     let keys = apply_all(&["1", "2"]);
     assert_eq!(keys.with_stored(&make("2"), false).unwrap(), keys);
-    assert_eq!(keys.with_stored(&make("1"), false).unwrap_err().code(), Code::PolicyOutdated);
+    assert_eq!(keys.with_stored(&make("1"), false).unwrap_err().code(), Some(Code::PolicyOutdated));
     let back = keys.with_stored(&make("1"), true).unwrap();
     assert_eq!(back.with_stored(&make("1"), false).unwrap(), back);
-    assert_eq!(back.with_stored(&make("2"), false).unwrap_err().code(), Code::PolicyOutdated);
+    assert_eq!(back.with_stored(&make("2"), false).unwrap_err().code(), Some(Code::PolicyOutdated));
 
     let deleted = keys.without_stored("prod").unwrap();
     assert!(deleted.list_stored().is_empty() && deleted.without_stored("prod").unwrap() == deleted);
@@ -61,7 +61,7 @@ fn only_a_rollout_in_two_steps_returns_to_an_earlier_policy() {
     };
     let new = roll_out(&roll_out(&PolicyKeys::default(), "old").unwrap(), "new").unwrap();
     assert_eq!(roll_out(&new, "new").unwrap(), new);
-    assert_eq!(new.with_required(&[name("old")], false, false).unwrap_err().code(), Code::PolicyOutdated);
+    assert_eq!(new.with_required(&[name("old")], false, false).unwrap_err().code(), Some(Code::PolicyOutdated));
     assert_eq!(roll_out(&new, "old").unwrap().list_required_ids(), [name("old")]);
     assert!(new.without_required().unwrap().with_stored(&make("new"), false).is_ok());
 }
@@ -99,7 +99,7 @@ fn a_key_that_cannot_be_used_refuses_and_hides_no_other() {
     let large = stored_key::encode(&StoredPolicy { text: "x".repeat(256 << 10), ..make("1") });
     for value in ["damaged", &stored_key::encode(&make("1")), &large] {
         let keys = put(apply_all(&["1"]), "/runner.dev/policies/other", value);
-        let codes: Vec<_> = keys.list_stored().into_iter().map(|entry| entry.err().map(|it| it.code())).collect();
+        let codes: Vec<_> = keys.list_stored().into_iter().map(|entry| entry.err().and_then(|it| it.code())).collect();
         assert_eq!(codes, [Some(Code::PolicyUnusable), None]);
         assert_eq!(keys.without_stored("other").unwrap().list_names(), ["prod"]);
     }
@@ -109,7 +109,7 @@ fn a_key_that_cannot_be_used_refuses_and_hides_no_other() {
 fn a_key_of_a_later_release_is_never_rewritten() {
     for key in ["/runner.dev/policies/prod", RETIRED_KEY, Requirement::KEY] {
         let keys = put(apply_all(&["1"]), key, r#"{"version":2}"#);
-        assert_eq!(keys.with_stored(&make("2"), true).unwrap_err().code(), Code::UpgradeNeeded, "{key}");
+        assert_eq!(keys.with_stored(&make("2"), true).unwrap_err().code(), Some(Code::UpgradeNeeded), "{key}");
         let after = keys.without_stored("prod").unwrap_or(keys);
         assert_eq!(after.values[key.as_bytes()], br#"{"version":2}"#);
     }
@@ -123,7 +123,7 @@ fn the_number_of_policies_is_limited() {
     };
     let full = (0..MAX_POLICIES).try_fold(PolicyKeys::default(), add).unwrap();
     assert!(full.list_stored().iter().all(Result::is_ok));
-    assert_eq!(add(full.clone(), MAX_POLICIES).unwrap_err().code(), Code::TooManyPolicies);
+    assert_eq!(add(full.clone(), MAX_POLICIES).unwrap_err().code(), Some(Code::TooManyPolicies));
 
     // Keys of other programs must not push a policy out of what is read.
     let crowded =

@@ -11,7 +11,7 @@ use crate::record::ToldEvent;
 use crate::state::millis;
 use runner_core::change::{ChangeContext, Notice};
 use runner_core::event::Event;
-use runner_core::plain_record::PlainRecord;
+use runner_core::milestone::Milestones;
 
 /// Returns the events as guests see them: the whole event as JSON, with its kind and time beside it.
 pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {
@@ -25,15 +25,10 @@ pub(crate) fn append_notice(before: &[Event], notice: &Notice) -> Arc<[ToldEvent
     events(before).iter().cloned().chain([notice]).collect()
 }
 
-/// Returns the first and the last event of a run that has none of its own.
-pub(crate) fn describe_record(record: &PlainRecord) -> Arc<[ToldEvent]> {
-    let started =
-        json!({ "kind": "run-started", "run": record.run, "operation": record.operation, "member": record.member });
-    let finished = json!({
-        "kind": "run-finished", "outcome": record.outcome, "exitStatus": record.exit_status, "message": record.problem.message,
-        "hints": record.problem.hints, "durationMs": record.measure_millis(),
-    });
-    Arc::new([make_event(record.started, started), make_event(record.finished, finished)])
+/// Returns the start and the end of a run, which is all that notifiers learn about a command outside the pipeline.
+pub(crate) fn describe_ends(milestones: &Milestones) -> Arc<[ToldEvent]> {
+    let ends = milestones.list.first().into_iter().chain(milestones.list.last());
+    ends.map(|(at, milestone)| make_event(*at, json!(milestone))).collect()
 }
 
 /// Adds the author and the policies to the start of the run, so that a notifier of any contract can pass them on.

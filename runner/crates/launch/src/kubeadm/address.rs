@@ -26,7 +26,8 @@ impl DefaultAddress {
     /// # Errors
     ///
     /// Fails if there is no default route, or no such address.
-    pub fn choose(prefer_ipv6: bool) -> Result<Self, Failure> {
+    #[doc(hidden)]
+    pub fn find(prefer_ipv6: bool) -> Result<Self, Failure> {
         let fail = |why: String| Failure::bad_input(format!("no advertise address is given, and {why}")).hint(ADDRESS_HINT);
         let unreadable = |error| fail(format!("this node's routes and addresses cannot be read: {error}"));
         let addresses = if_addrs::get_if_addrs().map_err(unreadable)?;

@@ -41,7 +41,8 @@ impl Program {
     /// # Errors
     ///
     /// Fails if the program cannot be run, does not answer as kubeadm does, is too old, or has other phases.
-    pub async fn ask(path: &Path) -> Result<Self, Failure> {
+    #[doc(hidden)]
+    pub async fn inspect(path: &Path) -> Result<Self, Failure> {
         let bad = |what: String| Failure::new(Outcome::BadInput, what);
         let said = ask(path, &["version", "-o", "json"]).await?;
         let version = Version::of_json(&said).ok_or_else(|| {
@@ -78,7 +79,8 @@ impl Program {
     /// # Errors
     ///
     /// Fails if the program cannot be run or does not name an image.
-    pub async fn etcd_image(&self, kubernetes: &str, repository: &str) -> Result<String, Failure> {
+    #[doc(hidden)]
+    pub async fn find_etcd_image(&self, kubernetes: &str, repository: &str) -> Result<String, Failure> {
         let (kubernetes, repository) =
             (format!("--kubernetes-version={kubernetes}"), format!("--image-repository={repository}"));
         let said = ask(&self.path, &["config", "images", "list", &kubernetes, &repository]).await?;

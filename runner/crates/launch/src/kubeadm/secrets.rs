@@ -1,5 +1,6 @@
 //! Keeps bootstrap tokens and the certificate key out of everything that runner prints.
 
+use runner_core::Problem;
 use runner_core::pipeline::Failure;
 
 /// The secrets of a join line.
@@ -18,7 +19,8 @@ impl Secrets {
     /// # Errors
     ///
     /// Fails if the value is malformed. The message does not contain it.
-    pub fn add_token(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn take_token(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
         let is_part = |part: &str, length: usize| {
             part.len() == length && part.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
         };
@@ -35,7 +37,8 @@ impl Secrets {
     /// # Errors
     ///
     /// Fails if the value is malformed. The message does not contain it.
-    pub fn add_key(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn take_key(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
         if value.len() != 64 || !value.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(Failure::bad_input(format!("--{flag} is not a certificate key: 64 hexadecimal digits"))
                 .hint("`kubeadm init phase upload-certs --upload-certs` on a control-plane node prints a new one"));
@@ -68,9 +71,9 @@ impl Secrets {
         text
     }
 
-    /// Returns the failure without the secrets.
-    pub fn redact_failure(&self, mut failure: Failure) -> Failure {
-        let problem = &mut failure.problem;
+    /// Takes the secrets out of the problem.
+    #[doc(hidden)]
+    pub fn redact_problem(&self, problem: &mut Problem) {
         for text in problem.hints.iter_mut().chain([&mut problem.message]) {
             *text = self.redact(text);
         }
@@ -78,6 +81,5 @@ impl Secrets {
             let names = self.variable_names().join(" and ");
             problem.hints.push(format!("secrets are not printed: set {names} first, or repeat the line that you ran"));
         }
-        failure
     }
 }

@@ -50,7 +50,7 @@ impl FromKubeadm {
     /// Chooses the address as kubeadm does, unless the command line or a document names one.
     pub fn choose_address(&self, given: Option<IpAddr>) -> Result<Option<DefaultAddress>, Failure> {
         let wanted = self.advertise_address.map(|own| given.unwrap_or(own));
-        wanted.filter(IpAddr::is_unspecified).map(|ip| DefaultAddress::choose(ip.is_ipv6())).transpose()
+        wanted.filter(IpAddr::is_unspecified).map(|ip| DefaultAddress::find(ip.is_ipv6())).transpose()
     }
 
     /// Returns these values with the additions to this member's URLs among etcd's arguments.

@@ -1,8 +1,8 @@
 //! Tells a member's own machine from a copy of that machine, on which no command may act for the member.
 
 use runner_core::cluster::{Cluster, Member};
-use runner_core::pipeline::Identity;
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::pipeline::{Failure, Identity};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::{Installation, listens_here};
@@ -11,7 +11,7 @@ use super::NodeMember;
 use super::node_member::StartedBy;
 
 /// Fails if the member answers although no etcd uses its data here.
-pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), CommandError> {
+pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), Failure> {
     let (Some(installation), Some(identity)) = (member.installation(), member.identity) else { return Ok(()) };
     let Some(listed) = member.read_stored_members().into_iter().find(|it| it.id == identity.member_id) else {
         return Ok(());
@@ -22,7 +22,7 @@ pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), CommandEr
     match find_original(&*cluster, &installation, identity, &listed, &member.plan.peer_urls).await {
         Some(url) => {
             check_data_not_moved(member, &url).await?;
-            Err(refuse_copy(&member.plan.name, &url).into())
+            Err(refuse_copy(&member.plan.name, &url))
         }
         None => Ok(()),
     }
@@ -30,16 +30,16 @@ pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), CommandEr
 
 /// Refuses if runner's own member answers at `url` on this machine, from other data. To clean the machine as a copy would end the
 /// journal, and only the journal keeps a repeated `init` from founding an empty cluster.
-pub(crate) async fn check_data_not_moved(member: &NodeMember, url: &str) -> Result<(), Refusal> {
+pub(crate) async fn check_data_not_moved(member: &NodeMember, url: &str) -> Result<(), Failure> {
     if member.started_by != StartedBy::Runner || is_other_machine(url).await {
         return Ok(());
     }
     Err(refuse_moved(&member.plan.name, url))
 }
 
-fn refuse_moved(name: &str, url: &str) -> Refusal {
+fn refuse_moved(name: &str, url: &str) -> Failure {
     let text = format!("{name} answers at {url} on this machine, but not from the data directory that runner knows");
-    Refusal::new(Code::MemberMayBeHere, text)
+    Failure::refusal(Code::MemberMayBeHere, text)
         .hint("if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes")
         .hint("if its unit or manifest is missing, put your copy back")
         .hint(format!("or run {} with the folder that this etcd uses", runner!("start --from-data DIR")))
@@ -47,7 +47,7 @@ fn refuse_moved(name: &str, url: &str) -> Refusal {
 
 /// Refuses unless this machine has one of the addresses under which the cluster lists the member. A copy of its machine has none,
 /// whether the original runs or not.
-pub(crate) async fn check_has_address(listed: &Member) -> Result<(), Refusal> {
+pub(crate) async fn check_has_address(listed: &Member) -> Result<(), Failure> {
     for url in &listed.peer_urls {
         if !is_other_machine(url).await {
             return Ok(());
@@ -56,10 +56,10 @@ pub(crate) async fn check_has_address(listed: &Member) -> Result<(), Refusal> {
     Err(refuse_other_address(listed))
 }
 
-fn refuse_other_address(listed: &Member) -> Refusal {
+fn refuse_other_address(listed: &Member) -> Failure {
     let text =
         format!("{} is listed at {}, which is not an address of this machine", listed.label(), listed.peer_urls.join(", "));
-    Refusal::new(Code::MemberRunsElsewhere, text)
+    Failure::refusal(Code::MemberRunsElsewhere, text)
         .hint(format!("if this machine is a copy, stop its etcd, and run {} while the original runs", runner!("leave --only-here")))
         .hint(format!(
             "only if this is the member's own machine, with a new address or behind NAT, run {}, and then the same command again",
@@ -103,17 +103,17 @@ async fn is_other_machine(url: &str) -> bool {
     !addresses.is_empty() && !addresses.iter().any(|address| listens_here(&format!("http://{address}")))
 }
 
-pub(crate) fn refuse_copy(name: &str, url: &str) -> Refusal {
+pub(crate) fn refuse_copy(name: &str, url: &str) -> Failure {
     let text = format!("{name} answers at {url}, but not from the data here: this machine has a copy of its files");
-    Refusal::new(Code::MemberRunsElsewhere, text).hint(format!(
+    Failure::refusal(Code::MemberRunsElsewhere, text).hint(format!(
         "to clean this machine and keep the member, stop any etcd here, and run {}",
         runner!("leave --only-here --name {}", quote_for_shell(name))
     ))
 }
 
-pub(crate) fn refuse_unproved_copy(name: &str) -> Refusal {
+pub(crate) fn refuse_unproved_copy(name: &str) -> Failure {
     let text = format!("runner cannot prove that {name} runs on another machine, so its only data may be here");
-    Refusal::new(Code::MemberMayBeHere, text)
+    Failure::refusal(Code::MemberMayBeHere, text)
         .hint("only if this machine is a copy, stop its etcd, and make sure that the original runs and can be reached")
 }
 

@@ -3,8 +3,8 @@
 use std::fs::File;
 use std::path::Path;
 
-use runner_core::pipeline::{Finding, Severity};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::foreign::find_rivals;
@@ -57,7 +57,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
 }
 
 /// Says so if no etcd uses the database, and it cannot be read. etcd makes a missing or empty one by itself if it can.
-pub(crate) async fn find_damage(installation: &Installation) -> Option<Refusal> {
+pub(crate) async fn find_damage(installation: &Installation) -> Option<Failure> {
     let path = installation.get_launcher().data_dir_path().join("member/snap/db");
     let file = path.metadata().is_ok_and(|found| found.is_file() && found.len() > 0).then(|| File::open(&path).ok())??;
     match Contents::read_index(&file) {
@@ -70,8 +70,8 @@ pub(crate) async fn find_damage(installation: &Installation) -> Option<Refusal> 
     }
 }
 
-fn refuse_damaged(path: &Path, reason: &str) -> Refusal {
-    Refusal::new(Code::DatabaseDamaged, format!("etcd cannot start from {}: {reason}", path.display()))
+fn refuse_damaged(path: &Path, reason: &str) -> Failure {
+    Failure::refusal(Code::DatabaseDamaged, format!("etcd cannot start from {}: {reason}", path.display()))
         .hint(format!("if the other members have a quorum, run {}, and add this node again", runner!("leave")))
         .hint(format!("if no other member has its data, run {}", runner!("recover --snapshot FILE")))
 }

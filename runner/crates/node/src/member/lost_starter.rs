@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use runner_core::cluster::Version;
-use runner_core::pipeline::Identity;
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::{Failure, Identity};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_seed::Contents;
@@ -54,7 +54,7 @@ struct NewStarter {
 
 impl Restart<'_> {
     /// Refuses to write a lost unit or manifest that may be outdated. Returns a warning if the start will write one.
-    pub(super) async fn check_lost_starter(&self, identity: Identity) -> Result<Option<String>, Refusal> {
+    pub(super) async fn check_lost_starter(&self, identity: Identity) -> Result<Option<String>, Failure> {
         let Some(installation) = self.installation else { return Ok(None) };
         let Some(path) = installation.find_missing_starter() else { return Ok(None) };
         let witness = if self.launcher.is_orphaned().await {
@@ -87,7 +87,7 @@ impl Restart<'_> {
 }
 
 /// Refuses to recover from a data directory that may be outdated. Returns a warning if the recovery will write a lost unit or manifest.
-pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: bool) -> Result<Option<String>, Refusal> {
+pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: bool) -> Result<Option<String>, Failure> {
     let Some(installation) = member.installation() else { return Ok(None) };
     let Some(path) = installation.find_missing_starter() else { return Ok(None) };
     let witness = if has_snapshot || installation.is_data_in_use().await { Witness::Other } else { Witness::Nobody };
@@ -102,10 +102,10 @@ pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: boo
 }
 
 impl NewStarter {
-    fn judge(&self, caller: Caller) -> Result<String, Refusal> {
+    fn judge(&self, caller: Caller) -> Result<String, Failure> {
         let (path, data_dir) = (self.path.display(), &self.data_dir);
         let refuse = |code, reason: String| {
-            Refusal::new(code, format!("{path} is missing, and {reason}"))
+            Failure::refusal(code, format!("{path} is missing, and {reason}"))
                 .hint("if this member was stopped for a restore on another node, leave it stopped")
                 .hint("if you have moved the file away, or have this node's latest copy, put it back")
         };
@@ -158,9 +158,9 @@ pub(crate) fn list_endpoints(data_dir: &Path, known: &[String]) -> Vec<String> {
 }
 
 /// Refuses to start etcd from another data directory than the one in its unit or manifest.
-pub(crate) fn refuse_other_data_dir(starter: &Path, data_dir: &Path) -> Refusal {
+pub(crate) fn refuse_other_data_dir(starter: &Path, data_dir: &Path) -> Failure {
     let text = format!("{} does not start etcd from {}, and runner keeps that file", starter.display(), data_dir.display());
-    Refusal::new(Code::StarterHasOtherData, text)
+    Failure::refusal(Code::StarterHasOtherData, text)
         .hint("if a disk is not mounted, mount it")
         .hint(format!("if that file names the current data, run {} with that directory", runner!("start --from-data DIR")))
         .hint("if a snapshot was restored into that directory, add --restored")

@@ -214,7 +214,7 @@ impl OwnCluster {
             Some(error) => Failure::cluster(&doing, error).problem,
             None => format!("{doing}: another cluster answers at its addresses").into(),
         };
-        Err(problem.hint("for other addresses or another cluster, give --endpoints").ends(Outcome::Unreachable))
+        Err(problem.hint("for other addresses or another cluster, give --endpoints").into_failure(Outcome::Unreachable))
     }
 }
 

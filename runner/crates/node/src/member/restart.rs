@@ -1,8 +1,8 @@
 //! The check before every start from a member's data: the start must make no second cluster, and bring no outdated data back.
 
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::{DataDir, Identity, JoinPlan, JournalState, Launcher, Running};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, Running};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
@@ -28,7 +28,7 @@ pub(crate) struct Restart<'a> {
 
 impl Restart<'_> {
     /// Refuses the start, or returns warnings. The members in `ignored` are not asked.
-    pub(crate) async fn check(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
+    pub(crate) async fn check(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
         if !self.is_needed().await {
             return Ok(Vec::new());
         }
@@ -52,7 +52,7 @@ impl Restart<'_> {
 
     /// Refuses a new restore with an earlier cluster's id, or returns what was not checked. etcd keeps two clusters apart only by
     /// their ids, and etcdutl derives those from its flags alone.
-    fn check_restore_has_new_ids(&self) -> Result<Option<String>, Refusal> {
+    fn check_restore_has_new_ids(&self) -> Result<Option<String>, Failure> {
         let restore = self.installation.map(Staging::of).filter(Staging::is_new_restore);
         // The start itself refuses data whose ids cannot be read.
         let Some(Ok(DataDir::Member { cluster_id, .. })) = restore.map(|staging| staging.inspect_live()) else {
@@ -76,7 +76,7 @@ impl Restart<'_> {
         self.state.identity().map_or(!self.state.unfinished(), |own| own == identity).then_some(identity)
     }
 
-    async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
+    async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
         self.ask_neighbours(ignored).await.map_err(|mut refusal| {
             if self.state.unfinished() {
                 let hint =
@@ -92,7 +92,7 @@ impl Restart<'_> {
         self.ask_neighbours(ignored).await.is_err()
     }
 
-    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Refusal> {
+    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
         let Self { launcher, cluster, plan, state, folder, .. } = *self;
         let Some(identity) = self.read_own_identity().await else { return Ok(Vec::new()) };
 
@@ -140,12 +140,12 @@ pub(crate) fn describe_unchecked_ids(search: ClusterSearch) -> Option<String> {
     ))
 }
 
-fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Refusal {
+fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Failure {
     let text = format!(
         "{name} was not started: the restored data has the id {cluster_id:x} of this node's earlier cluster, whose members could \
          overwrite it"
     );
-    Refusal::new(Code::RestoreRepeatsIds, text)
+    Failure::refusal(Code::RestoreRepeatsIds, text)
         .hint("first move the restored data aside, because a boot would start it")
         .hint(format!(
             "if another node still has its data, you need no snapshot: follow {} on that node",

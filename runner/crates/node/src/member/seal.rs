@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::refusal::Code;
 use runner_launch::foreign::{Rival, find_founders, find_founding_drop_ins, find_rivals};
 use runner_launch::{describe_seal, is_sealed};
 
@@ -30,7 +30,7 @@ pub fn describe_seals(folder: &StateDir, defaults: &Defaults) -> Vec<String> {
 }
 
 /// Refuses a join into a sealed data directory if something other than runner's launcher could found a cluster once the seal is lifted.
-pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> Result<(), Refusal> {
+pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> Result<(), Failure> {
     let data_dir = match launcher {
         ChosenLauncher::External(config) if config.local && is_sealed(&config.data_dir) => {
             return Err(refuse_external(&config.data_dir));
@@ -50,30 +50,30 @@ pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> R
 }
 
 /// Fails if runner cannot stop the member, or if another unit or manifest would start its etcd again.
-pub(crate) async fn check_stays_stopped(member: &NodeMember, defaults: &Defaults) -> Result<(), CommandError> {
+pub(crate) async fn check_stays_stopped(member: &NodeMember, defaults: &Defaults) -> Result<(), Failure> {
     let Some(installation) = member.installation() else { return Ok(()) };
     let rivals = find_rivals(&installation, &member.plan.peer_urls, &defaults.locate_kubelet()).await;
     refuse_all(&rivals, "start this node's etcd again once runner has stopped it")
         .map_err(|refusal| refusal.hint(RESTART_WARNING))?;
-    Ok(installation.check_stoppable().await.map_err(Failure::bad_input)?)
+    installation.check_stoppable().await.map_err(Failure::bad_input)
 }
 
-fn refuse_all(starters: &[Rival], harm: &str) -> Result<(), Refusal> {
+fn refuse_all(starters: &[Rival], harm: &str) -> Result<(), Failure> {
     let refusals = starters.iter().map(|starter| refuse_starter(&starter.path, starter.is_read, &starter.removal, harm));
-    refusals.reduce(|all, next| all.and_problem(next.without_code().problem)).map_or(Ok(()), Err)
+    refusals.reduce(|all, next| all.and_problem(next.problem)).map_or(Ok(()), Err)
 }
 
-fn refuse_starter(file: &Path, is_read: bool, removal: &str, harm: &str) -> Refusal {
+fn refuse_starter(file: &Path, is_read: bool, removal: &str, harm: &str) -> Failure {
     let (file, step) = (file.display(), format!("run `{removal}`, and then the same command again"));
     match is_read {
-        true => Refusal::new(Code::OldStarterRemains, format!("{file} could {harm}")).hint(step),
-        false => Refusal::new(Code::OldStarterRemains, format!("cannot tell whether {file} could {harm}"))
+        true => Failure::refusal(Code::OldStarterRemains, format!("{file} could {harm}")).hint(step),
+        false => Failure::refusal(Code::OldStarterRemains, format!("cannot tell whether {file} could {harm}"))
             .hint(format!("read that file; only if nothing else needs it, {step}")),
     }
 }
 
-fn refuse_external(data_dir: &Path) -> Refusal {
-    Refusal::new(Code::DataDirSealed, describe_seal(data_dir))
+fn refuse_external(data_dir: &Path) -> Failure {
+    Failure::refusal(Code::DataDirSealed, describe_seal(data_dir))
         .hint("first make sure that whatever starts this etcd has the cluster state `existing`")
 }
 

@@ -136,7 +136,7 @@ impl PluginChoice {
             let source = source.to_string_lossy();
             let resolved = supply::resolve(&source, store.as_ref()).map_err(Failure::from);
             plugins.push(ChosenPlugin::resolved(
-                resolved.map_err(|failure| builtins::suggest(failure.problem, &source).ends(failure.outcome))?,
+                resolved.map_err(|failure| builtins::suggest(failure.problem, &source).into_failure(failure.outcome))?,
             ));
         }
         for path in plugins::find(&paths).map_err(Failure::bad_input)? {

@@ -10,7 +10,6 @@ use runner_config::grants::Grants;
 use runner_config::policy::{Diagnostic, HumanDuration, MAX_SIZE, PolicyFile, Spec, Timeouts, Watch};
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry, StoredPolicy, refuse_stored};
-use runner_core::refusal::Refusal;
 use runner_core::requirement::AppliedPolicy;
 use runner_core::{runner, user_file};
 use runner_host::{Builtin, Limits};
@@ -28,7 +27,7 @@ const MAX_APPROVAL_TIMEOUT: HumanDuration = HumanDuration(Duration::from_secs(4 
 pub struct ClusterPolicies {
     pub policies: Vec<ClusterPolicy>,
     /// Why the others cannot be used.
-    pub unusable: Vec<Refusal>,
+    pub unusable: Vec<Failure>,
 }
 
 #[derive(Clone, Debug)]
@@ -42,7 +41,7 @@ impl ClusterPolicies {
     pub fn read(stored: &[StoredEntry]) -> Self {
         let mut all = Self::default();
         for entry in stored {
-            match entry.as_ref().map_err(Refusal::clone).and_then(ClusterPolicy::read) {
+            match entry.as_ref().map_err(Failure::clone).and_then(ClusterPolicy::read) {
                 Ok(policy) => all.policies.push(policy),
                 Err(refusal) => all.unusable.push(refusal),
             }
@@ -67,7 +66,7 @@ impl ClusterPolicies {
 }
 
 impl ClusterPolicy {
-    pub fn read(stored: &StoredPolicy) -> Result<Self, Refusal> {
+    pub fn read(stored: &StoredPolicy) -> Result<Self, Failure> {
         let name = &stored.id.name;
         let key = PathBuf::from(PolicyKeys::name_key(name));
         let read = || {

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use runner_core::change::{ChangeContext, Occasion};
 use runner_core::event::NullSink;
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
-use runner_core::plain_record::PlainRecord;
 use runner_core::requirement::PolicyId;
 use runner_host::{Role, RunSettings};
 use tokio::time::timeout;
@@ -19,7 +19,7 @@ impl RunConfig {
     /// Returns a sentence for each failure.
     pub async fn notify(
         mut self,
-        record: &PlainRecord,
+        milestones: &Milestones,
         changed: Option<Vec<PolicyId>>,
         endpoints: Vec<String>,
         program: &Distribution,
@@ -40,7 +40,7 @@ impl RunConfig {
 
         // The time to compile a notifier does not count, as in a run.
         notifiers.is_partly_ready().await;
-        let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify_of_record(record)).await else {
+        let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify_of_milestones(milestones)).await else {
             return Ok(vec!["a notifier has not answered in time".to_owned()]);
         };
         let failures =

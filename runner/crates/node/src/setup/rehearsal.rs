@@ -85,7 +85,7 @@ impl RunConfig {
 
         let mut rehearsal = Rehearsal {
             stability_ms: effective.limits.gate.stability.as_millis(),
-            unusable: cluster.unusable.into_iter().map(|refusal| refusal.without_code().problem).collect(),
+            unusable: cluster.unusable.into_iter().map(|refusal| refusal.problem).collect(),
             unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.message.clone()),
             ..Rehearsal::default()
         };

@@ -17,8 +17,7 @@ pub async fn read_cluster(client: &dyn RecoveryClient, known: &Known) -> Result<
     if let Some(view) = &diagnosis.view
         && let Some(read) = HistoryReport::read(client, view, diagnosis.has_quorum == Some(true), true).await
     {
-        let mut report =
-            read.map_err(|error| Failure { outcome: Outcome::Unreachable, ..Failure::cluster(doing, &error) })?;
+        let mut report = read.map_err(|error| Failure::cluster(doing, &error).with_outcome(Outcome::Unreachable))?;
         // The endpoints may lead to two clusters.
         report
             .warnings

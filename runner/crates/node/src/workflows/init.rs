@@ -8,20 +8,18 @@ use runner_core::close::record_founding;
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
 use runner_core::human;
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
     DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Running, Severity,
     Started,
 };
-use runner_core::plain_record::PlainRecord;
-use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_core::serving::wait_until_serving;
 use runner_core::text::quote_for_shell;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
 
-use super::record::complete_problem;
 use super::start;
 use crate::host::Host;
 use crate::member::evidence::Evidence;
@@ -69,7 +67,7 @@ pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), F
 }
 
 /// Founds the cluster, or starts its member again. Returns whether the member was started.
-pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, CommandError> {
+pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout, current_data } = founding;
     let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
     // etcd derives the ids from the token and the peer URLs. With the ids of an earlier cluster on this node, that
@@ -96,12 +94,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
             format!("this node has left a cluster, and runner does not found a second cluster in {}", data_dir.display());
         return Err(Failure::bad_input(text)
             .hint(format!("to add this node to a cluster, run {}", runner!("join")))
-            .hint("only for a new cluster with other clients: give another --data-dir")
-            .into());
+            .hint("only for a new cluster with other clients: give another --data-dir"));
     }
     if let DataDir::Incomplete { what, owner } = &before {
         let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
-        return Err(Failure::bad_input(blocker.message).hint(blocker.remedy).into());
+        return Err(Failure::bad_input(blocker.message).hint(blocker.remedy));
     }
     if let Some(installation) = installation.as_ref().filter(|_| !has_data) {
         refuse_second_founding(installation, known.as_ref(), &state)?;
@@ -109,17 +106,15 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
     if let DataDir::Foreign { what } = &before {
         // If the data is that of a package's etcd, another directory alone does not help.
         if let ChosenLauncher::Systemd(config) = &chosen {
-            SystemdLauncher::new(config.clone()).check_unit_name().await.map_err(|e| e.ends(Outcome::BadInput))?;
+            SystemdLauncher::new(config.clone()).check_unit_name().await.map_err(|e| e.into_failure(Outcome::BadInput))?;
         }
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
-        return Err(Failure::bad_input(format!("{path} holds {what}"))
-            .hint(format!(
-                "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
-            ))
-            .into());
+        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
+            "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+        )));
     }
-    launcher.preflight().await.map_err(|e| e.ends(Outcome::BadInput))?;
+    launcher.preflight().await.map_err(|e| e.into_failure(Outcome::BadInput))?;
     if known.is_none() && installation.as_ref().and_then(Installation::own_path).is_none() {
         refuse_other_tools_member(planned, launcher, &state, host).await?;
     }
@@ -127,14 +122,13 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
         let text = format!("{} holds a member's data, and its cluster would not trust a new CA", launcher.data_dir_name());
         return Err(Failure::bad_input(text)
             .hint("start that member as you did before, or give the --pki-dir with its cluster's CA")
-            .hint("for a new cluster, give another --data-dir")
-            .into());
+            .hint("for a new cluster, give another --data-dir"));
     }
     if !has_data {
         for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
             let remedy = finding.remedy.unwrap_or_default();
             if finding.severity == Severity::Error {
-                return Err(Failure::bad_input(finding.message).hint(remedy).into());
+                return Err(Failure::bad_input(finding.message).hint(remedy));
             }
             host.warn(&format!("{}; {remedy}", finding.message));
         }
@@ -163,11 +157,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
         initial_cluster: planned.peer_urls.iter().map(|url| (planned.name.clone(), url.clone())).collect(),
         existing: false,
     };
-    let mut record = PlainRecord::begin(plan.run.clone(), "init", planned.name.clone());
+    let mut milestones = Milestones::start(plan.run.clone(), "init", planned.name.clone());
     let found = async {
         let interrupt = host.listen();
         let began = tokio::time::Instant::now();
-        record.begin_step("start-member", &format!("starting {}", planned.name));
+        milestones.start_step("start-member", &format!("starting {}", planned.name));
         let started = match has_data {
             false => launcher.start(&spec).await.map_err(Failure::launch)?,
             // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
@@ -200,10 +194,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
                 runs_on(&planned.name, failure)
             } else {
                 undo(launcher, &before, failure).await
-            }
-            .into());
+            });
         }
-        record.begin_step("remember", "writing the member's journal");
+        milestones.start_step("remember", "writing the member's journal");
         let list = cluster.member_list(&client).await;
         let known = match list {
             Ok(list) => match launcher.data_dir().await {
@@ -220,13 +213,13 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
 
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
-            record.begin_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
+            milestones.start_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
             let forbidden = installation.disable_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
-                None => return Err(unfinished(Failure::interrupted()).into()),
+                None => return Err(unfinished(Failure::interrupted())),
                 Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
-                    return Err(unfinished(problem.ends(Outcome::Stuck)).into());
+                    return Err(unfinished(problem.into_failure(Outcome::Stuck)));
                 }
                 Some(Err(problem)) => warn_uncorrected(installation, problem, host),
                 Some(Ok(_)) => {}
@@ -237,19 +230,19 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Comman
         host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
         Ok(started == Started::Now)
     };
-    let ended: Result<bool, CommandError> = found.await;
+    let ended: Result<bool, Failure> = found.await;
     // With data, this was only a start.
     if !has_data && state.create().is_ok() {
         match &ended {
             Ok(_) => {
-                record.finish(Outcome::Joined.name(), 0, Problem::new(format!("{} has founded a cluster", planned.name)))
+                milestones.finish(Outcome::Joined.name(), 0, Problem::new(format!("{} has founded a cluster", planned.name)))
             }
             Err(failure) => {
-                record.finish(failure.outcome().name(), failure.outcome().exit_status(), complete_problem(failure, host))
+                milestones.finish(failure.outcome.name(), failure.outcome.exit_status(), host.complete_problem(failure))
             }
         }
-        record.is_changed = ended.is_ok() || launcher.data_dir().await.is_ok_and(|now| now != before);
-        host.keep_record(&state, &record);
+        let is_changed = ended.is_ok() || launcher.data_dir().await.is_ok_and(|now| now != before);
+        host.keep_record(&state, &milestones, is_changed);
     }
     ended
 }

@@ -3,7 +3,6 @@
 use runner_core::cluster::View;
 use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::{Failure, JoinPlan, Journal, JournalState, Operation, Outcome};
-use runner_core::refusal::CommandError;
 use runner_launch::PodRestart;
 
 use crate::host::{Host, OpenRun};
@@ -22,7 +21,7 @@ pub struct Prepared {
 
 impl Prepared {
     /// Begins a new run, and returns how it ended.
-    pub async fn join(&self, host: &dyn Host) -> Result<Outcome, CommandError> {
+    pub async fn join(&self, host: &dyn Host) -> Result<Outcome, Failure> {
         let is_repeated = self.check_restart(host).await?;
         let journal = self.run_config.fresh_journal(&self.state)?;
         let outcome = execute_run(Operation::Join, self.plan.clone(), &self.run_config, journal, &self.state, host).await?;
@@ -33,7 +32,7 @@ impl Prepared {
     }
 
     /// Makes the check before a start if the join will take over the member in the data directory. Returns whether it will.
-    async fn check_restart(&self, host: &dyn Host) -> Result<bool, CommandError> {
+    async fn check_restart(&self, host: &dyn Host) -> Result<bool, Failure> {
         let Some(installation) = self.run_config.launcher.installation() else { return Ok(false) };
         let cluster = self.run_config.cluster_without_quorum()?;
         let restart = Restart {
@@ -47,7 +46,7 @@ impl Prepared {
             is_data_confirmed: true,
         };
         let Some(own) = restart.read_own_identity().await else { return Ok(false) };
-        installation.check_sees_certificate().await.map_err(|problem| problem.ends(Outcome::BadInput))?;
+        installation.check_sees_certificate().await.map_err(|problem| problem.into_failure(Outcome::BadInput))?;
         if !restart.is_needed().await && installation.find_missing_starter().is_none() {
             return Ok(true);
         }
@@ -86,7 +85,7 @@ pub(crate) async fn execute_run(
             is_data_confirmed: false,
         };
         let checked = restart.check(&[]).await;
-        for warning in checked.map_err(|refusal| Failure { outcome: Outcome::Stuck, ..refusal.without_code() })? {
+        for warning in checked.map_err(|refusal| refusal.with_outcome(Outcome::Stuck))? {
             host.warn(&warning);
         }
     }

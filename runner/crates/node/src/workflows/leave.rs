@@ -6,7 +6,7 @@ use runner_core::Problem;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
 use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::workflow::check_membership;
 use runner_launch::foreign::{find_founders, retire};
@@ -40,7 +40,7 @@ pub trait Departure {
     async fn find(&mut self) -> Result<Vec<String>, Failure>;
 
     /// Removes the member at these peer URLs as `runner remove` does.
-    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, CommandError>;
+    async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure>;
 
     /// Fails unless the operator answers yes.
     fn confirm(&self, question: &str, name: &str) -> Result<(), Failure>;
@@ -123,7 +123,7 @@ impl Leaving {
         cluster: &mut dyn Departure,
         parting: Parting<'_>,
         host: &dyn Host,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<Outcome, Failure> {
         let mut held = self.held.take().map_or_else(|| self.member.state.member_journal(), Ok)?;
         let NodeMember { plan, config, state, started_by, .. } = &self.member;
         check_stays_stopped(&self.member, host.defaults()).await?;
@@ -151,9 +151,7 @@ impl Leaving {
             held = state.member_journal()?;
         }
         let left = match removed {
-            Ok(Outcome::Removed) => {
-                self.uninstall(parting, host).await.map(|()| Outcome::Removed).map_err(CommandError::from)
-            }
+            Ok(Outcome::Removed) => self.uninstall(parting, host).await.map(|()| Outcome::Removed),
             other => other,
         };
         if left != Ok(Outcome::Removed) {
@@ -192,7 +190,7 @@ impl Leaving {
         journal: &Journal,
         run: &str,
         host: &dyn Host,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<Outcome, Failure> {
         let name = &self.member.plan.name;
         let client = cluster.trust().cluster()?;
         let next =
@@ -230,7 +228,7 @@ impl Leaving {
         journal: &Journal,
         successor: &mut Option<String>,
         host: &dyn Host,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<Outcome, Failure> {
         let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
         let member = self.describe_as_former(journal);
         let client = cluster.trust().cluster()?;
@@ -243,7 +241,7 @@ impl Leaving {
     }
 
     /// Returns where the member answers, if this machine is only a copy of the member's machine.
-    async fn find_elsewhere(&self, cluster: &dyn Departure, list: &MemberList) -> Result<Option<String>, CommandError> {
+    async fn find_elsewhere(&self, cluster: &dyn Departure, list: &MemberList) -> Result<Option<String>, Failure> {
         let (Some(installation), Some(listed)) = (&self.installation, list.get(self.identity.member_id)) else {
             return Ok(None);
         };
@@ -255,12 +253,12 @@ impl Leaving {
         Ok(url)
     }
 
-    async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Outcome, CommandError> {
+    async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Outcome, Failure> {
         let name = &self.member.plan.name;
         if let Some(installation) = &self.installation
             && installation.is_data_in_use().await
         {
-            return Err(refuse_unproved_copy(name).into());
+            return Err(refuse_unproved_copy(name));
         }
         let list = self.find_cluster(cluster, journal).await?.list;
         let url = self.find_elsewhere(cluster, &list).await?.ok_or_else(|| refuse_unproved_copy(name))?;
@@ -276,7 +274,7 @@ impl Leaving {
         parting: Parting<'_>,
         successor: &mut Option<String>,
         host: &dyn Host,
-    ) -> Result<Outcome, CommandError> {
+    ) -> Result<Outcome, Failure> {
         let id = self.identity.member_id;
         let has_data = match &self.installation {
             Some(installation) => installation.check_owner(&self.identity).await.map_err(refuse_other_member)?,
@@ -284,17 +282,17 @@ impl Leaving {
         };
         let Membership { list, endpoints, .. } = self.find_cluster(cluster, journal).await?;
         if let Some(url) = self.find_elsewhere(cluster, &list).await? {
-            return Err(refuse_copy(&self.member.plan.name, &url).into());
+            return Err(refuse_copy(&self.member.plan.name, &url));
         }
         if let Some(other) = list.using_peer_url(&self.member.plan.peer_urls).filter(|other| other.id != id)
             && !has_data
             && self.installation.as_ref().and_then(Installation::own_path).is_none()
         {
-            return Err(refuse_successor(other).into());
+            return Err(refuse_successor(other));
         }
 
         if parting == Parting::AfterRemoval && list.get(id).is_some() {
-            return Err(refuse_listed(&self.member.plan.name).into());
+            return Err(refuse_listed(&self.member.plan.name));
         }
         if let Some(listed) = list.get(id).filter(|_| self.installation.is_some()) {
             check_has_address(listed).await?;
@@ -326,7 +324,7 @@ impl Leaving {
     }
 
     /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.
-    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, CommandError> {
+    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, Failure> {
         let given =
             if cluster.has_endpoints() || cluster.requires_kubernetes() { cluster.find().await? } else { Vec::new() };
         let client = cluster.trust().cluster()?;
@@ -343,7 +341,7 @@ impl Leaving {
         }
         found.map_err(|mut failure| {
             failure.message.push_str("; the member may still have a vote, so runner did not stop it");
-            if failure.outcome() == Outcome::Unreachable {
+            if failure.outcome == Outcome::Unreachable {
                 failure.hints.push(format!(
                     "if the cluster was recovered on another node, run {}",
                     runner!("leave --after-recovery --endpoints RECOVERED_MEMBERS_URL")
@@ -384,7 +382,7 @@ impl Leaving {
         let (kept, kubelet) = (self.member.state.kept_manifest(&self.member.plan.run), host.defaults().locate_kubelet());
         let uninstall = retire(installation, &self.identity, self.member.started_by == StartedBy::Runner, &kept, &kubelet);
         let uninstalled = tokio::select! {
-            uninstalled = uninstall => uninstalled.map_err(|problem| problem.ends(Outcome::Stuck)),
+            uninstalled = uninstall => uninstalled.map_err(|problem| problem.into_failure(Outcome::Stuck)),
             () = host.wait_for_interrupt() => Err(Failure::interrupted()),
         };
         let retired = uninstalled.map_err(|mut failure| {
@@ -469,17 +467,20 @@ fn check_has_left(folder: &StateDir, name: Option<String>) -> Result<(), Failure
         .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")))
 }
 
-fn refuse_listed(name: &str) -> Refusal {
-    Refusal::new(Code::StillAMember, Problem::new(format!("{name} is still a member of its cluster; nothing was changed")))
-        .hint(format!("do not reset this node; {} shows whether its replacement is finished", runner!("status")))
+fn refuse_listed(name: &str) -> Failure {
+    Failure::refusal(
+        Code::StillAMember,
+        Problem::new(format!("{name} is still a member of its cluster; nothing was changed")),
+    )
+    .hint(format!("do not reset this node; {} shows whether its replacement is finished", runner!("status")))
 }
 
-fn refuse_successor(other: &Member) -> Refusal {
+fn refuse_successor(other: &Member) -> Failure {
     refuse_other_member(format!("member {} ({}) now has this node's peer URL", other.label(), other.id).into())
 }
 
-fn refuse_other_member(problem: Problem) -> Refusal {
-    Refusal::new(Code::NotOwnMember, problem).hint(format!(
+fn refuse_other_member(problem: Problem) -> Failure {
+    Failure::refusal(Code::NotOwnMember, problem).hint(format!(
         "runner takes away only the member that it has set up; {} shows the cluster's members",
         runner!("status")
     ))

@@ -7,7 +7,6 @@ pub mod kubeadm_join;
 pub mod leave;
 pub mod overview;
 pub mod policy_edit;
-pub mod record;
 pub mod recover;
 pub mod reset;
 pub mod resume;

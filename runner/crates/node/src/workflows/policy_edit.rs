@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use runner_core::cluster::{Cluster as _, ClusterError, MemberList, Reason, View};
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
+use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Outcome, observe_led};
-use runner_core::plain_record::PlainRecord;
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
-use runner_core::refusal::{CommandError, Refusal};
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::{Problem, runner};
 use runner_etcd::EtcdCluster;
@@ -71,35 +70,35 @@ impl PolicyEditor {
     }
 
     /// Stores the policy in the place of the one that [`Self::keys`] has.
-    pub async fn apply(&mut self, policy: &StoredPolicy, goes_back: bool) -> Result<(), CommandError> {
+    pub async fn apply(&mut self, policy: &StoredPolicy, goes_back: bool) -> Result<(), Failure> {
         let (name, shown) = (&policy.id.name, self.keys.find_stored(&policy.id.name));
-        self.commit(|keys| match keys.find_stored(name) {
+        self.commit(None, |keys| match keys.find_stored(name) {
             now if now == shown || matches!(&now, Some(Ok(now)) if now.has_same_content(policy)) => {
                 Ok(keys.with_stored(policy, goes_back)?)
             }
-            _ => Err(describe_race(name).into()),
+            _ => Err(describe_race(name)),
         })
         .await
     }
 
     /// Deletes the policy that [`Self::keys`] has under this name.
-    pub async fn delete(&mut self, name: &str) -> Result<(), CommandError> {
+    pub async fn delete(&mut self, name: &str) -> Result<(), Failure> {
         let (shown, key) = (self.keys.find_stored(name), self.keys.find_key(name).cloned().unwrap_or_default());
         let edit = |keys: &PolicyKeys| match keys.find_stored(name) {
             now if now == shown || now.is_none() => Ok(keys.without_stored(name)?),
-            _ => Err(describe_race(name).into()),
+            _ => Err(describe_race(name)),
         };
-        self.commit_or_delete(edit, &key).await
+        self.commit(Some(&key), edit).await
     }
 
     /// Requires one of these policies. `confirm` gets the accepted ones that would go for one that no node may have yet.
     pub async fn require(
         &mut self,
-        edit: impl Fn(&PolicyKeys) -> Result<PolicyKeys, Refusal>,
+        edit: impl Fn(&PolicyKeys) -> Result<PolicyKeys, Failure>,
         confirm: impl Fn(&[PolicyId]) -> Result<(), Failure>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), Failure> {
         let mut confirmed = Vec::new();
-        self.commit(|keys| {
+        self.commit(None, |keys| {
             let after = edit(keys)?;
             let displaced = keys.list_displaced(&after);
             if !displaced.is_empty() && displaced != confirmed {
@@ -111,17 +110,17 @@ impl PolicyEditor {
         .await
     }
 
-    pub async fn lift(&mut self) -> Result<(), CommandError> {
-        self.commit_or_delete(|keys| Ok(keys.without_required()?), Requirement::KEY.as_bytes()).await
+    pub async fn lift(&mut self) -> Result<(), Failure> {
+        self.commit(Some(Requirement::KEY.as_bytes()), PolicyKeys::without_required).await
     }
 
     /// Returns the change as a run for notifiers, with the policies that have come, or else with those that have gone.
-    pub fn describe_change(&self) -> Option<(PlainRecord, Vec<PolicyId>)> {
+    pub fn describe_change(&self) -> Option<(Milestones, Vec<PolicyId>)> {
         let change = self.change.as_ref()?;
         let policies = if change.added.is_empty() { &change.ended } else { &change.added };
-        let mut record = PlainRecord::begin("policy".to_owned(), "policy", "the cluster".to_owned());
-        record.finish(change.outcome, 0, Problem::new(change.to_entry(&self.view.list()).describe_change()));
-        Some((record, policies.clone()))
+        let mut milestones = Milestones::start("policy".to_owned(), "policy", "the cluster".to_owned());
+        milestones.finish(change.outcome, 0, Problem::new(change.to_entry(&self.view.list()).describe_change()));
+        Some((milestones, policies.clone()))
     }
 
     async fn read(&mut self) -> Result<(), Failure> {
@@ -130,32 +129,40 @@ impl PolicyEditor {
         Ok(())
     }
 
+    /// Writes what `edit` makes of the keys. A full database takes no write, but a rule must still end there, so only `ended_key`
+    /// is deleted then.
     async fn commit(
         &mut self,
-        edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
-    ) -> Result<(), CommandError> {
-        Ok(self.try_commit(edit).await?.map_err(|error| Failure::cluster("cannot change the cluster's policies", &error))?)
-    }
-
-    /// A full database takes no write, but a rule must still end there. So only `key` is deleted then.
-    async fn commit_or_delete(
-        &mut self,
-        edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
-        key: &[u8],
-    ) -> Result<(), CommandError> {
-        let written = match self.try_commit(edit).await? {
-            Err(error) if error.reason == Reason::NoSpace => {
-                (self.warn)(
-                    "the database is full, so the cluster does not remember this change, and cannot refuse the old file",
-                );
-                let before = self.keys.clone();
-                self.keys.values.remove(key);
-                self.change = PolicyChange::between(&before, &self.keys);
-                self.client.delete_policy_key(&self.endpoint, key).await
+        ended_key: Option<&[u8]>,
+        mut edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, Failure>,
+    ) -> Result<(), Failure> {
+        let explain = |error| Failure::cluster("cannot change the cluster's policies", &error);
+        for _ in 0..MAX_ATTEMPTS {
+            let mut after = edit(&self.keys)?;
+            if after == self.keys {
+                return Ok(());
             }
-            written => written,
-        };
-        Ok(written.map_err(|error| Failure::cluster("cannot change the cluster's policies", &error))?)
+            match (self.write(&after).await, ended_key) {
+                (Ok(true), _) => {}
+                (Ok(false), _) => {
+                    self.read().await?;
+                    continue;
+                }
+                (Err(error), Some(key)) if error.reason == Reason::NoSpace => {
+                    (self.warn)(
+                        "the database is full, so the cluster does not remember this change, and cannot refuse the old file",
+                    );
+                    self.client.delete_policy_key(&self.endpoint, key).await.map_err(explain)?;
+                    after = self.keys.clone();
+                    after.values.remove(key);
+                }
+                (Err(error), _) => return Err(explain(error)),
+            }
+            self.change = PolicyChange::between(&self.keys, &after);
+            self.keys = after;
+            return Ok(());
+        }
+        Err(Failure::new(Outcome::Overtaken, "others keep changing the cluster's policies").hint("run the command again"))
     }
 
     /// Writes the keys together with their entry in the history, or else alone. Returns `false` if somebody else was faster.
@@ -180,30 +187,6 @@ impl PolicyEditor {
         let mut history = before.clone();
         history.append(change.to_entry(&self.client.member_list(&self.endpoint).await?));
         Ok(before.plan_write(&history))
-    }
-
-    /// The inner error is that of the write.
-    async fn try_commit(
-        &mut self,
-        mut edit: impl FnMut(&PolicyKeys) -> Result<PolicyKeys, CommandError>,
-    ) -> Result<runner_core::cluster::Result<()>, CommandError> {
-        for _ in 0..MAX_ATTEMPTS {
-            let after = edit(&self.keys)?;
-            if after == self.keys {
-                return Ok(Ok(()));
-            }
-            match self.write(&after).await {
-                Ok(true) => {
-                    (self.change, self.keys) = (PolicyChange::between(&self.keys, &after), after);
-                    return Ok(Ok(()));
-                }
-                Ok(false) => self.read().await?,
-                Err(error) => return Ok(Err(error)),
-            }
-        }
-        Err(Failure::new(Outcome::Overtaken, "others keep changing the cluster's policies")
-            .hint("run the command again")
-            .into())
     }
 }
 

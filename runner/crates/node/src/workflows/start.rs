@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use runner_core::cluster::{Class, Cluster as _, Member, MemberId};
 use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
 use runner_launch::recovery::find_hold;
@@ -51,12 +51,12 @@ pub struct StartOrder<'a> {
 }
 
 /// Starts the member, and waits for it to serve. Returns its name, and whether runner has started it.
-pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), CommandError> {
+pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> Result<(String, bool), Failure> {
     let mut evidence = Evidence::collect(folder, order.name.as_deref(), order.connection, host).await;
     let mut member = evidence.choose()?;
     let name = match (&member, evidence.stranger.take()) {
         (Some(member), _) => member.plan.name.clone(),
-        (None, Some(failure)) => return Err(failure.into()),
+        (None, Some(failure)) => return Err(failure),
         // A run that has added no member may still have started one.
         (None, None) => folder.the_member(order.name.clone()).map_err(|failure| evidence.explain(failure))?,
     };
@@ -89,15 +89,14 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
-async fn check_data_is_here(member: &NodeMember) -> Result<(), CommandError> {
+async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
     if let Some(hold) = member.data_dir().and_then(|data_dir| find_hold(&data_dir)) {
         return Err(Failure::bad_input(format!(
             "etcd does not start while {} is there: a recovery is unfinished",
             hold.display()
         ))
         .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
-        .hint("only if that state folder is lost, and the folder `member` is beside the file, remove the file")
-        .into());
+        .hint("only if that state folder is lost, and the folder `member` is beside the file, remove the file"));
     }
     check_runs_here(member).await
 }
@@ -108,7 +107,7 @@ async fn start_adopted(
     folder: &StateDir,
     order: &StartOrder<'_>,
     host: &dyn Host,
-) -> Result<bool, CommandError> {
+) -> Result<bool, Failure> {
     let _no_other_command = member.is_recorded().then(|| member.state.member_journal()).transpose()?;
     let Some(identity) = member.installation().as_ref().and_then(read_identity) else {
         let text = format!("{} has no whole data, and might found a second cluster without it", member.label());
@@ -118,8 +117,7 @@ async fn start_adopted(
                 "if the data is lost for good, run {} on another member's node, and add this node again",
                 runner!("remove MEMBER").elsewhere()
             ))
-            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE")))
-            .into());
+            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
     };
     start(&member.sketch_journal(identity)?, member.config.launcher.clone(), folder, order, host).await
 }
@@ -130,7 +128,7 @@ async fn start(
     folder: &StateDir,
     order: &StartOrder<'_>,
     host: &dyn Host,
-) -> Result<bool, CommandError> {
+) -> Result<bool, Failure> {
     let (plan, run_config) = RunConfig::of_journal(journal)?;
     let (name, cluster) = (&plan.name, run_config.cluster_without_quorum()?);
     let chosen = chosen.follow_own_manifest();
@@ -168,7 +166,7 @@ async fn start(
     if let Some(installation) = installation.as_ref().filter(|_| served.is_err())
         && let Some(damage) = find_damage(installation).await
     {
-        return Err(damage.into());
+        return Err(damage);
     }
     let is_running = launcher.running().await == Running::Yes;
     // An etcd that exits again and again may be running just now, so only its answer shows that it has refused.
@@ -176,7 +174,7 @@ async fn start(
         && cluster.linearizable_read(&client).await.is_err_and(|error| error.class() == Class::Fatal);
     match served {
         Ok(()) => host.say(&format!("{name} serves at {client}")),
-        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure.into()),
+        Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
         Err(mut failure) if failure.outcome == Outcome::TimedOut && !is_running => {
             failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
             host.warn(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
@@ -199,7 +197,7 @@ async fn start(
                 let (stop, again) = (installation.manual_stop(), runner!("start --from-data DIR"));
                 failure.hints.insert(0, format!("if its current data is in another folder, {stop}; then run {again}"));
             }
-            return Err(failure.into());
+            return Err(failure);
         }
     }
     if restart.has_rival(&order.ignored_members).await {
@@ -212,11 +210,7 @@ async fn start(
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
-pub(crate) async fn from_data(
-    restart: &Restart<'_>,
-    ignored_members: &[String],
-    host: &dyn Host,
-) -> Result<bool, CommandError> {
+pub(crate) async fn from_data(restart: &Restart<'_>, ignored_members: &[String], host: &dyn Host) -> Result<bool, Failure> {
     let Restart { launcher, cluster, plan, state, installation, .. } = *restart;
     let (path, name) = (launcher.data_dir_name(), &plan.name);
     let warnings = restart.check(ignored_members).await?;
@@ -231,7 +225,7 @@ pub(crate) async fn from_data(
         FromData::Runs => {
             warn_if_still_lost(installation, host);
             if let Some(installation) = installation {
-                installation.check_sees_certificate().await.map_err(|problem| problem.ends(Outcome::BadInput))?;
+                installation.check_sees_certificate().await.map_err(|problem| problem.into_failure(Outcome::BadInput))?;
             }
             Ok(false)
         }
@@ -240,13 +234,13 @@ pub(crate) async fn from_data(
             if !state.unfinished() && installation.and_then(Installation::find_missing_starter).is_some() {
                 failure.hints.insert(0, format!("if the data was moved, run {}", runner!("start --from-data DIR")));
             }
-            Err(failure.into())
+            Err(failure)
         }
         FromData::Others(theirs) => {
             let is_lost = installation.and_then(Installation::find_missing_starter).is_some();
-            Err(refuse_other_data(&path, name, theirs.member_id, is_lost).into())
+            Err(refuse_other_data(&path, name, theirs.member_id, is_lost))
         }
-        FromData::Replaced(other) => Err(refuse_replaced(name, &other).into()),
+        FromData::Replaced(other) => Err(refuse_replaced(name, &other)),
     }
 }
 
@@ -278,24 +272,27 @@ fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: boo
     }
 }
 
-fn refuse_other_data(path: &str, name: &str, owner: MemberId, is_starter_lost: bool) -> Refusal {
+fn refuse_other_data(path: &str, name: &str, owner: MemberId, is_starter_lost: bool) -> Failure {
     let way_on = match is_starter_lost {
         true => {
             format!("a snapshot, run {} with the folder of the latest restore", runner!("start --restored --from-data DIR"))
         }
         false => format!("a snapshot there, run {}", runner!("start --restored")),
     };
-    Refusal::new(Code::DataOfAnotherMember, format!("{path} holds the data of member {owner}, not of {name}: not started"))
-        .hint(format!("if the cluster has lost its quorum for good, and you have restored {way_on}"))
-        .hint(format!(
-            "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
-            runner!("rollback")
-        ))
+    Failure::refusal(
+        Code::DataOfAnotherMember,
+        format!("{path} holds the data of member {owner}, not of {name}: not started"),
+    )
+    .hint(format!("if the cluster has lost its quorum for good, and you have restored {way_on}"))
+    .hint(format!(
+        "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
+        runner!("rollback")
+    ))
 }
 
-fn refuse_replaced(name: &str, successor: &Member) -> Refusal {
+fn refuse_replaced(name: &str, successor: &Member) -> Failure {
     let text = format!("member {} ({}) now has {name}'s peer URL: not started", successor.label(), successor.id);
-    Refusal::new(Code::MemberReplaced, text)
+    Failure::refusal(Code::MemberReplaced, text)
         .hint(format!("that member has replaced the one in this data directory; {} shows where it runs", runner!("status")))
 }
 

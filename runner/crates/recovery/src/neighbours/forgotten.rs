@@ -7,7 +7,8 @@
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, RecoveryClient, Survey, Witness};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
@@ -33,7 +34,7 @@ impl Neighbourhood<'_> {
         cluster: &dyn RecoveryClient,
         survey: &mut Survey,
         ignored: &[String],
-    ) -> Result<Option<String>, Refusal> {
+    ) -> Result<Option<String>, Failure> {
         let has_served = self.members.iter().any(|own| own.id == self.identity.member_id && has_published(own));
         if !has_served || matches!(self.judge_answers(&survey.witnesses, ignored), Ok(None)) {
             return Ok(None);
@@ -47,7 +48,7 @@ impl Neighbourhood<'_> {
     }
 
     /// Judges the answers of the peer ports, and those that the client ports have given afterwards.
-    fn judge_answers(&self, witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
+    fn judge_answers(&self, witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Failure> {
         let answers = self.list_answers(witnesses, ignored);
         let has_quorum = answers.clone().any(|witness| witness.has_quorum);
         let best = answers.filter(|witness| witness.has_quorum == has_quorum);
@@ -85,7 +86,7 @@ impl Neighbourhood<'_> {
         )
     }
 
-    fn refuse_forgotten(&self, member: &str, url: &str, ignored: &[String]) -> Refusal {
+    fn refuse_forgotten(&self, member: &str, url: &str, ignored: &[String]) -> Failure {
         self.refuse_restored(member)
             .hint(format!(
                 "if {member} was restored since then, and its data counts, run {} on its node; then run {} here, and add this node again",
@@ -95,7 +96,7 @@ impl Neighbourhood<'_> {
             .hint(suggest_ignoring(member, ignored))
     }
 
-    fn refuse_unconfirmed(&self, member: &str, ignored: &[String]) -> Refusal {
+    fn refuse_unconfirmed(&self, member: &str, ignored: &[String]) -> Failure {
         self.refuse_restored(member)
             .hint(format!(
                 "if {member} was restored since then, and its data counts, start the other restored members, and follow {} on its node",
@@ -104,7 +105,7 @@ impl Neighbourhood<'_> {
             .hint(suggest_ignoring(member, ignored))
     }
 
-    fn refuse_restored(&self, member: &str) -> Refusal {
+    fn refuse_restored(&self, member: &str) -> Failure {
         let reason =
             format!("{member} does not know that this member has run, so it may have been restored with the same ids");
         self.refuse(Code::OtherClusterRuns, &reason)

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use runner_core::cluster::{Cluster, Member, MemberList, quorum};
 use runner_core::diagnosis::{Survey, Witness};
-use runner_core::pipeline::JoinPlan;
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::{Failure, JoinPlan};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_seed::stored;
 
@@ -31,7 +31,7 @@ impl EarlierCluster<'_> {
         plan: &JoinPlan,
         restored: &MemberList,
         database: &Path,
-    ) -> Result<(Vec<Member>, Option<String>), Refusal> {
+    ) -> Result<(Vec<Member>, Option<String>), Failure> {
         let is_ignored =
             |member: &Member| [member.label(), member.id.to_string()].iter().any(|it| self.ignored.contains(it));
         let remembered = read_last_members(database, plan);
@@ -89,9 +89,9 @@ fn read_last_members(database: &Path, plan: &JoinPlan) -> Vec<Member> {
     if members.iter().any(|member| member.has_peer_urls(&plan.peer_urls)) { members } else { Vec::new() }
 }
 
-fn refuse_beside_quorum(name: &str, url: &str) -> Refusal {
+fn refuse_beside_quorum(name: &str, url: &str) -> Failure {
     let text = format!("{name} was not started: a cluster still works at {url}, so the restored data would be a second one");
-    Refusal::new(Code::ClusterHasQuorum, text)
+    Failure::refusal(Code::ClusterHasQuorum, text)
         .hint(format!(
             "a single member needs no snapshot: move the restored data aside, and follow {} on a node of that cluster",
             runner!("status").elsewhere()

@@ -2,29 +2,30 @@
 
 use runner_core::cluster::MemberId;
 use runner_core::diagnosis::{Comparison, Fact, Origin};
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd for good on every node \
     of this member's cluster, and move their data aside; then join those nodes to the other cluster";
 
-pub(super) fn refuse_other_url(path: &str, peer_urls: &str) -> Refusal {
+pub(super) fn refuse_other_url(path: &str, peer_urls: &str) -> Failure {
     let text = format!("the data in {path} is not that of a voter at {peer_urls}: not started");
-    Refusal::new(Code::RestoredForOtherUrl, text).hint(format!(
+    Failure::refusal(Code::RestoredForOtherUrl, text).hint(format!(
         "restore it with --initial-advertise-peer-urls {peer_urls}, or let {} do it",
         runner!("recover --snapshot FILE")
     ))
 }
 
 /// `has_parted` says that something shows a recovery or a lost write.
-pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool) -> Refusal {
+pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool) -> Failure {
     let (code, verb) = match comparison.has_more {
         Fact::Yes => (Code::WritesWouldBeLost, "has"),
         Fact::No | Fact::Unknown => (Code::WritesMayBeLost, "may have"),
     };
     let text = format!("{name} {verb} writes that the other cluster lacks: {}", comparison.description);
-    let refusal = Refusal::new(code, text).hint(
+    let refusal = Failure::refusal(code, text).hint(
         "if the other cluster is the one that counts, add --ignore-newer; this node's data is moved aside, and not deleted",
     );
     // The other cluster may be the only one that there is.
@@ -32,7 +33,7 @@ pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool)
         return refusal.hint("a member that was only removed or replaced has no such writes");
     }
     if !comparison.steps_back.is_empty() {
-        return comparison.steps_back.iter().fold(refusal, Refusal::hint);
+        return comparison.steps_back.iter().fold(refusal, Failure::hint);
     }
     refusal.hint(format!(
         "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes for good, and \
@@ -42,23 +43,23 @@ pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool)
     ))
 }
 
-pub(super) fn refuse_other_recovery(name: &str, run: &str) -> Refusal {
+pub(super) fn refuse_other_recovery(name: &str, run: &str) -> Failure {
     let text = format!("nothing shows that the data of {name} has come through the recovery {}", quote_for_shell(run));
-    Refusal::new(Code::NotOfThatRecovery, text)
+    Failure::refusal(Code::NotOfThatRecovery, text)
         .hint("run this only on the nodes of the recovered cluster, and leave an old node's data as it is")
         .hint("if this is such a node and its database is damaged, stop its etcd for good, and move its data aside")
 }
 
-pub(super) fn refuse_cleaned_recovery(run: &str) -> Refusal {
+pub(super) fn refuse_cleaned_recovery(run: &str) -> Failure {
     let text = format!("every old member of the recovery {} was cleaned or taken off the list", quote_for_shell(run));
-    Refusal::new(Code::NotOfThatRecovery, text).hint(
+    Failure::refusal(Code::NotOfThatRecovery, text).hint(
         "only if an old node still has its data and prints the way back now: stop etcd on every node of this cluster, and then run the \
          same command again",
     )
 }
 
-pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Refusal {
-    Refusal::new(Code::StillAMember, format!("{endpoint} still lists this node's member ({id})"))
+pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Failure {
+    Failure::refusal(Code::StillAMember, format!("{endpoint} still lists this node's member ({id})"))
         .hint(format!(
             "if that is the recovered cluster, this node belongs to it and needs nothing; otherwise {}",
             suggest_printed_endpoints()
@@ -66,8 +67,8 @@ pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Refusal {
         .hint("only to take the member out of that cluster, run the same command without --after-recovery")
 }
 
-pub(super) fn refuse_unreadable_origins(reason: &str) -> Refusal {
-    Refusal::new(
+pub(super) fn refuse_unreadable_origins(reason: &str) -> Failure {
+    Failure::refusal(
         Code::OriginUnreadable,
         format!("cannot tell whether that cluster was recovered from this node's: {reason}"),
     )
@@ -79,23 +80,23 @@ pub(super) fn refuse_unreadable_origins(reason: &str) -> Refusal {
     .hint(GIVE_UP_HINT)
 }
 
-pub(super) fn refuse_unrelated(endpoint: &str) -> Refusal {
+pub(super) fn refuse_unrelated(endpoint: &str) -> Failure {
     let text = format!("{endpoint} belongs to a cluster that has no node in common with this node's");
-    Refusal::new(Code::ClusterUnrelated, text).hint(suggest_printed_endpoints())
+    Failure::refusal(Code::ClusterUnrelated, text).hint(suggest_printed_endpoints())
 }
 
-pub(super) fn refuse_ancestor(endpoint: &str) -> Refusal {
+pub(super) fn refuse_ancestor(endpoint: &str) -> Failure {
     let text = format!("this node's cluster was recovered from the cluster at {endpoint}, and not the other way round");
     refuse_relative(Code::ClusterIsAncestor, text)
 }
 
-pub(super) fn refuse_sibling(endpoint: &str) -> Refusal {
+pub(super) fn refuse_sibling(endpoint: &str) -> Failure {
     let text = format!("the cluster at {endpoint} and this node's were recovered separately from one cluster");
     refuse_relative(Code::ClusterIsSibling, text)
 }
 
-fn refuse_relative(code: Code, relation: String) -> Refusal {
-    Refusal::new(code, relation)
+fn refuse_relative(code: Code, relation: String) -> Failure {
+    Failure::refusal(code, relation)
         .hint("if this node's cluster counts, leave this node as it is")
         .hint("if one is a deliberate copy with clients of its own, stop neither")
         .hint(GIVE_UP_HINT)

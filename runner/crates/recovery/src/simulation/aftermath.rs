@@ -5,7 +5,7 @@
 use runner_core::cluster::MemberId;
 use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::Identity;
-use runner_core::refusal::{Code, CommandError};
+use runner_core::refusal::Code;
 
 use super::client::Client;
 use super::operator::{Operator, Source, make_plan};
@@ -169,7 +169,7 @@ async fn leave(world: &World, host: usize) -> Result<(), String> {
             return Err("leave has given up writes unasked".to_owned());
         }
         Ok(_) => {}
-        Err(CommandError::Refused(it)) if [Code::WritesWouldBeLost, Code::WritesMayBeLost].contains(&it.code()) => {
+        Err(it) if matches!(it.code(), Some(Code::WritesWouldBeLost | Code::WritesMayBeLost)) => {
             check_superseded(&client, &endpoints, &member, true).await.map_err(|error| error.message.clone())?;
         }
         Err(_) if world.lock().find_cluster(RECOVERED).is_none() => return Ok(()),

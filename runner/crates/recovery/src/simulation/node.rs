@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::diagnosis::{Fence, Origin};
+use runner_core::diagnosis::Fence;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
-use runner_core::stored_key::LaterKey;
 use runner_launch::recovery::Programs;
+use runner_seed::stored::Recoveries;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
@@ -101,10 +101,10 @@ impl Node for SimulatedNode {
         Ok(data)
     }
 
-    fn read_origins(&self, snapshot: &Snapshot) -> Result<Result<Vec<Origin>, LaterKey>, Problem> {
+    fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem> {
         let state = self.world.lock();
         let data = if snapshot.path == self.database_path() { &state.hosts[self.host].data } else { &state.snapshot };
-        Ok(Ok(data.iter().flat_map(|data| data.origins.clone()).collect()))
+        Ok(Recoveries::Known(data.iter().flat_map(|data| data.origins.clone()).collect()))
     }
 
     fn find_last_write(&self) -> u64 {

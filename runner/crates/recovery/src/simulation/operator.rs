@@ -8,7 +8,7 @@ use std::time::Duration;
 use runner_core::cluster::MemberList;
 use runner_core::diagnosis::{Diagnosis, Known, diagnose};
 use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Outcome, Timeouts};
-use runner_core::refusal::{Code, CommandError};
+use runner_core::refusal::Code;
 use tokio::sync::Notify;
 
 use super::client::Client;
@@ -124,11 +124,11 @@ impl Operator {
     }
 
     /// Returns whether there is a further `runner recover` to run.
-    async fn follow(&mut self, error: &CommandError) -> Result<bool, String> {
+    async fn follow(&mut self, error: &Failure) -> Result<bool, String> {
         let no_way_on = || "a refusal has no way on".to_owned();
         let commands: Vec<_> = error.hints.iter().flat_map(|hint| list_commands(hint)).collect();
-        let CommandError::Refused(refusal) = error else {
-            return match error.outcome() {
+        let Some(code) = error.code() else {
+            return match error.outcome {
                 _ if error.message.contains(HICCUP) || commands.contains(&"resume") => Ok(true),
                 Outcome::BadInput if RecoveryJournal::lock(&self.world.make_state_folder(self.host)).is_err() => Ok(false),
                 _ => self.restore_as_suggested(&commands).map(|()| true).ok_or_else(no_way_on),
@@ -140,7 +140,7 @@ impl Operator {
         }
 
         let other_survivor = list_hosts_for("recover", &error.hints).first().copied();
-        match refusal.code() {
+        match code {
             Code::ClusterHasQuorum | Code::OtherClusterHasQuorum | Code::SnapshotSourceWorks | Code::RecoveryUnderWay => {
                 return Ok(false);
             }
@@ -222,7 +222,7 @@ impl Operator {
     }
 
     /// Does what `runner recover --yes` does.
-    async fn recover(&self, kill: &Arc<Notify>) -> Result<(), CommandError> {
+    async fn recover(&self, kill: &Arc<Notify>) -> Result<(), Failure> {
         let (world, host) = (&self.world, self.host);
         let number = {
             let mut state = world.lock();

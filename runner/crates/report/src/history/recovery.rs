@@ -1,58 +1,24 @@
-//! Recoveries, as their journals tell of them.
+//! Recoveries, as their journals tell of them. A journal's set-up may hold secrets, and is never shown.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use jiff::Timestamp;
-use runner_core::cluster::{Member, MemberList};
-use runner_core::user_file;
-use serde::Deserialize;
+use runner_core::cluster::MemberList;
+use runner_recovery::Recovery;
 
+use super::Run;
 use super::stored::StoredRecord;
-use super::{MAX_FILE_SIZE, Run};
 use crate::record::summary::convert_members;
 
 pub(super) const OPERATION: &str = "recover";
 
-/// The parts of the journal that are shown. Its set-up may hold secrets.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Recovery {
-    plan: Plan,
-    request: Request,
-    member: Member,
-    former_members: Vec<Member>,
-    source_index: u64,
-    phase: String,
-    started_at: Timestamp,
-    updated_at: Timestamp,
-    old_data: Vec<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Plan {
-    run: String,
-}
-
-#[derive(Deserialize)]
-struct Request {
-    snapshot: Option<Snapshot>,
-}
-
-#[derive(Deserialize)]
-struct Snapshot {
-    path: PathBuf,
-}
-
-impl Recovery {
-    fn find_outcome(&self) -> Option<String> {
-        Some(self.phase.clone()).filter(|phase| ["recovered", "rolled-back"].contains(&phase.as_str()))
-    }
+fn find_outcome(recovery: &Recovery) -> Option<String> {
+    recovery.phase.name_outcome().map(str::to_owned)
 }
 
 pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
     let recovery = read(path)?;
-    let outcome = recovery.find_outcome();
+    let outcome = find_outcome(&recovery);
     let is_finished = outcome.is_some();
     let duration = recovery.updated_at.duration_since(recovery.started_at).as_millis();
     Ok(Some(Run {
@@ -71,7 +37,7 @@ pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
 /// Returns the members before the recovery, and what data it has used.
 pub(super) fn read_record(path: &Path) -> io::Result<StoredRecord> {
     let recovery = read(path)?;
-    let outcome = recovery.find_outcome();
+    let outcome = find_outcome(&recovery);
     let source = recovery.request.snapshot.map_or_else(|| "its own data".to_owned(), |file| file.path.display().to_string());
     // A killed recovery has no record, and neither has one of an earlier release.
     let mut record = StoredRecord::read(&path.with_file_name(format!("run-{}.json", recovery.plan.run))).unwrap_or_default();
@@ -89,6 +55,5 @@ pub(super) fn read_record(path: &Path) -> io::Result<StoredRecord> {
 }
 
 fn read(path: &Path) -> io::Result<Recovery> {
-    let content = user_file::read(path, MAX_FILE_SIZE)?;
-    serde_json::from_slice(&content).map_err(|error| io::Error::other(format!("it is damaged: {error}")))
+    Recovery::read(path).map_err(|failure| io::Error::other(failure.problem))
 }

@@ -70,7 +70,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         (Err(uncleaned), Ok(_)) => Err(uncleaned),
         (Err(uncleaned), Err(first)) => {
             let more = format!("the cleanup failed, too: {}", uncleaned.message);
-            Err(Failure { outcome: Outcome::Stuck, ..first }.hint(more))
+            Err(first.with_outcome(Outcome::Stuck).hint(more))
         }
     }
 }

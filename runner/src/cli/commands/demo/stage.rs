@@ -139,7 +139,7 @@ impl Stage {
         });
         let stopped = join_all(stops).await;
         if let Some(error) = stopped.into_iter().find_map(Result::err) {
-            let mut failure = error.ends(Outcome::Stuck);
+            let mut failure = error.into_failure(Outcome::Stuck);
             failure.hints.push(format!("its files are still in {}", self.folder().display()));
             let _ = self.folder.keep();
             return Err(failure);

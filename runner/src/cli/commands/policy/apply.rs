@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use runner_core::policy_keys::StoredPolicy;
-use runner_core::refusal::CommandError;
 use runner_node::paths::absolute;
 use runner_node::policy::cluster_policies::pack;
 use serde_json::json;
@@ -47,7 +46,7 @@ This guards against mistakes, and not against etcdctl or kubeadm.";
 const OLD_RELEASES: &str = "if a node still has runner 0.1.0, upgrade that node: 0.1.0 refuses every change under a stored policy, \
     and its earliest builds ignore the policy";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let (defaults, printer) = (&context.defaults, context.printer);
     let file = absolute(args.file);
     let (stored, policy) = pack(&file)?;

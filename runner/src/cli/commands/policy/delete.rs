@@ -1,6 +1,5 @@
 //! `runner policy delete`
 
-use runner_core::refusal::CommandError;
 use serde_json::json;
 
 use super::{confirm, describe_missing, notify, open_cluster};
@@ -23,13 +22,13 @@ pub(in crate::cli) struct Args {
     state: StateArgs,
 }
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let name = &args.name;
     let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
     let is_stored = editor.keys.find_stored(name).is_some();
     // A repeated command succeeds, and a mistyped name does not.
     if !is_stored && !editor.keys.has_retired(name) {
-        return Err(describe_missing(name, &editor.keys).into());
+        return Err(describe_missing(name, &editor.keys));
     }
     if is_stored {
         confirm(&format!("End the policy {name} for all nodes of the cluster {:x}?", editor.view.cluster_id), args.yes)?;

@@ -1,7 +1,6 @@
 //! `runner policy get`
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use serde_json::json;
 
 use super::describe_missing;
@@ -25,7 +24,7 @@ pub(in crate::cli) struct Args {
     state: StateArgs,
 }
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let keys = super::open_cluster(args.cluster, &args.state, context).await?.1.keys;
     let policies = StoredStatus::list(&keys);
     let Some(name) = args.name else {

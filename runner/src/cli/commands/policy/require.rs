@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::refusal::CommandError;
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
 use serde_json::json;
@@ -51,7 +50,7 @@ To roll out a new policy:
 
 etcd gets only the policy's name and digest. This guards against mistakes, and not against etcdctl or an older runner.";
 
-pub(super) async fn run(args: Args, context: &Context) -> CommandResult<CommandError> {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let defaults = &context.defaults;
     let mut policies = Vec::new();
     for file in args.files {

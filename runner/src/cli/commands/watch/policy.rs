@@ -135,8 +135,8 @@ impl WatchedPolicy {
         let (keys, stored) = &*self.get_rules();
         let unmet = keys.find_objection(&[self.current().0.policies(), &stored.list_applied()].concat());
         let refusal = stored.unusable.first().cloned().or(unmet)?;
-        let is_about_own_file = refusal.code() == Code::PolicyRequired;
-        let problem = refusal.without_code().problem;
+        let is_about_own_file = refusal.code() == Some(Code::PolicyRequired);
+        let problem = refusal.problem;
         Some(if is_in_list && is_about_own_file { problem.hint(LIST_HINT) } else { problem })
     }
 

@@ -100,7 +100,7 @@ async fn of_two_edits_that_began_together_one_fails() {
 
     first.apply(&read("prod", FREEZE), false).await.unwrap();
     same.apply(&read("prod", FREEZE), false).await.unwrap();
-    assert_eq!(rival.apply(&read("prod", SUMMARY), false).await.unwrap_err().code(), "overtaken");
+    assert_eq!(rival.apply(&read("prod", SUMMARY), false).await.unwrap_err().name_code(), "overtaken");
     let mut deleting = open().await;
     other.apply(&read("other", SUMMARY), false).await.unwrap();
     deleting.delete("prod").await.unwrap();

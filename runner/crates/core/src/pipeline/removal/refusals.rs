@@ -1,33 +1,37 @@
 //! The words with which a removal is refused.
 
 use crate::cluster::MemberId;
-use crate::refusal::{Code, Refusal};
+use crate::pipeline::Failure;
+use crate::refusal::Code;
 use crate::{etcdctl, runner};
 
 /// `unwell` has the name and the fault of each other voter that does not work.
-pub(super) fn refuse_stop(unwell: impl Iterator<Item = (String, String)>) -> Refusal {
+pub(super) fn refuse_stop(unwell: impl Iterator<Item = (String, String)>) -> Failure {
     let faults: String = unwell.map(|(label, fault)| format!("; {label}: {fault}")).collect();
     let text = format!("the cluster would stop: the other voters that work are no quorum without this member{faults}");
-    Refusal::new(Code::RemovalStopsCluster, text)
+    Failure::refusal(Code::RemovalStopsCluster, text)
         .hint("bring the other voters back first; or remove one that is permanently lost")
 }
 
-pub(super) fn refuse_as_etcd(change: &str, why: &str, fix: Option<String>) -> Refusal {
-    let mut refusal = Refusal::new(Code::RemovalRefusedByEtcd, format!("etcd would refuse to {change}: {why}"));
+pub(super) fn refuse_as_etcd(change: &str, why: &str, fix: Option<String>) -> Failure {
+    let mut refusal = Failure::refusal(Code::RemovalRefusedByEtcd, format!("etcd would refuse to {change}: {why}"));
     refusal.hints.extend(fix);
     refusal
 }
 
-pub(super) fn refuse_corrupt_quorum(corrupt: &str) -> Refusal {
-    Refusal::new(Code::RemovalNeedsCorruptVoter, format!("the quorum would depend on {corrupt}, which has a CORRUPT alarm"))
-        .hint("remove that member first; if etcd blames the wrong one, disarm the alarm first")
+pub(super) fn refuse_corrupt_quorum(corrupt: &str) -> Failure {
+    Failure::refusal(
+        Code::RemovalNeedsCorruptVoter,
+        format!("the quorum would depend on {corrupt}, which has a CORRUPT alarm"),
+    )
+    .hint("remove that member first; if etcd blames the wrong one, disarm the alarm first")
 }
 
-pub(crate) fn refuse_out_of_reach(names: &str, leaving: MemberId) -> Refusal {
+pub(crate) fn refuse_out_of_reach(names: &str, leaving: MemberId) -> Failure {
     let text = format!(
         "runner cannot prove that the cluster works afterwards: {names} takes part in it, but does not answer this machine"
     );
-    Refusal::new(Code::VotersOutOfReach, text)
+    Failure::refusal(Code::VotersOutOfReach, text)
         .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
         .hint(format!(
             "only if you accept a removal without the proof and the policy: {}",
@@ -35,40 +39,40 @@ pub(crate) fn refuse_out_of_reach(names: &str, leaving: MemberId) -> Refusal {
         ))
 }
 
-pub(super) fn refuse_unproved(reason: &str) -> Refusal {
-    Refusal::new(Code::RemovalNotProved, format!("the cluster would stop or lose a voter: {reason}"))
+pub(super) fn refuse_unproved(reason: &str) -> Failure {
+    Failure::refusal(Code::RemovalNotProved, format!("the cluster would stop or lose a voter: {reason}"))
         .hint("make sure that the other voters are healthy and reach each other at their peer URLs")
 }
 
-pub(super) fn refuse_held_lock(node: &str, run: &str) -> Refusal {
-    Refusal::new(Code::LockHeld, format!("{node} holds the join lock (run {run})"))
+pub(super) fn refuse_held_lock(node: &str, run: &str) -> Failure {
+    Failure::refusal(Code::LockHeld, format!("{node} holds the join lock (run {run})"))
         .hint("wait until that run has ended, or end it with Ctrl-C")
 }
 
-pub(super) fn refuse_lost_lock() -> Refusal {
-    Refusal::new(Code::LockExpired, "the join lock was lost").hint("run the command again")
+pub(super) fn refuse_lost_lock() -> Failure {
+    Failure::refusal(Code::LockExpired, "the join lock was lost").hint("run the command again")
 }
 
-pub(super) fn refuse_changed_member(label: &str) -> Refusal {
+pub(super) fn refuse_changed_member(label: &str) -> Failure {
     let text = format!("{label} has changed since it was chosen: it has got a vote or other peer URLs, or was started");
-    Refusal::new(Code::MemberChanged, text).hint(suggest_new_choice())
+    Failure::refusal(Code::MemberChanged, text).hint(suggest_new_choice())
 }
 
-pub(super) fn refuse_changed_voters(label: &str, gone: &str) -> Refusal {
-    Refusal::new(Code::VotersChanged, format!("{label} stays, because somebody else has removed {gone} meanwhile"))
+pub(super) fn refuse_changed_voters(label: &str, gone: &str) -> Failure {
+    Failure::refusal(Code::VotersChanged, format!("{label} stays, because somebody else has removed {gone} meanwhile"))
         .hint(suggest_new_choice())
 }
 
-pub(super) fn refuse_answering(label: &str) -> Refusal {
-    Refusal::new(Code::MemberIsBack, format!("{label} answers again")).hint("keep it; or run the command again")
+pub(super) fn refuse_answering(label: &str) -> Failure {
+    Failure::refusal(Code::MemberIsBack, format!("{label} answers again")).hint("keep it; or run the command again")
 }
 
-pub(super) fn refuse_replaced_answering(label: &str) -> Refusal {
-    Refusal::new(Code::MemberIsBack, format!("{label} answers again, and stays"))
+pub(super) fn refuse_replaced_answering(label: &str) -> Failure {
+    Failure::refusal(Code::MemberIsBack, format!("{label} answers again, and stays"))
 }
 
-pub(super) fn refuse_started(label: &str) -> Refusal {
-    Refusal::new(Code::MemberIsBack, format!("somebody may have started {label} meanwhile"))
+pub(super) fn refuse_started(label: &str) -> Failure {
+    Failure::refusal(Code::MemberIsBack, format!("somebody may have started {label} meanwhile"))
 }
 
 fn suggest_new_choice() -> String {

@@ -109,7 +109,7 @@ async fn ready(run: &Run, view: &View) -> Result<Source, Failure> {
     let Some(seeder) = &run.services.seeder else { return Err(no_seeder()) };
     let source = possible(run, view, 0)?;
     let ready = run.unless_interrupted(seeder.preflight(source.db_size)).await?;
-    ready.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
+    ready.map_err(|problem| problem.into_failure(Outcome::CheckRefused))?;
     Ok(source)
 }
 

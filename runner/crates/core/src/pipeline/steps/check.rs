@@ -56,7 +56,7 @@ impl Action for Check {
         let (mut version, mut copy) = (None, None);
         if self.0 == CheckFor::Member {
             let ready = run.services.launcher.preflight().await;
-            ready.map_err(|e| e.ends(Outcome::CheckRefused))?;
+            ready.map_err(|e| e.into_failure(Outcome::CheckRefused))?;
             backup::preflight(run, &view).await?;
             copy = choice::choose(run, &view).await?;
             version = run.services.launcher.version();
@@ -131,7 +131,7 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
     let ours = run.ours(&list).or_else(known);
     if !run.journal.state().start_intended && list.by_peer_urls(&run.plan.peer_urls).is_none_or(|member| !member.started()) {
         let checked = run.services.launcher.check_former_member(adoption.member()).await;
-        checked.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
+        checked.map_err(|problem| problem.into_failure(Outcome::CheckRefused))?;
     }
     // A member that has its data, or a copy, needs no room for it.
     let room = match adoption {

@@ -205,7 +205,7 @@ async fn begins(
     let finished = if skips_check { seeder.finish_at_start(&whose) } else { seeder.finish(&whose) };
     run.unless_interrupted(finished).await?.map_err(|problem| {
         run.seed.failure = Some(format!("the member cannot begin with its copy: {}", problem.message));
-        problem.ends(Outcome::RolledBack)
+        problem.into_failure(Outcome::RolledBack)
     })
 }
 
@@ -229,7 +229,8 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
         let source = possible(run, &view, tried)?;
         tried += 1;
         let began = Instant::now();
-        let moved = match copy(run, &seeder, &source, kept).await? {
+        make_room(run, &*seeder, &source).await?;
+        let moved = match run.unless_interrupted(copy(run, &*seeder, &source, kept)).await? {
             Ok(copied) => {
                 let after = observed(run, Step::Copy).await?.list();
                 match disagreement(&copied, &view.list()).and_then(|_| disagreement(&copied, &after)) {
@@ -243,7 +244,10 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
             Err(error) => error,
         };
         if !moved.again || tried == TRIES {
-            return Err(moved.problem.hint("a join without a copy may still work: --seed never").ends(Outcome::RolledBack));
+            return Err(moved
+                .problem
+                .hint("a join without a copy may still work: --seed never")
+                .into_failure(Outcome::RolledBack));
         }
         let reason = format!("copying again: {}", moved.problem.message);
         run.emit(EventKind::Waiting { step: Step::Copy, reason, left: None });
@@ -251,17 +255,15 @@ async fn made(run: &mut Run) -> Result<(Copied, String), Failure> {
     }
 }
 
-async fn copy(
-    run: &Run,
-    seeder: &Arc<dyn Seeder>,
-    source: &Source,
-    kept: u64,
-) -> Result<Result<Copied, CopyError>, Failure> {
+async fn make_room(run: &Run, seeder: &dyn Seeder, source: &Source) -> Result<(), Failure> {
     // The disk space of an earlier copy may be needed.
     let removed = run.unless_interrupted(seeder.discard(false)).await?;
-    removed.map_err(|problem| problem.ends(Outcome::RolledBack))?;
+    removed.map_err(|problem| problem.into_failure(Outcome::RolledBack))?;
     let ready = run.unless_interrupted(seeder.preflight(source.db_size)).await?;
-    ready.map_err(|problem| problem.ends(Outcome::CheckRefused))?;
+    ready.map_err(|problem| problem.into_failure(Outcome::CheckRefused))
+}
+
+async fn copy(run: &Run, seeder: &dyn Seeder, source: &Source, kept: u64) -> Result<Copied, CopyError> {
     let teller = Teller {
         sink: Arc::clone(&run.services.sink),
         from: source.name.clone(),
@@ -269,20 +271,17 @@ async fn copy(
         progress: Mutex::default(),
     };
     let tell = |bytes, total| teller.tell(bytes, total);
-    let copying = async {
-        let copying = seeder.copy(source, &tell);
-        if run.plan.seed != Seed::Auto {
-            return copying.await;
+    let copying = seeder.copy(source, &tell);
+    if run.plan.seed != Seed::Auto {
+        return copying.await;
+    }
+    tokio::select! {
+        biased;
+        copied = copying => copied,
+        why = overtaken(&*run.services.cluster, source, &teller, kept) => {
+            Err(CopyError { again: false, problem: crate::Problem::new(why) })
         }
-        tokio::select! {
-            biased;
-            copied = copying => copied,
-            why = overtaken(&*run.services.cluster, source, &teller, kept) => {
-                Err(CopyError { again: false, problem: crate::Problem::new(why) })
-            }
-        }
-    };
-    run.unless_interrupted(copying).await
+    }
 }
 
 /// Watches the cluster's writes during a copy. Returns, with the reason, as soon as it is clear that more entries will

@@ -8,7 +8,7 @@ use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding};
-use crate::refusal::{Code, Refusal};
+use crate::refusal::Code;
 use crate::terms::{Outcome, Severity, Step};
 
 /// Finds the cluster. Changes nothing, so there is nothing to undo.
@@ -30,9 +30,9 @@ impl Action for Discover {
                     let two_clusters = error.reason == Reason::ClusterIdMismatch && run.cluster.is_none();
                     let problem = Failure::cluster("cannot read the cluster", &error).problem;
                     if two_clusters {
-                        return Err(findings::report(run, Refusal::new(Code::EndpointsOfTwoClusters, problem)));
+                        return Err(findings::report(run, Failure::refusal(Code::EndpointsOfTwoClusters, problem)));
                     }
-                    let failure = problem.ends(Outcome::Unreachable);
+                    let failure = problem.into_failure(Outcome::Unreachable);
                     if error.class() == Class::Fatal {
                         return Err(failure);
                     }

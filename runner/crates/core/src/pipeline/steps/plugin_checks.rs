@@ -99,7 +99,7 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
 /// Fails if a plugin cannot be used. A repair or an override only gets a warning, unless the plugin has a say in the change.
 pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<Finding>>>, Failure> {
     run.checks.is_unadmitted |= answers.left_out.is_err() && run.stored.judges.is_some();
-    let left_out = answers.left_out.map_err(|problem| problem.ends(Outcome::BadInput));
+    let left_out = answers.left_out.map_err(|problem| problem.into_failure(Outcome::BadInput));
     let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
     for problem in left_out {
         let finding = Finding {

@@ -20,7 +20,7 @@ use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action as _;
 use crate::pipeline::{Failure, backup, history, recent_history};
-use crate::refusal::{Code, CommandError, Refusal};
+use crate::refusal::Code;
 use crate::summary::PolicySummary;
 
 /// How long the health checks' answers count as fresh.
@@ -73,16 +73,16 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     }
     let mut is_amended = match if is_judged { reload(run).await } else { Ok(false) } {
         Ok(is_amended) => is_amended,
-        Err(problem) => refuse(run, Refusal::new(Code::PolicyUnusable, problem)).map(|()| false)?,
+        Err(problem) => refuse(run, Failure::refusal(Code::PolicyUnusable, problem)).map(|()| false)?,
     };
 
     let keys = match stored_policies::read_keys(run, view).await {
         Ok(keys) => keys,
-        Err(CommandError::Refused(refusal)) => return refuse(run, refusal).map(|()| is_amended),
-        Err(CommandError::Failed(failure)) if is_overridden(run) => {
-            return refuse(run, Refusal::new(Code::PolicyRequired, failure.problem)).map(|()| is_amended);
+        Err(refusal) if refusal.code().is_some() => return refuse(run, refusal).map(|()| is_amended),
+        Err(failure) if is_overridden(run) => {
+            return refuse(run, Failure::refusal(Code::PolicyRequired, failure.problem)).map(|()| is_amended);
         }
-        Err(CommandError::Failed(failure)) => return Err(failure),
+        Err(failure) => return Err(failure),
     };
     is_amended |= stored_policies::take_on(run, keys.list_stored());
     stored_policies::restore_marker(run, view, &keys).await;
@@ -148,9 +148,9 @@ pub(super) fn warn_once(run: &mut Run, code: &str, message: &str) {
 }
 
 /// Reports the problem, and fails unless the operator overrides the policy. A run that changes nothing fails only after the rules.
-fn refuse(run: &mut Run, refusal: Refusal) -> Result<(), Failure> {
+fn refuse(run: &mut Run, refusal: Failure) -> Result<(), Failure> {
     if is_overridden(run) {
-        warn_once(run, refusal.code().name(), &refusal.message);
+        warn_once(run, refusal.name_code(), &refusal.message);
         return Ok(());
     }
     run.checks.is_unadmitted = true;

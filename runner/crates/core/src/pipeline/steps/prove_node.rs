@@ -75,5 +75,5 @@ pub(in crate::pipeline) fn keep_open(failure: Failure, state: &str) -> Failure {
         kept if kept == Outcome::Interrupted || is_refusal(kept) => kept,
         _ => Outcome::Stuck,
     };
-    Problem { message: format!("{state}: {}", failure.message), hints: failure.problem.hints }.ends(outcome)
+    Problem { message: format!("{state}: {}", failure.message), hints: failure.problem.hints }.into_failure(outcome)
 }

@@ -62,7 +62,7 @@ impl Action for ReplaceBeforeAdd {
         let view = observed(run, self.name()).await?;
         let Some(seen) = view.get(old.id) else { return explain_absence(run, &old) };
         if let Some(problem) = find_taken_slot(run, &view, &old) {
-            return Err(problem.ends(Outcome::CheckRefused));
+            return Err(problem.into_failure(Outcome::CheckRefused));
         }
         if old.voter() && takes_part(&*run.services.cluster, &view, seen).await {
             return Err(refuse_running(&old).hint("keep it; or run the command again, and it is removed after the join"));
@@ -86,7 +86,7 @@ impl ReplaceBeforePromotion {
     fn check_place(&self, run: &Run, view: &View) -> Result<(), Failure> {
         let learner = run.journal.state().member().and_then(|id| view.get(id));
         if learner.is_some_and(|learner| learner.member.voter()) {
-            return Err(describe_promoted_learner(run).ends(Outcome::CheckRefused));
+            return Err(describe_promoted_learner(run).into_failure(Outcome::CheckRefused));
         }
         let voters = view.voters().count();
         if self.initiator.max_voters().is_some_and(|max_voters| !makes_way(voters, max_voters)) {
@@ -163,7 +163,7 @@ impl Action for ReplaceLast {
             let condition = run.journal.state().member().map_or(While::Chosen, |successor| While::Replaced { successor });
             remove_member(run, old, condition).await.map_err(|failure| match failure.outcome {
                 // The cluster cannot do without the old member, which an operator must look into.
-                Outcome::CheckRefused if !run.checks.is_unadmitted => Failure { outcome: Outcome::Stuck, ..failure },
+                Outcome::CheckRefused if !run.checks.is_unadmitted => failure.with_outcome(Outcome::Stuck),
                 _ => failure,
             })
         };
@@ -179,7 +179,7 @@ impl Action for ReplaceLast {
 fn explain_absence(run: &Run, old: &Member) -> Result<String, Failure> {
     match run.journal.state().replace_intended {
         true => Ok(summarize(old)),
-        false => Err(describe_missing_member(run, old).ends(Outcome::CheckRefused)),
+        false => Err(describe_missing_member(run, old).into_failure(Outcome::CheckRefused)),
     }
 }
 
@@ -204,7 +204,7 @@ async fn remove_member(run: &mut Run, old: &Member, condition: While) -> Result<
     let ended = under_lock(&*cluster, Some(&*lock), &view, removal, run, &mut requested).await;
     run.view = None;
     match ended {
-        Err(error) if error.outcome() != Outcome::Overtaken => {
+        Err(error) if error.outcome != Outcome::Overtaken => {
             let mut failure = crate::pipeline::findings::report(run, error);
             if requested {
                 failure.message.push_str("; its removal was requested, and may still take effect");

@@ -6,12 +6,13 @@ use tokio::time::{Instant, timeout};
 
 use super::policy::warn_once;
 use crate::cluster::{Reason, View};
+use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::describe::publish;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::policy_keys::{PolicyKeys, StoredEntry};
-use crate::refusal::{Code, CommandError, Refusal};
+use crate::refusal::Code;
 use crate::summary::StoredRules;
 use crate::terms::Step;
 
@@ -21,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A member that hangs must not keep the run from its samples.
 const POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
-pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, CommandError> {
+pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, Failure> {
     let doing = "cannot read the cluster's policies";
     let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
     let mut endpoints = view.endpoints();
@@ -30,7 +31,7 @@ pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, 
         match run.services.cluster.read_policy_keys(&endpoint).await {
             Ok(keys) => return Ok(keys),
             Err(error) if matches!(error.reason, Reason::Other | Reason::PermissionDenied) => {
-                return Err(Refusal::new(Code::PolicyRequired, format!("{doing}: {error}")).into());
+                return Err(Failure::refusal(Code::PolicyRequired, format!("{doing}: {error}")));
             }
             Err(error) => backoff.wait_out(run, doing, &error).await?,
         }

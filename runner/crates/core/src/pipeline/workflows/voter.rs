@@ -31,7 +31,7 @@ async fn verify_and_replace(run: &mut Run) -> Result<Settled, Failure> {
 
     let has_left = run.view.as_ref().is_some_and(|view| view.get(old.id).is_none());
     if run.pauses() && !has_left {
-        run.journal.write_pause().map_err(|error| Failure { outcome: Outcome::Stuck, ..journal_failure(&error) })?;
+        run.journal.write_pause().map_err(|error| journal_failure(&error).with_outcome(Outcome::Stuck))?;
         return Ok(Settled::Paused);
     }
     run_steps(run, &[&steps::ReplaceLast(old)]).await?;

@@ -82,7 +82,7 @@ async fn a_failure_names_the_phase_the_state_and_the_way_on() {
         )
     };
     let told = async |line: &CommandLine| {
-        let failure = run(line, CancellationToken::new()).await.0.unwrap_err().failure(line, "runner kubeadm-join …", false);
+        let failure = run(line, CancellationToken::new()).await.0.unwrap_err().explain(line, "runner kubeadm-join …", false);
         let hints: String = failure.hints.iter().take(2).map(|hint| format!("\nhint: {hint}")).collect();
         format!("{} {}{hints}", failure.outcome.exit_status(), failure.message)
     };
@@ -140,10 +140,10 @@ async fn an_interrupt_ends_it_and_what_it_started() {
     let (ended, _) = run(&lines(&program)[1], interrupt).await;
     assert_eq!(ended, Err(KubeadmError::Interrupted));
     let error = ended.unwrap_err();
-    let failure = error.failure(&lines(&program)[1], "again", false);
+    let failure = error.explain(&lines(&program)[1], "again", false);
     assert_eq!(failure.outcome, Outcome::Interrupted);
     // A node whose etcd may be a voter must not be reset.
-    let advised = |etcd_is_here| error.failure(&lines(&program)[0], "again", etcd_is_here).problem.hints[0].clone();
+    let advised = |etcd_is_here| error.explain(&lines(&program)[0], "again", etcd_is_here).problem.hints[0].clone();
     assert!(advised(false).contains("`kubeadm reset` removes"), "{}", advised(false));
     assert_eq!(advised(true), DO_NOT_RESET);
     let pid = std::fs::read_to_string(child).unwrap();
@@ -171,11 +171,11 @@ async fn the_program_is_asked_for_its_version_and_its_image() {
         )
     };
     let program = says("v1.34.2");
-    let known = Program::ask(Path::new(&program)).await.unwrap();
+    let known = Program::inspect(Path::new(&program)).await.unwrap();
     assert_eq!((known.version.text.as_str(), known.version.minor), ("v1.34.2", 34));
-    assert_eq!(known.etcd_image("v1.34.2", "r.example").await.unwrap(), "r.example/etcd:3.6.5-0");
+    assert_eq!(known.find_etcd_image("v1.34.2", "r.example").await.unwrap(), "r.example/etcd:3.6.5-0");
     let refused = async || {
-        let failure = Program::ask(Path::new(&program)).await.unwrap_err();
+        let failure = Program::inspect(Path::new(&program)).await.unwrap_err();
         assert_eq!(failure.outcome, Outcome::BadInput);
         failure.message.replace(&folder.path().display().to_string(), "FOLDER")
     };

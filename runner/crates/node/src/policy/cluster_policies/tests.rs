@@ -50,7 +50,7 @@ fn neither_apply_nor_a_node_takes_what_does_more_than_refuse() {
         std::fs::write(&path, write_text("prod", spec)).unwrap();
         assert!(PolicyFile::read(&path).is_ok() && pack(&path).is_err(), "{spec}");
         let read = ClusterPolicies::read(&[write_by_hand("prod", spec), write_by_hand("other", "")]);
-        assert_eq!((read.unusable[0].code(), read.policies.len()), (Code::PolicyUnusable, 1), "{spec}");
+        assert_eq!((read.unusable[0].code(), read.policies.len()), (Some(Code::PolicyUnusable), 1), "{spec}");
     }
     insta::assert_snapshot!(ClusterPolicies::read(&[write_by_hand("prod", others[5])]).unusable[0], @r"
     the cluster's policy prod cannot be used: /runner.dev/policies/prod:4:16: spec.backup: a cluster's policy cannot have a backup [policy-unusable]

@@ -1,7 +1,7 @@
 //! Says before any change what this node lacks of a working control-plane node.
 
-use runner_core::pipeline::{Finding, Severity};
-use runner_core::refusal::{Code, CommandError, Refusal};
+use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::refusal::Code;
 use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
 use runner_launch::StaticPodLauncher;
@@ -35,7 +35,7 @@ impl PlannedNode {
 
 impl NodeJoin<'_> {
     /// Looks at the manifests that kubeadm has written. Only the replacement of a working member is refused.
-    pub(super) async fn inspect(&self) -> Result<(), CommandError> {
+    pub(super) async fn inspect(&self) -> Result<(), Failure> {
         // The member of a repeated or a continued join is beyond this check.
         let Some(PlannedNode { name, etcd_flags }) = self.planned.as_ref().filter(|_| !self.has_member) else {
             return Ok(());
@@ -62,24 +62,22 @@ impl NodeJoin<'_> {
         }
         self.host.report_findings(&findings);
         match missing {
-            Some(message) if is_strict => Err(Refusal::new(Code::ApiServerFileMissing, message)
+            Some(message) if is_strict => Err(Failure::refusal(Code::ApiServerFileMissing, message)
                 .hint(COPY_HINT)
-                .hint("then run the same command again; the cluster was not changed")
-                .into()),
+                .hint("then run the same command again; the cluster was not changed")),
             _ => Ok(()),
         }
     }
 
     /// Fails if kubeadm will refuse to start the kubelet, which a mere preparation does not come to.
-    async fn check_name_is_free(&self, name: &str) -> Result<(), CommandError> {
+    async fn check_name_is_free(&self, name: &str) -> Result<(), Failure> {
         let Some(api) = self.join.api()? else { return Ok(()) };
         if explain_unready_node(&api, name).await != Ok(None) {
             return Ok(());
         }
         let text = format!("the cluster already has a Ready Node named {name}, so kubeadm would refuse this node");
-        Err(Refusal::new(Code::NodeNameTaken, text)
-            .hint("give this node a name of its own, with --node-name or in --config")
-            .into())
+        Err(Failure::refusal(Code::NodeNameTaken, text)
+            .hint("give this node a name of its own, with --node-name or in --config"))
     }
 }
 

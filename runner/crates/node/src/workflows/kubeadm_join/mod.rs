@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
-use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{
@@ -104,7 +103,7 @@ struct NodeJoin<'a> {
 }
 
 /// Runs the parts of the join that are not done yet.
-pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, CommandError> {
+pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, Failure> {
     let NodeOrder {
         purpose,
         secrets,
@@ -148,7 +147,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
         match same_cluster::check(&discovery, own).await {
             // The node has the certificates, and their upload expires after two hours.
             Ok(()) => keeps_cas |= prepared_before && has("pki/ca.crt"),
-            Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure.into()),
+            Err(failure) if failure.outcome != Outcome::Unreachable || !is_same_input => return Err(failure),
             Err(_) => host.warn("not checked: whether this node's admin.conf is for the cluster that you have named"),
         }
     }
@@ -225,7 +224,7 @@ impl NodeJoin<'_> {
         }
     }
 
-    async fn go(&mut self, plan: &Plan) -> Result<Outcome, CommandError> {
+    async fn go(&mut self, plan: &Plan) -> Result<Outcome, Failure> {
         let all = plan.lines.len();
         for (i, line) in plan.lines.iter().enumerate() {
             self.host.check_interrupt()?;
@@ -294,14 +293,14 @@ impl NodeJoin<'_> {
         }
         listener.abort();
         let again = format!("runner kubeadm-join {}", shell(&self.typed));
-        ended.map_err(|error| error.failure(line, &again, self.etcd_is_here()))
+        ended.map_err(|error| error.explain(line, &again, self.etcd_is_here()))
     }
 
     fn prepare_phases(&self, line: &CommandLine) -> Phases {
         Phases { line: line.clone(), secrets: self.secrets.clone(), announce: self.host.announcer() }
     }
 
-    async fn check(&mut self) -> Result<Outcome, CommandError> {
+    async fn check(&mut self) -> Result<Outcome, Failure> {
         self.load_cluster_settings().await?;
         self.host.check_interrupt()?;
         // A run without a member list has changed no cluster, so it can be undone with any cluster's certificates.
@@ -329,7 +328,7 @@ impl NodeJoin<'_> {
         self.planned = Some(PlannedNode::of(&prepared));
         let checked = self.join.check(prepared).await;
         self.host.end_run();
-        Ok(checked?)
+        checked
     }
 
     /// Whether this command goes on with a change, or repeats a finished join. A check has no journal, so the policy would judge a
@@ -345,13 +344,13 @@ impl NodeJoin<'_> {
     }
 
     /// Joins the member, or resumes an interrupted join.
-    async fn member(&mut self, plan: &Plan) -> Result<Outcome, CommandError> {
+    async fn member(&mut self, plan: &Plan) -> Result<Outcome, Failure> {
         let joined = self.joined(plan.lines.iter().find(|line| line.part == Part::Finish)).await;
         self.host.end_run();
         joined
     }
 
-    async fn joined(&mut self, remaining_phases: Option<&CommandLine>) -> Result<Outcome, CommandError> {
+    async fn joined(&mut self, remaining_phases: Option<&CommandLine>) -> Result<Outcome, Failure> {
         self.load_cluster_settings().await?;
         let mut prepared = self.join.prepare(true, &self.defaults).await?;
         self.host.check_interrupt()?;
@@ -493,7 +492,7 @@ pub async fn image(program: &Program, cluster: Option<&ClusterDocument>) -> Resu
     let numbered = cluster.and_then(|c| c.kubernetes_version.as_ref()).filter(|version| version.minor.is_some());
     let version = numbered.map_or(&program.version.text, |version| &version.text);
     let repository = cluster.and_then(|c| c.etcd_image_repository.as_deref().or(c.image_repository.as_deref()));
-    program.etcd_image(version, repository.unwrap_or(IMAGE_REPOSITORY)).await.map(Some)
+    program.find_etcd_image(version, repository.unwrap_or(IMAGE_REPOSITORY)).await.map(Some)
 }
 
 /// Waits for the first interrupt, prints that, and cancels the token.

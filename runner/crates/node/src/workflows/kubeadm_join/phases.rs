@@ -28,7 +28,7 @@ impl RemainingPhases for Phases {
     async fn run(&self, cancel: &CancellationToken) -> Result<(), Failure> {
         (self.announce)(self.line.part.title().to_owned());
         self.drive(cancel.clone()).await.map_err(|error| {
-            let failure = error.failure(&self.line, "", true);
+            let failure = error.explain(&self.line, "", true);
             // The run names the ways on.
             Failure::new(failure.outcome, self.secrets.redact(&failure.message))
         })

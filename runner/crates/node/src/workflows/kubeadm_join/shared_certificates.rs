@@ -4,7 +4,8 @@
 
 use std::path::Path;
 
-use runner_core::refusal::{Code, Refusal};
+use runner_core::pipeline::Failure;
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::kubeadm::DO_NOT_RESET;
 
@@ -14,7 +15,7 @@ pub(super) const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
 const FILES: [&str; 5] = ["pki/ca.crt", "pki/front-proxy-ca.crt", "pki/sa.key", "pki/sa.pub", "pki/etcd/ca.crt"];
 
 /// Fails unless kubeadm can prepare the node without the download.
-pub(super) fn check_complete(folder: &Path) -> Result<(), Refusal> {
+pub(super) fn check_complete(folder: &Path) -> Result<(), Failure> {
     let signing_key = (!folder.join("admin.conf").exists()).then_some("pki/ca.key");
     let missing: Vec<_> = FILES.into_iter().chain(signing_key).filter(|file| !folder.join(file).exists()).collect();
     if missing.is_empty() {
@@ -22,7 +23,7 @@ pub(super) fn check_complete(folder: &Path) -> Result<(), Refusal> {
     }
     let text =
         format!("this node has an etcd member's manifest or data, but {} lacks {}", folder.display(), missing.join(", "));
-    Err(Refusal::new(Code::SharedCertificatesMissing, text)
+    Err(Failure::refusal(Code::SharedCertificatesMissing, text)
         .hint("nothing was changed; to keep the member, put the missing files and their keys back from the member's own cluster")
         .hint("then repeat the command, and do not reboot this node before the command has succeeded")
         .hint("if the command then says that this member fails in the TLS handshake, restart etcd: move its manifest away and back")

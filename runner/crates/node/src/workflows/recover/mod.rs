@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_core::runner;
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
@@ -46,11 +45,11 @@ pub struct Ending {
     pub recovery: Recovery,
     /// False if it had been finished before.
     pub is_changed: bool,
-    pub ended: Result<(), CommandError>,
+    pub ended: Result<(), Failure>,
 }
 
 /// Begins a recovery, or goes on with the unfinished one.
-pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, CommandError> {
+pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, Failure> {
     let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
     if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
         let (journal, mut recovery) = open_unfinished(&state)?;
@@ -61,10 +60,10 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
             let mut failure = recovery.refuse_other_command();
             failure.message.push_str(", and it began with other data, with a lower --bump-revision, or not as a copy");
             failure.hints.extend(needs_higher_bump.then(|| "after that, run this command again".to_owned()));
-            return Err(failure.into());
+            return Err(failure);
         }
         use_connection(&mut recovery.setup, args.connection)?;
-        return Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?);
+        return continue_recovery(&state, &journal, recovery, timeout, host).await;
     }
 
     let member = find_member(folder, args.name.as_deref(), args.connection, host).await?;
@@ -73,8 +72,8 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let journal = RecoveryJournal::lock(state.folder())?;
     let local = connect(&member.plan_run(host.defaults()), &setup)?;
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, &args.request).await? {
-        let settled = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
-        return Ok(Ending { recovery: done, is_changed: false, ended: settled.map_err(CommandError::from) });
+        let alarm = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
+        return Ok(Ending { recovery: done, is_changed: false, ended: alarm.map_or(Ok(()), Err) });
     }
 
     let urls = args.request.endpoints.iter().filter(|url| !url.trim().is_empty());
@@ -89,7 +88,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     (args.confirm)(&proposal)?;
     let recovery = proposal.accept(&local, &journal, setup).await?;
     drop(no_join_meanwhile);
-    Ok(continue_recovery(&state, &journal, recovery, timeout, host).await?)
+    continue_recovery(&state, &journal, recovery, timeout, host).await
 }
 
 async fn find_member(
@@ -158,7 +157,7 @@ pub async fn roll_back(state: &MemberState, host: &dyn Host) -> Result<Recovery,
     let local = connect(&recovery.plan, &recovery.setup)?;
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::roll_back(&local, &journal, &mut recovery).await;
-    messages.write_record(&recovery, &ended.clone().map_err(CommandError::from));
+    messages.write_record(&recovery, &ended);
     ended.map(|()| recovery)
 }
 

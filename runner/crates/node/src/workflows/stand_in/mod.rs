@@ -52,7 +52,7 @@ pub async fn choose_route(kubeadm: &Path, arguments: &[OsString]) -> Result<Rout
         return Ok(Route::Kubeadm);
     }
 
-    let known = Program::ask(kubeadm).await?.known;
+    let known = Program::inspect(kubeadm).await?.known;
     // These are the parts that `runner kubeadm-join` runs or prints.
     if known.etcd_phases().iter().all(|phase| line.skips(phase)) {
         return Ok(Route::Kubeadm);

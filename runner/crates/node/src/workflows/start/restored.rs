@@ -1,7 +1,7 @@
 //! Makes a snapshot that the operator has restored the data of this node's member.
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::{Code, CommandError};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::recovery::{Staging, assign_identity};
 use runner_recovery::{EarlierCluster, RestoredData, check_restored, describe_restored_policies};
@@ -29,13 +29,12 @@ pub(super) fn warn_of_gaps(member: &NodeMember, host: &dyn Host) {
 }
 
 /// Records the restored data as the member's, unless its start would be refused.
-pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), CommandError> {
+pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), Failure> {
     let held = member.state.member_journal()?;
     let known = held.journal.state();
     if known.unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon")))
-            .into());
+            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon"))));
     }
     let installation = member.installation();
     let installation = installation
@@ -60,7 +59,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     };
     restart.check(&order.ignored_members).await.map_err(|mut refusal| {
         let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
-        if refusal.code() == Code::OtherClusterRuns && members.members.len() > 1 && is_unused {
+        if refusal.code() == Some(Code::OtherClusterRuns) && members.members.len() > 1 && is_unused {
             refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());
         }
         refusal
@@ -88,5 +87,5 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     plan.endpoints.extend(earlier.members.into_iter().flat_map(|member| member.client_urls));
     member.config.left_behind = left_behind;
     drop(held);
-    Ok(record_member(&member.state, &plan, &member.serialize_config()?, identity, members)?)
+    record_member(&member.state, &plan, &member.serialize_config()?, identity, members)
 }

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
-use runner_core::refusal::CommandError;
 use runner_launch::{ClusterQuota, resolved};
 
 use super::{StartOrder, refuse_named_folder};
@@ -14,7 +13,7 @@ use crate::member::node_member::{StartedBy, read_identity};
 use crate::setup::launcher::ChosenLauncher;
 
 /// Gives the member the data directory and the image that the operator has named, and its cluster's quota.
-pub(super) async fn update(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), CommandError> {
+pub(super) async fn update(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), Failure> {
     if let Some(named) = &order.current_data {
         use_data(member, &resolved(named)).await?;
     }
@@ -32,13 +31,13 @@ pub(super) async fn update(member: &mut NodeMember, order: &StartOrder<'_>, host
     Ok(())
 }
 
-async fn use_data(member: &mut NodeMember, named: &Path) -> Result<(), CommandError> {
+async fn use_data(member: &mut NodeMember, named: &Path) -> Result<(), Failure> {
     let (name, known) = (&member.plan.name, member.data_dir().unwrap_or_default());
     if known == named {
         return Ok(());
     }
     if let Some(starter) = member.config.launcher.own_path() {
-        return Err(refuse_other_data_dir(&starter, named).into());
+        return Err(refuse_other_data_dir(&starter, named));
     }
     let can_move = match member.installation().filter(|_| member.started_by == StartedBy::Runner) {
         Some(installation) => installation.find_missing_starter().is_some() && !installation.is_data_in_use().await,
@@ -46,12 +45,10 @@ async fn use_data(member: &mut NodeMember, named: &Path) -> Result<(), CommandEr
     };
     let Some(settings) = member.config.launcher.own_member_mut().filter(|_| can_move) else {
         let text = format!("the etcd of {name} uses {}, not {}", known.display(), named.display());
-        return Err(Failure::bad_input(text)
-            .hint("--from-data is for a stopped member whose unit or manifest is lost")
-            .into());
+        return Err(Failure::bad_input(text).hint("--from-data is for a stopped member whose unit or manifest is lost"));
     };
     settings.data_dir = named.to_owned();
-    member.installation().as_ref().and_then(read_identity).map(drop).ok_or_else(|| refuse_named_folder(named).into())
+    member.installation().as_ref().and_then(read_identity).map(drop).ok_or_else(|| refuse_named_folder(named))
 }
 
 /// A member with a smaller quota than its database stops the writes of the whole cluster.

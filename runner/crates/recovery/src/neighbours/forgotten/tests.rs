@@ -44,7 +44,7 @@ fn answer_with_quorum(host: u64, letters: &str) -> Witness {
     Witness { url: format!("http://m{host}:2379"), status: Some(status), has_quorum: true, ..answer_as_peer(host, letters) }
 }
 
-fn judge(witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Refusal> {
+fn judge(witnesses: &[Witness], ignored: &[String]) -> Result<Option<String>, Failure> {
     judge_after_removals(Vec::new(), witnesses, ignored)
 }
 
@@ -52,7 +52,7 @@ fn judge_after_removals(
     removed: Vec<MemberId>,
     witnesses: &[Witness],
     ignored: &[String],
-) -> Result<Option<String>, Refusal> {
+) -> Result<Option<String>, Failure> {
     let (plan, identity) = (&make_plan(0, 1), Identity { cluster_id: witnesses[0].list.cluster_id, member_id: MemberId(1) });
     let members = make_members("p--");
     Neighbourhood { identity, plan, members, removed, recoveries: Vec::new(), left_behind: Vec::new() }
@@ -71,7 +71,7 @@ fn a_restore_is_refused_at_each_of_its_stages() {
         vec![answer_as_peer(2, "ppp"), answer_with_quorum(2, "ppp"), answer_with_quorum(1, "npp")],
     ];
     for (stage, witnesses) in stages.iter().enumerate() {
-        assert_eq!(judge(witnesses, &[]).map_err(|refusal| refusal.code()), Err(Code::OtherClusterRuns), "{stage}");
+        assert_eq!(judge(witnesses, &[]).map_err(|refusal| refusal.code()), Err(Some(Code::OtherClusterRuns)), "{stage}");
     }
 }
 
@@ -92,7 +92,7 @@ fn no_restore_repeats_the_ids_of_a_cluster_that_has_grown() {
 #[test]
 fn a_second_node_that_was_left_out_does_not_lift_the_refusal() {
     let witnesses = [answer_as_peer(4, "ppppp"), answer_with_quorum(1, "npppn")];
-    assert_eq!(judge(&witnesses, &[]).unwrap_err().code(), Code::OtherClusterRuns);
+    assert_eq!(judge(&witnesses, &[]).unwrap_err().code(), Some(Code::OtherClusterRuns));
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn the_founders_are_found_after_many_removals() {
         let mut witness = answer_with_quorum(1, "npppp");
         witness.list.cluster_id = cluster_id;
         let judged = judge_after_removals((10..70).map(MemberId).collect(), &[witness], &[]);
-        assert_eq!(judged.map_err(|refusal| refusal.code()), Err(Code::OtherClusterRuns), "{founders}");
+        assert_eq!(judged.map_err(|refusal| refusal.code()), Err(Some(Code::OtherClusterRuns)), "{founders}");
     }
 }
 
@@ -123,7 +123,7 @@ fn unknown_founders_leave_a_warning() {
 fn a_member_is_ignored_by_the_name_in_its_answer() {
     let witnesses = [answer_as_peer(1, "npp"), answer_with_quorum(1, "npp"), answer_with_quorum(2, "npp")];
     let names = ["m1", "m2"].map(str::to_owned);
-    assert_eq!(judge(&witnesses, &names[..1]).unwrap_err().code(), Code::OtherClusterRuns);
+    assert_eq!(judge(&witnesses, &names[..1]).unwrap_err().code(), Some(Code::OtherClusterRuns));
     assert_eq!(judge(&witnesses, &names).unwrap(), None);
 }
 

@@ -26,7 +26,7 @@ impl Unpromoted<'_> {
             let spoilt = self.run.journal.state().seed_undoing;
             match if spoilt { Ok(false) } else { self.start_from_data().await } {
                 Ok(now) => started = now,
-                Err(failure) => return self.leave(Failure { outcome: Outcome::Stuck, ..failure }).await,
+                Err(failure) => return self.leave(failure.with_outcome(Outcome::Stuck)).await,
             }
         }
         match claim(self.run).await {
@@ -90,7 +90,7 @@ impl Unpromoted<'_> {
             && let Some(old) = self.run.leaves_last().map(|old| old.id)
             && let Err(failure) = self.keep(old).await
         {
-            return self.leave(Failure { outcome: Outcome::Stuck, ..failure }).await;
+            return self.leave(failure.with_outcome(Outcome::Stuck)).await;
         }
         let mut missing = Vec::new();
         missing.extend(self.run.journal.state().member().is_none().then_some(Record::Added { id }));
@@ -98,7 +98,7 @@ impl Unpromoted<'_> {
         missing.extend((!self.run.journal.state().promoted).then_some(Record::Promoted));
         for record in missing {
             if let Err(failure) = self.run.record(record) {
-                return self.leave(Failure { outcome: Outcome::Stuck, ..failure }).await;
+                return self.leave(failure.with_outcome(Outcome::Stuck)).await;
             }
         }
         match run_steps(self.run, &[&steps::StartMember]).await {
@@ -107,7 +107,7 @@ impl Unpromoted<'_> {
                 let interrupted = failure.outcome == Outcome::Interrupted;
                 let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
                 let message = format!("the member is a voter, but it is not running: {}", failure.message);
-                self.leave(Problem { message, hints: failure.problem.hints }.ends(outcome)).await
+                self.leave(Problem { message, hints: failure.problem.hints }.into_failure(outcome)).await
             }
         }
     }

@@ -53,14 +53,14 @@ impl Unpromoted<'_> {
                     // Recorded so that a later process of this run knows that the member is a voter, and only verifies
                     // it.
                     if let Err(stuck) = self.run.record(Record::Promoted) {
-                        return JoinEnd::Left(Failure { outcome: Outcome::Stuck, ..stuck });
+                        return JoinEnd::Left(stuck.with_outcome(Outcome::Stuck));
                     }
                     if failure.outcome == Outcome::RolledBackOnRequest
                         && let Some(old) = self.run.leaves_last().map(|old| old.id)
                     {
                         return match self.keep(old).await {
                             Ok(()) => self.finish().await,
-                            Err(stuck) => JoinEnd::Left(Failure { outcome: Outcome::Stuck, ..stuck }),
+                            Err(stuck) => JoinEnd::Left(stuck.with_outcome(Outcome::Stuck)),
                         };
                     }
                     return JoinEnd::Left(self.explain_kept_voter(id, failure));
@@ -70,7 +70,7 @@ impl Unpromoted<'_> {
                     let outcome =
                         if self.run.cancel.is_cancelled() || interrupted { Outcome::Interrupted } else { stuck.outcome };
                     let message = join_reasons(&failure.message, &stuck.message);
-                    return JoinEnd::Left(Problem { message, hints: stuck.problem.hints }.ends(outcome));
+                    return JoinEnd::Left(Problem { message, hints: stuck.problem.hints }.into_failure(outcome));
                 }
             }
         }
@@ -138,7 +138,7 @@ impl Unpromoted<'_> {
         };
         problem
             .hint(format!("run {} to verify it; runner does not remove a voter", runner!("resume")))
-            .ends(if is_interrupted { Outcome::Interrupted } else { Outcome::Stuck })
+            .into_failure(if is_interrupted { Outcome::Interrupted } else { Outcome::Stuck })
     }
 
     /// Calls off the removal of the member that this one has replaced, unless it is gone already.
@@ -153,14 +153,14 @@ impl Unpromoted<'_> {
             return Ok(());
         }
         let written = self.run.record(Record::UndoIntended);
-        written.map_err(|failure| Failure { outcome: Outcome::Stuck, ..failure })
+        written.map_err(|failure| failure.with_outcome(Outcome::Stuck))
     }
 
     /// Completes the failure of a run that must stop because it is not known whether the member has a vote.
     pub(super) fn explain_unknown_vote(&self, failure: Failure) -> Failure {
         let state = self.run.journal.state();
         let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-        let mut failure = Failure { outcome, ..failure };
+        let mut failure = failure.with_outcome(outcome);
         if state.start_intended && state.was_running {
             failure = failure.hint(
                 "if this node's etcd is not running, start it the way it was started before: the quorum may need its vote",
@@ -187,7 +187,7 @@ impl Unpromoted<'_> {
 
     /// Removes a member that cannot use its copy, so that the run can continue without a copy. Keeps the lock.
     pub(super) async fn give_up_seed(&mut self, why: &str) -> Result<(), Failure> {
-        let stuck = |failure: Failure| Failure { outcome: Outcome::Stuck, ..failure };
+        let stuck = |failure: Failure| failure.with_outcome(Outcome::Stuck);
         self.run.record(Record::SeedGivenUp).map_err(stuck)?;
         findings::warn(
             self.run,

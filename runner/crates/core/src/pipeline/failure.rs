@@ -1,0 +1,158 @@
+//! The one error type of steps and commands.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+
+use super::{Conclusion, PluginFault};
+use crate::Problem;
+use crate::cluster::{Class, ClusterError};
+use crate::printed_command::render_plainly;
+use crate::refusal::Code;
+use crate::terms::Outcome;
+
+/// Why a step or a command has not done its work.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// Decides the exit status. In a run, it is the outcome if the undo succeeds.
+    pub outcome: Outcome,
+    /// What is wrong, and what to do about it.
+    pub problem: Problem,
+    /// The code of each guard that has refused, in the order of the message.
+    codes: Vec<Code>,
+}
+
+impl Failure {
+    /// Creates a failure from a sentence, or from a problem with hints.
+    pub fn new(outcome: Outcome, problem: impl Into<Problem>) -> Self {
+        Self { outcome, problem: problem.into(), codes: Vec::new() }
+    }
+
+    /// Creates a guard's refusal, with which the command exits with 10.
+    pub fn refusal(code: Code, problem: impl Into<Problem>) -> Self {
+        Self { outcome: Outcome::CheckRefused, problem: problem.into(), codes: vec![code] }
+    }
+
+    /// Returns the code of the first guard that has refused, or `None` if this is no refusal.
+    pub fn code(&self) -> Option<Code> {
+        self.codes.first().copied()
+    }
+
+    /// Returns the word that scripts match on: a refusal's code, or else the outcome.
+    pub fn name_code(&self) -> &'static str {
+        self.code().map_or(self.outcome.name(), Code::name)
+    }
+
+    /// Adds a hint.
+    #[must_use]
+    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+        self.problem.hints.push(hint.into());
+        self
+    }
+
+    /// Joins two refusals, so that an operator can deal with both before the next try.
+    #[must_use]
+    pub fn and(mut self, other: Self) -> Self {
+        self.codes.extend(other.codes);
+        self.and_problem(other.problem)
+    }
+
+    /// Adds a problem that would make the next try fail.
+    #[must_use]
+    pub fn and_problem(self, other: Problem) -> Self {
+        Self { problem: self.problem.and(other), ..self }
+    }
+
+    /// Returns the failure with another outcome, which then also serves as its code.
+    #[must_use]
+    pub fn with_outcome(self, outcome: Outcome) -> Self {
+        Self::new(outcome, self.problem)
+    }
+
+    /// Returns the failure with its outcome as its code, where the released output has no other code.
+    #[must_use]
+    pub fn without_code(self) -> Self {
+        Self::new(self.outcome, self.problem)
+    }
+
+    /// Returns the message, with a refusal's codes in square brackets.
+    pub fn write_headline(&self) -> String {
+        self.codes.iter().fold(self.message.clone(), |text, code| format!("{text} [{}]", code.name()))
+    }
+
+    /// Creates the failure of an interrupted run (Ctrl-C or SIGTERM).
+    pub fn interrupted() -> Self {
+        Self::new(Outcome::Interrupted, "interrupted")
+    }
+
+    /// Creates the failure for input that cannot be used; nothing has been changed.
+    pub fn bad_input(problem: impl Into<Problem>) -> Self {
+        Self::new(Outcome::BadInput, problem)
+    }
+
+    /// Creates the failure for a problem of the launcher.
+    pub fn launch(problem: Problem) -> Self {
+        Self::new(Outcome::RolledBack, problem)
+    }
+
+    /// Creates the failure for a call to the cluster that failed while `doing`.
+    pub fn cluster(doing: &str, error: &ClusterError) -> Self {
+        let outcome = match error.reason.class() {
+            Class::Fatal => Outcome::RolledBack,
+            Class::Retry | Class::WaitForOther | Class::Ambiguous => Outcome::Unreachable,
+        };
+        let mut failure = Self::new(outcome, format!("{doing}: {error}"));
+        failure.hints.extend(error.advise().map(str::to_owned));
+        failure
+    }
+
+    /// Creates the failure for a member whose etcd has stopped by itself. The last lines of its log are the reason.
+    pub fn stopped(log: &[String]) -> Self {
+        let last = log.last().map_or("it logged nothing", String::as_str);
+        let mut failure = Self::new(Outcome::RolledBack, format!("the member's etcd has stopped: {last}"));
+        let before = log.len().saturating_sub(6);
+        failure.hints.extend(log[before..log.len().saturating_sub(1)].iter().map(|line| format!("it logged: {line}")));
+        failure
+    }
+
+    /// Makes this failure the end of the run, with nothing added.
+    pub(super) fn conclude(self) -> Conclusion {
+        Conclusion { outcome: self.outcome, problem: self.problem }
+    }
+
+    /// Creates the failure for a plugin that did not answer.
+    pub(crate) fn plugin(plugin: &str, fault: &PluginFault) -> Self {
+        let mut failure = Self::new(Outcome::PluginFailed, format!("{plugin}: {}", fault.message));
+        failure.hints.extend(fault.log.iter().rev().take(5).rev().map(|line| format!("{plugin} logged: {line}")));
+        failure
+    }
+}
+
+/// Writes the headline and a line for each hint, without an invocation's flags.
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = self.hints.iter().fold(self.write_headline(), |text, hint| format!("{text}\nhint: {hint}"));
+        f.write_str(&render_plainly(&text))
+    }
+}
+
+impl Problem {
+    /// Turns the problem into a failure with this outcome.
+    #[doc(hidden)]
+    pub fn into_failure(self, outcome: Outcome) -> Failure {
+        Failure::new(outcome, self)
+    }
+}
+
+impl Deref for Failure {
+    type Target = Problem;
+
+    fn deref(&self) -> &Problem {
+        &self.problem
+    }
+}
+
+impl DerefMut for Failure {
+    fn deref_mut(&mut self) -> &mut Problem {
+        &mut self.problem
+    }
+}
