@@ -219,13 +219,14 @@ pub mod pipeline {
         plan_replacement, read_membership, removable, remove, remove_absent, start_from_data, surely_takes_part, takes_part,
     };
     pub use runner_core::pipeline::{
-        Absent, Answer, Backup, Backups, Comparison, Conclusion, Consent, Copied, CopyError, DEFAULT_ELECTION_TIMEOUT,
-        DataDir, Discard, FailurePolicy, FaultKind, Finding, FromData, Gate, GateDecision, Guarded, Identity, Interrupt,
-        JoinLock, JoinPlan, Journal, JournalError, JournalState, Look, MemberSpec, Membership, Mode, Newcomer, NodeMetadata,
-        NodeSource, OnApprovalTimeout, Operation, Outcome, Peeked, PluginFault, Purpose, Queue, Record, Replaced, Running,
-        Sample, Seed, Selector, Severity, SilentLearner, Source, StaleLearner, Started, Tell, Timeouts, Verdict, Waiver,
-        Wanted, Watcher, Window, backup_source,
+        Absent, Answer, Backup, Backups, Comparison, Conclusion, Copied, CopyError, DEFAULT_ELECTION_TIMEOUT, DataDir,
+        Discard, FailurePolicy, FaultKind, Finding, FromData, Gate, GateDecision, Guarded, Identity, Interrupt, JoinLock,
+        JoinPlan, Journal, JournalError, JournalState, MemberSpec, Membership, Mode, Newcomer, NodeMetadata, NodeSource,
+        OnApprovalTimeout, Operation, Outcome, Peeked, PluginFault, Purpose, Queue, Record, Replaced, Running, Sample, Seed,
+        Selector, Severity, SilentLearner, Source, StaleLearner, Started, Tell, Timeouts, Verdict, Waiver, Window,
+        backup_source,
     };
+    pub use runner_watch::{Consent, Look, Wanted, Watcher};
 
     /// Decides whether a join may take over an existing member and the data on this node.
     pub mod adoption {

@@ -1,4 +1,4 @@
-//! The join itself: the [`pipeline`], the types of an etcd [`cluster`], and the [events](event) of a run.
+//! The changes of a cluster's members: the [`pipeline`], the types of an etcd [`cluster`], and the [events](event) of a run.
 //!
 //! The pipeline uses the outside world through traits: [`Cluster`](cluster::Cluster), [`Launcher`](pipeline::Launcher),
 //! [`JoinLock`](pipeline::JoinLock), [`PolicyEngine`](pipeline::PolicyEngine), [`Platform`](pipeline::Platform) and
@@ -35,7 +35,6 @@ pub mod terms;
 pub mod text;
 mod unchecked;
 pub mod user_file;
-pub mod watch;
 
 /// Reads and makes the plans of runs.
 pub mod workflow {

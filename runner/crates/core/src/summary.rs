@@ -1,15 +1,11 @@
 //! What the record of a run holds besides its events.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
-use crate::pipeline::{Backups, Failure, Finding, Gate, PolicyEngine};
-use crate::policy_keys::{StoredEntry, refuse_stored};
+use crate::pipeline::Gate;
 use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
@@ -50,27 +46,6 @@ pub struct PolicySummary {
     pub skipped_plugins: Vec<String>,
     /// Whether a notifier needs an alert again and again for as long as it fires.
     pub repeats_alerts: bool,
-    /// The gate of a policy that has changed during the run.
-    pub added_gate: Option<Gate>,
-    /// The backups that such a policy asks for, and the run does not make yet.
-    pub added_backups: Option<Arc<dyn Backups>>,
-}
-
-/// What the policies that a cluster stores add to a run.
-#[derive(Clone, Default)]
-pub struct StoredRules {
-    /// Their enforced plugins. The summary of this engine names the policies.
-    pub judges: Option<Arc<dyn PolicyEngine>>,
-    /// Their plugins in monitor mode.
-    pub monitors: Option<Arc<dyn PolicyEngine>>,
-    /// Their gate, unless the run overrides them.
-    pub gate: Option<Gate>,
-    /// How long the run waits for an approval, if they have a say in that.
-    pub approval_timeout: Option<Duration>,
-    /// Why some of them cannot be used.
-    pub unusable: Vec<Failure>,
-    /// What the run says about them.
-    pub notes: Vec<Finding>,
 }
 
 /// A plugin that could not be loaded.
@@ -94,17 +69,6 @@ pub struct Author {
     pub sudo_user: Option<String>,
     /// The host name.
     pub host: String,
-}
-
-impl StoredRules {
-    /// Returns the rules of a program that cannot load stored policies.
-    pub fn refuse_all(stored: &[StoredEntry]) -> Self {
-        let refuse = |entry: &StoredEntry| match entry {
-            Ok(policy) => refuse_stored(&policy.id.name, "this program cannot ask a stored policy"),
-            Err(refusal) => refusal.clone(),
-        };
-        Self { unusable: stored.iter().map(refuse).collect(), ..Self::default() }
-    }
 }
 
 impl Author {

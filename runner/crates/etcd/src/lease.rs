@@ -1,4 +1,4 @@
-//! etcd's leases, which the join lock and the watcher's mark use.
+//! etcd's leases, which the join lock uses.
 
 use std::time::Duration;
 

@@ -371,18 +371,6 @@ impl Cluster for EtcdCluster {
         history::write(self, endpoint, write).await
     }
 
-    async fn grant_lease(&self, endpoint: &str, ttl: Duration) -> Result<i64> {
-        lease::grant(self, endpoint, ttl).await
-    }
-
-    async fn renew_lease(&self, endpoint: &str, lease: i64) -> Result<bool> {
-        lease::renew(self, endpoint, lease).await
-    }
-
-    async fn revoke_lease(&self, endpoint: &str, lease: i64) -> Result<()> {
-        lease::revoke(self, endpoint, lease).await
-    }
-
     async fn is_forced(&self, endpoint: &str) -> Option<bool> {
         self.read_command_line(endpoint).await.map(|arguments| command_line::is_forcing(&arguments))
     }

@@ -18,8 +18,9 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
+use crate::lease;
 use runner_core::clock;
-use runner_core::cluster::{Cluster as _, ClusterError, Reason, Result};
+use runner_core::cluster::{ClusterError, Reason, Result};
 use runner_core::pipeline::{JoinLock, Queue};
 use runner_core::stored_key::{self, KeyError};
 
@@ -108,7 +109,7 @@ impl EtcdLock {
 
     /// Adds our key at the end of the queue. Returns `None` if the key exists after all.
     async fn enqueue(&self, endpoint: &str) -> Result<Option<Place>> {
-        let lease = self.cluster.grant_lease(endpoint, LEASE_TTL).await?;
+        let lease = lease::grant(&self.cluster, endpoint, LEASE_TTL).await?;
         let key = self.key();
         let txn = Txn::new().when([Compare::create_revision(key.clone(), CompareOp::Equal, 0)]).and_then([TxnOp::put(
             key,
@@ -118,7 +119,7 @@ impl EtcdLock {
         let answer =
             self.cluster.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(txn).await }).await?;
         if !answer.succeeded() {
-            self.cluster.revoke_lease(endpoint, lease).await?;
+            lease::revoke(&self.cluster, endpoint, lease).await?;
             return Ok(None);
         }
         Ok(Some(self.place(answer.header().map_or(0, |h| h.revision()), lease)))
@@ -167,7 +168,7 @@ impl JoinLock for EtcdLock {
             let lease = queue[position].lease();
             if place.as_ref().is_none_or(|p| p.lease != lease) {
                 // Left by an earlier process of this run, or put there by a call whose answer was lost.
-                if !self.cluster.renew_lease(endpoint, lease).await? {
+                if !lease::renew(&self.cluster, endpoint, lease).await? {
                     continue;
                 }
                 *place = Some(self.place(queue[position].create_revision(), lease));
@@ -217,7 +218,7 @@ impl JoinLock for EtcdLock {
         // Without its key the lease does no harm, so the lock is released even if the lease cannot be revoked.
         *place = None;
         if let Some(lease) = lease.filter(|id| *id != 0)
-            && let Err(error) = self.cluster.revoke_lease(endpoint, lease).await
+            && let Err(error) = lease::revoke(&self.cluster, endpoint, lease).await
         {
             tracing::debug!(%error, "the lock's lease was not revoked; it ends by itself");
         }
@@ -259,7 +260,7 @@ async fn keep_alive(cluster: Arc<EtcdCluster>, endpoints: Endpoints, lease: i64,
         let known = endpoints.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let mut renewed = false;
         for endpoint in known {
-            match cluster.renew_lease(&endpoint, lease).await {
+            match lease::renew(&cluster, &endpoint, lease).await {
                 Ok(true) => {
                     prefer(&endpoints, &endpoint);
                     renewed = true;

@@ -11,7 +11,7 @@ pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use limits::{Limits, MAX_SIZE};
 pub use load::{EARLIER_PIN_CODE, MISTAKE_CODE, PluginConfig};
 pub use loading::Loading;
-pub use policy_engine::{LoadStored, Plugins, Reload, RunSettings};
+pub use policy_engine::{Plugins, RunSettings};
 pub use record::{Answered, CallRecord, Exchange, Identity, Question, Recorder, Secrets, ToldEvent};
 pub use role::Role;
 pub use setting_problem::SettingProblem;

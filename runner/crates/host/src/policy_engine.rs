@@ -30,8 +30,7 @@ use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
-use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
+use runner_core::summary::{PolicySummary, UnusablePlugin};
 
 /// The least time between two questions to a plugin that has approved and may ask a server.
 const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -58,14 +57,6 @@ struct History {
     notices: Vec<(String, ToldEvent)>,
 }
 
-/// Returns the plugins that a policy has got since the last call, if its files have changed.
-#[doc(hidden)]
-pub type Reload = Box<dyn Fn() -> Result<Option<Plugins>, Problem> + Send + Sync>;
-
-/// Starts to load the policies that a cluster stores.
-#[doc(hidden)]
-pub type LoadStored = Box<dyn Fn(&[StoredEntry]) -> StoredRules + Send + Sync>;
-
 /// What a run says about its plugins as a whole.
 #[derive(Default)]
 #[non_exhaustive]
@@ -79,12 +70,6 @@ pub struct RunSettings {
     /// Where they come from.
     #[doc(hidden)]
     pub summary: PolicySummary,
-    /// Reads their policy again.
-    #[doc(hidden)]
-    pub reload: Option<Reload>,
-    /// Loads the cluster's policies beside them.
-    #[doc(hidden)]
-    pub load_stored: Option<LoadStored>,
 }
 
 /// Which plugins a question is put to.
@@ -316,10 +301,6 @@ impl PolicyEngine for Plugins {
         !self.loaded.clone().await.usable.is_empty()
     }
 
-    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
-        self.settings.load_stored.as_ref().map_or_else(|| StoredRules::refuse_all(stored), |load| load(stored))
-    }
-
     async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
         let newcomer = Arc::new(newcomer.clone());
         let subject = self.lock_subject().clone();
@@ -405,11 +386,6 @@ impl PolicyEngine for Plugins {
         let mut summary = self.settings.summary.clone();
         summary.repeats_alerts = self.habits.values().any(|habits| habits.repeats_alerts);
         summary
-    }
-
-    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
-        let plugins = self.settings.reload.as_ref().map(|reload| reload()).transpose()?.flatten();
-        Ok(plugins.map(|plugins| Arc::new(plugins) as Arc<dyn PolicyEngine>))
     }
 }
 

@@ -8,6 +8,7 @@
 pub use simulation::*;
 
 pub mod pairs;
+mod policy_feed;
 pub mod rude;
 pub mod schedule;
 pub mod simulation;

@@ -1,21 +1,31 @@
-//! Runs the loop of `runner watch` in a simulated world.
+//! Runs the watcher in a simulated world.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use runner_core::Problem;
 use runner_core::change::Occasion;
-use runner_core::cluster::Cluster;
-use runner_core::pipeline::{Conclusion, Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Operation, Outcome};
-use runner_core::watch::{LoadNotifiers, WatchEvent, WatchHost, WatchSettings, WatchedPromotion, watch};
+use runner_core::cluster::{Cluster, View};
+use runner_core::pipeline::{Conclusion, Failure, Interrupt, JoinPlan, NodeSource, Operation, Outcome, PolicyEngine};
+use runner_core::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::requirement::{AppliedPolicy, PolicyId};
+use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, WatchEvent, WatchSettings, watch};
 use tokio::time::sleep;
 
-use crate::world::World;
+use crate::world::{Verdicts, World};
+
+/// The settings in a watcher's policy file, or why that file cannot be used. A test may change them at any time.
+pub type PolicyFile = Mutex<Result<WatchSettings, Failure>>;
 
 /// What a watcher has done.
 #[derive(Debug, Default)]
 pub struct WatchLog {
     /// Its messages.
     pub said: Vec<String>,
+    /// Its other events.
+    pub events: Vec<WatchEvent>,
+    /// The alerts that its notifiers have got, each with its subject and its outcome.
+    pub alerts: Vec<(String, Outcome)>,
     /// How each of its runs ended.
     pub runs: Vec<Conclusion>,
     /// Why it gave up, if it did.
@@ -29,13 +39,18 @@ impl WatchLog {
     }
 }
 
-struct Host<'a> {
-    world: &'a mut World,
+struct SimulatedHost<'a> {
+    world: tokio::sync::Mutex<&'a mut World>,
+    connection: Connection,
     nodes: Option<Arc<dyn NodeSource>>,
+    file: &'a PolicyFile,
+    /// The notifier for lost voters, and the one for alerts.
+    notifiers: (Arc<Verdicts>, Arc<Verdicts>),
+    overload: Overload,
     /// The limits of every run. A run's own plan may have shorter ones.
     base: JoinPlan,
-    stop: &'a Interrupt,
-    runs: Vec<Conclusion>,
+    stop: Interrupt,
+    log: Mutex<WatchLog>,
 }
 
 /// Watches until a learner was promoted, or for this long. The limits are those of the world's plan.
@@ -45,76 +60,125 @@ pub async fn watch_until_promotion(
     nodes: Option<Arc<dyn NodeSource>>,
     duration: Duration,
 ) -> WatchLog {
-    let stop = Interrupt::default();
-    let said = Mutex::new(Vec::new());
-    let report = |event| {
-        if let WatchEvent::Message(text) = event {
-            said.lock().unwrap().push(text);
-        }
-    };
+    watch_with_file(world, &Mutex::new(Ok(settings)), nodes, duration).await
+}
+
+/// Does the same under a policy file that the test changes meanwhile.
+pub async fn watch_with_file(
+    world: &mut World,
+    file: &PolicyFile,
+    nodes: Option<Arc<dyn NodeSource>>,
+    duration: Duration,
+) -> WatchLog {
     let endpoints = world.simulation.endpoints();
-    let base = JoinPlan { peer_urls: Vec::new(), client_urls: Vec::new(), ..world.plan().clone() };
-    let mut host = Host { world, nodes, base, stop: &stop, runs: Vec::new() };
+    let host = SimulatedHost {
+        connection: Connection {
+            cluster: world.cluster(),
+            records: world.simulation.cluster(),
+            lock: world.simulation.lock("watcher", "watcher"),
+            disconnect: Arc::new(|_| {}),
+        },
+        nodes,
+        file,
+        notifiers: (world.share_verdicts(), Arc::default()),
+        overload: Overload::default(),
+        base: JoinPlan { peer_urls: Vec::new(), client_urls: Vec::new(), ..world.plan().clone() },
+        stop: Interrupt::default(),
+        log: Mutex::default(),
+        world: world.into(),
+    };
 
     let stop_in_time = async {
         sleep(duration).await;
-        stop.undo.cancel();
+        host.stop.undo.cancel();
         std::future::pending().await
     };
     let ended = tokio::select! {
         biased;
         never = stop_in_time => never,
-        ended = watch(&mut host, settings, endpoints, &stop, &report) => ended,
+        ended = watch(&host, host.connection.clone(), endpoints, host.read_policy().unwrap(), &host.stop) => ended,
     };
-    WatchLog { said: said.into_inner().unwrap(), runs: host.runs, failure: ended.err() }
+    let alerts = host.notifiers.1.endings.lock().unwrap().clone();
+    WatchLog { failure: ended.err(), alerts, ..host.log.into_inner().unwrap() }
 }
 
-impl Host<'_> {
-    async fn execute(&mut self, plan: JoinPlan, interrupt: Interrupt) -> Outcome {
-        self.world.forget_the_run();
-        *self.world.plan_mut() = plan;
-        let conclusion = self.world.interruptible(Operation::Join, interrupt).await;
-        let outcome = conclusion.outcome;
-        self.runs.push(conclusion);
-        outcome
+impl SimulatedHost<'_> {
+    fn read_policy(&self) -> Result<Policy<()>, Failure> {
+        let settings = self.file.lock().unwrap().clone()?;
+        let own = vec![AppliedPolicy::new(PolicyId::new("file".to_owned(), format!("{settings:?}")), "policy.yaml".into())];
+        Ok(Policy { settings, own, stored: Vec::new(), unusable: Vec::new(), has_own_rules: false, rules: () })
     }
 }
 
-impl WatchHost for Host<'_> {
-    fn cluster(&self) -> Arc<dyn Cluster> {
-        self.world.cluster()
+impl Host for SimulatedHost<'_> {
+    type Rules = ();
+
+    fn get_name(&self) -> Option<&str> {
+        None
     }
 
-    fn lock(&self) -> Arc<dyn JoinLock> {
-        self.world.simulation.lock("watcher", "watcher")
+    fn get_overload(&self) -> &Overload {
+        &self.overload
     }
 
-    fn nodes(&self) -> Option<Arc<dyn NodeSource>> {
+    fn report(&self, event: WatchEvent) {
+        let mut log = self.log.lock().unwrap();
+        match event {
+            WatchEvent::Message(text) => log.said.push(text),
+            // Most events repeat every few seconds.
+            event => {
+                let is_same_kind = |other: &&WatchEvent| std::mem::discriminant(*other) == std::mem::discriminant(&event);
+                if log.events.iter().rfind(is_same_kind) != Some(&event) {
+                    log.events.push(event);
+                }
+            }
+        }
+    }
+
+    fn connect(&self) -> Result<Connection, Failure> {
+        Ok(self.connection.clone())
+    }
+
+    fn open_nodes(&self) -> Option<Arc<dyn NodeSource>> {
         self.nodes.clone()
     }
 
-    fn voter_notifiers(&self) -> Option<LoadNotifiers> {
-        let policy = self.world.policy();
-        policy.is_told(Occasion::Voters).then(|| Box::new(move || Ok(Arc::clone(&policy))) as LoadNotifiers)
+    async fn refresh_policy(
+        &self,
+        (): &(),
+        _stored: &[StoredEntry],
+        _is_forced: bool,
+    ) -> Result<Option<Policy<()>>, Failure> {
+        self.read_policy().map(Some)
     }
 
-    /// A simulated cluster has no certificates.
-    fn reconnect(&mut self) {}
-
-    fn new_plan(&mut self) -> JoinPlan {
-        JoinPlan { run: format!("watch-{}", self.runs.len() + 1), ..self.base.clone() }
+    fn new_plan(&self, (): &()) -> JoinPlan {
+        JoinPlan { run: format!("watch-{}", self.log.lock().unwrap().runs.len() + 1), ..self.base.clone() }
     }
 
-    async fn promote(&mut self, promotion: WatchedPromotion) -> Outcome {
-        self.world.with_platform(promotion.consent);
-        let outcome = self.execute(promotion.plan, promotion.interrupt).await;
+    async fn execute(&self, (): &(), run: Run) -> Result<Outcome, Failure> {
+        let mut world = self.world.lock().await;
+        if let Some(consent) = run.consent {
+            world.with_platform(consent);
+        }
+        world.forget_the_run();
+        *world.plan_mut() = run.plan;
+        let conclusion = world.interruptible(Operation::Join, run.interrupt).await;
+        let outcome = conclusion.outcome;
+        self.log.lock().unwrap().runs.push(conclusion);
         if outcome == Outcome::Joined {
             self.stop.undo.cancel();
         }
-        outcome
+        Ok(outcome)
     }
 
-    async fn remove(&mut self, plan: JoinPlan, interrupt: Interrupt) -> Outcome {
-        self.execute(plan, interrupt).await
+    fn load_notifiers(&self, (): &(), occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
+        let (of_world, for_alerts) = &self.notifiers;
+        let is_for_world = occasion == Occasion::Voters && of_world.is_told(occasion);
+        Ok(if is_for_world { of_world.clone() } else { for_alerts.clone() })
+    }
+
+    async fn rehearse(&self, (): &(), _cluster: &dyn Cluster, _view: &View, _keys: &PolicyKeys) -> Rehearsal {
+        Rehearsal::default()
     }
 }

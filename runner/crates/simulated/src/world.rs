@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::policy_feed::Feed;
 use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use async_trait::async_trait;
 use runner_core::Problem;
@@ -12,12 +13,11 @@ use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::history::RecentHistory;
 use runner_core::pipeline::{
-    Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan, Journal,
-    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
+    AddedRules, Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan,
+    Journal, Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
-use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::{PolicySummary, StoredRules, UnusablePlugin};
+use runner_core::summary::{PolicySummary, UnusablePlugin};
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
 
 /// The etcd versions that are simulated.
@@ -42,10 +42,10 @@ pub struct World {
 }
 
 /// Wraps the cluster in another one, through which the runner reaches it.
-pub type ClusterWrapper = Box<dyn Fn(Arc<dyn Cluster>) -> Arc<dyn Cluster>>;
+pub type ClusterWrapper = Box<dyn Fn(Arc<dyn Cluster>) -> Arc<dyn Cluster> + Send + Sync>;
 
 /// Makes a lock around etcd's, such as Kubernetes' Lease; called for each run.
-pub type LockWrapper = Box<dyn Fn(InnerLock) -> Arc<dyn OuterLock>>;
+pub type LockWrapper = Box<dyn Fn(InnerLock) -> Arc<dyn OuterLock> + Send + Sync>;
 
 /// What a lock around etcd's is made from.
 pub struct InnerLock {
@@ -99,12 +99,14 @@ pub struct Verdicts {
     pub history_rule: Mutex<Option<HistoryRule>>,
     /// The notices that the notifier has begun to deliver.
     pub notices: Mutex<Vec<Notice>>,
-    /// How long each such delivery takes.
+    /// The member and the outcome of each run whose end the notifier was told.
+    pub endings: Mutex<Vec<(String, Outcome)>>,
+    /// How long the delivery of a notice takes.
     pub delivery_time: Mutex<Duration>,
     /// The plugins that the policy's file has got.
-    pub amendment: Mutex<Option<Arc<Self>>>,
+    pub of_later_file: Mutex<Option<Arc<Self>>>,
     /// What a stored policy adds to a run.
-    pub stored: Mutex<StoredRules>,
+    pub stored: Mutex<AddedRules>,
     /// What they are as a whole.
     pub summary: Mutex<PolicySummary>,
 }
@@ -303,6 +305,8 @@ impl World {
             backups: self.backups.clone(),
             lock,
             policy: self.verdicts.clone(),
+            policy_feed: Arc::new(Feed::new(self.verdicts.clone(), self.plan.gate)),
+            complete_event: Arc::new(|event| event),
             monitors: self.monitors.clone().map(|m| m as Arc<dyn PolicyEngine>),
             platform: self.platform.clone(),
             sink: self.events.clone(),
@@ -527,7 +531,12 @@ impl PolicyEngine for Verdicts {
     }
 
     async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        assert!(matches!(events.last().map(|e| &e.kind), Some(EventKind::RunFinished { .. })));
+        let Some(EventKind::RunFinished { outcome, .. }) = events.last().map(|e| &e.kind) else {
+            panic!("the run has not ended")
+        };
+        if let EventKind::RunStarted { member, .. } = &events[0].kind {
+            self.endings.lock().unwrap().push((member.clone(), *outcome));
+        }
         vec![self.answer(())]
     }
 
@@ -560,16 +569,6 @@ impl PolicyEngine for Verdicts {
 
     fn summarize(&self) -> PolicySummary {
         self.summary.lock().unwrap().clone()
-    }
-
-    fn load_stored(&self, _stored: &[StoredEntry]) -> StoredRules {
-        self.stored.lock().unwrap().clone()
-    }
-
-    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
-        // A run describes its change to the plugins that it has taken on.
-        let is_new = |amendment: &Arc<Self>| amendment.change.lock().unwrap().run != self.change.lock().unwrap().run;
-        Ok(self.amendment.lock().unwrap().clone().filter(is_new).map(|amendment| amendment as Arc<dyn PolicyEngine>))
     }
 
     async fn list_unusable(&self, _change: ChangeKind) -> Vec<UnusablePlugin> {

@@ -12,9 +12,8 @@ use prometheus_client::registry::Registry;
 use runner_core::change::InitiatorKind;
 use runner_core::cluster::AlarmKind;
 use runner_core::event::EventSink;
-use runner_core::overload::Overload;
 use runner_core::terms::{Outcome, RunKind};
-use runner_core::watch::{ClusterHealth, OldMemberCount};
+use runner_watch::{ClusterHealth, OldMemberCount, Overload, WatchEvent};
 use tokio::time::Instant;
 
 use crate::gauges::{Gauges, Labels, LastRunGauges, create_registry, encode};
@@ -41,7 +40,7 @@ pub struct WatchMetrics {
     clusters: Mutex<BTreeMap<&'static str, ClusterState>>,
     runs: Family<Labels, Counter>,
     durations: Durations,
-    overload: Arc<Overload>,
+    overload: Overload,
 }
 
 /// These have no label for the cluster: a list may have a thousand.
@@ -93,25 +92,12 @@ impl WatchMetrics {
             steps: Histograms::new_with_constructor(|| Histogram::new(STEP_BUCKETS)),
             plugin_calls: Histograms::new_with_constructor(|| Histogram::new(PLUGIN_BUCKETS)),
         };
-        Self { version, clusters: Mutex::default(), runs: Family::default(), durations, overload: Arc::default() }
+        Self { version, clusters: Mutex::default(), runs: Family::default(), durations, overload: Overload::default() }
     }
 
     /// Returns where the watcher notes that it is too slow.
-    pub fn share_overload(&self) -> Arc<Overload> {
-        Arc::clone(&self.overload)
-    }
-
-    /// Adds a cluster that is to have this many voters.
-    pub fn add_cluster(&self, cluster: &'static str, wanted_voters: usize) {
-        let mut clusters = self.lock();
-        let state = clusters.entry(cluster).or_default();
-        state.added_at.get_or_insert_with(Instant::now);
-        state.wanted_voters = wanted_voters;
-    }
-
-    /// Takes the latest state of a cluster's members.
-    pub fn set_health(&self, cluster: &'static str, health: ClusterHealth) {
-        self.lock().entry(cluster).or_default().health = Some((health, Instant::now()));
+    pub fn get_overload(&self) -> &Overload {
+        &self.overload
     }
 
     /// Takes the end of the watcher's client certificate in seconds since 1970, or `None` if it has none.
@@ -119,45 +105,30 @@ impl WatchMetrics {
         self.lock().entry(cluster).or_default().certificate_expiry = expiry;
     }
 
-    /// Takes whether the watcher's policy cannot be used, or is not the one that the cluster requires.
-    pub fn set_blocked_by_policy(&self, cluster: &'static str, is_blocked: bool) {
-        self.lock().entry(cluster).or_default().is_blocked_by_policy = is_blocked;
-    }
-
-    /// Takes whether the policy would let each initiator replace a dead voter, as far as that is known.
-    pub fn set_repairs(&self, cluster: &'static str, repairs: Vec<(InitiatorKind, bool)>) {
-        self.lock().entry(cluster).or_default().repairs = repairs;
-    }
-
-    /// Takes the number of members that a recovery has left behind.
-    pub fn set_old_members(&self, cluster: &'static str, count: OldMemberCount) {
-        self.lock().entry(cluster).or_default().old_members = Some(count);
-    }
-
-    /// Takes whether the voters have different revisions or member lists.
-    pub fn set_data_differs(&self, cluster: &'static str, differs: bool) {
-        self.lock().entry(cluster).or_default().has_different_data = Some(differs);
-    }
-
-    /// Takes whether a recent change of the members may have got past the cluster's policies.
-    pub fn set_unrecorded_change(&self, cluster: &'static str, has_change: bool) {
-        self.lock().entry(cluster).or_default().has_unrecorded_change = Some(has_change);
-    }
-
-    /// Notes that a run begins.
-    pub fn begin_run(&self, cluster: &'static str) {
-        self.lock().entry(cluster).or_default().run_began = Some(Instant::now());
-    }
-
-    /// Counts a run, also one that failed before its first event.
-    pub fn end_run(&self, cluster: &'static str, operation: RunKind, outcome: Outcome) {
-        let labels = [("etcd_cluster", cluster), ("operation", operation.name()), ("outcome", outcome.name())];
-        self.runs.get_or_create(&labels.map(|(name, value)| (name, value.to_owned())).to_vec()).inc();
-
+    /// Takes what the watcher of this cluster reports.
+    pub fn record(&self, cluster: &'static str, event: WatchEvent) {
         let mut clusters = self.lock();
         let state = clusters.entry(cluster).or_default();
-        let duration = state.run_began.take().map(|began| began.elapsed()).unwrap_or_default();
-        state.last_run = Some(LastRun { operation, outcome, ended_at: SystemTime::now(), duration });
+        match event {
+            WatchEvent::WantedVoters(voters) => {
+                state.added_at.get_or_insert_with(Instant::now);
+                state.wanted_voters = voters;
+            }
+            WatchEvent::Probed(health) => state.health = Some((health, Instant::now())),
+            WatchEvent::OldMembers(count) => state.old_members = Some(count),
+            WatchEvent::DataDiffers(differs) => state.has_different_data = Some(differs),
+            WatchEvent::UnrecordedChange(has_change) => state.has_unrecorded_change = Some(has_change),
+            WatchEvent::BlockedByPolicy(is_blocked) => state.is_blocked_by_policy = is_blocked,
+            WatchEvent::Repairs(repairs) => state.repairs = repairs,
+            WatchEvent::RunStarted => state.run_began = Some(Instant::now()),
+            WatchEvent::RunEnded(operation, outcome) => {
+                let labels = [("etcd_cluster", cluster), ("operation", operation.name()), ("outcome", outcome.name())];
+                self.runs.get_or_create(&extend(&Vec::new(), labels)).inc();
+                let duration = state.run_began.take().map(|began| began.elapsed()).unwrap_or_default();
+                state.last_run = Some(LastRun { operation, outcome, ended_at: SystemTime::now(), duration });
+            }
+            WatchEvent::Message(_) | WatchEvent::Error(_) | WatchEvent::Ready(_) => {}
+        }
     }
 
     /// Returns a reader for the events of one run.
@@ -296,7 +267,7 @@ fn extend<const N: usize>(labels: &Labels, more: [(&'static str, &str); N]) -> L
 #[cfg(test)]
 mod tests {
     use runner_core::cluster::{Member, MemberId};
-    use runner_core::watch::MemberHealth;
+    use runner_watch::MemberHealth;
 
     use super::*;
 
@@ -312,25 +283,25 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_cluster_is_not_unreachable_before_it_could_answer() {
         let metrics = WatchMetrics::new("1");
-        metrics.add_cluster("a", 3);
+        metrics.record("a", WatchEvent::WantedVoters(3));
         assert!(!metrics.render(|_| true).contains("runner_cluster_reachable{"));
 
         tokio::time::sleep(FIRST_PROBE_TIMEOUT).await;
-        metrics.add_cluster("a", 5);
+        metrics.record("a", WatchEvent::WantedVoters(5));
         assert!(metrics.render(|_| true).contains(r#"runner_cluster_reachable{etcd_cluster="a"} 0"#));
     }
 
     #[tokio::test(start_paused = true)]
     async fn series_end_with_their_member_and_with_the_news_of_their_cluster() {
         let metrics = WatchMetrics::new("1");
-        metrics.set_health("a", make_health(&["stays", "\"} 7 leaves"]));
-        metrics.set_health("b", make_health(&["other"]));
+        metrics.record("a", WatchEvent::Probed(make_health(&["stays", "\"} 7 leaves"])));
+        metrics.record("b", WatchEvent::Probed(make_health(&["other"])));
         let page = metrics.render(|_| true);
         assert!(page.contains(r#"runner_member_lost{etcd_cluster="a",member="\"} 7 leaves",member_id="2"} 0"#), "{page}");
         assert!(page.contains(r#"runner_etcd_alarm{etcd_cluster="b",alarm="nospace"} 1"#), "{page}");
 
         tokio::time::sleep(MAX_HEALTH_AGE).await;
-        metrics.set_health("a", make_health(&["stays"]));
+        metrics.record("a", WatchEvent::Probed(make_health(&["stays"])));
         let page = metrics.render(|_| true);
         assert!(page.contains("stays") && !page.contains("leaves"), "{page}");
         assert!(page.contains(r#"runner_cluster_reachable{etcd_cluster="b"} 0"#), "{page}");

@@ -9,11 +9,11 @@ use runner_node::defaults::Defaults;
 use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
 use runner_node::member::seal;
-use runner_node::policy::choice::Chosen;
-use runner_node::policy::effective::Flags;
+use runner_node::policy::choice::NodePolicy;
+use runner_node::policy::request::PolicyRequest;
 use runner_node::setup::issuer::{Issuer, Purpose};
 use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::planned::{Planned, RunLimits, plan};
+use runner_node::setup::planned::{Planned, plan};
 use runner_node::setup::route::check_route;
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::workflows::join::Prepared;
@@ -82,7 +82,8 @@ impl JoinArgs {
         let member = self.member.resolve(defaults, plain)?;
         let kubernetes = self.cluster.kubernetes.settings(defaults, &member.planned.name, self.mark_control_plane)?;
         let external = self.launcher.kind(defaults) == LauncherKind::External;
-        let (chosen, limits) = self.resolve_limits(defaults, external)?;
+        let chosen = self.read_policy(defaults, external)?;
+        let limits = chosen.limits;
         let state = self.state.resolve(defaults)?.member(&member.planned.name);
         let has_data = member.data_dir.join("member").is_dir();
         if has_data {
@@ -187,7 +188,8 @@ impl JoinArgs {
 
     async fn prepare_without_launcher(&self, planned: Planned, defaults: &Defaults) -> Result<Prepared, Failure> {
         let kubernetes = self.cluster.kubernetes.settings(defaults, &planned.name, false)?;
-        let (chosen, limits) = self.resolve_limits(defaults, false)?;
+        let chosen = self.read_policy(defaults, false)?;
+        let limits = chosen.limits;
         let trust = self.cluster.trust.trust(defaults);
         trust.cluster()?;
         let Found { endpoints, notes, .. } = self.cluster.found(kubernetes.as_ref()).await?;
@@ -197,12 +199,9 @@ impl JoinArgs {
         Ok(Prepared { plan: plan(planned, endpoints, limits), run_config, state })
     }
 
-    /// Reads the plugins and the policy, and merges the policy's limits with those of the command line.
-    fn resolve_limits(&self, defaults: &Defaults, external: bool) -> Result<(Chosen, RunLimits), Failure> {
-        let mut chosen = self.plugins.chosen(defaults)?;
-        let flags = Flags { spec: self.limits.to_spec(self.seed.seed), watch: None, is_external: external };
-        let limits = chosen.combine(&flags, defaults)?.limits;
-        Ok((chosen, limits))
+    fn read_policy(&self, defaults: &Defaults, is_external: bool) -> Result<NodePolicy, Failure> {
+        let spec = self.limits.to_spec(self.seed.seed);
+        PolicyRequest { spec, is_external, ..self.plugins.to_request(defaults)? }.read(defaults)
     }
 }
 

@@ -1,11 +1,10 @@
 //! Arguments about the plugins: which are asked, with which settings, and what happens to the join when one fails.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
-use runner_node::policy::choice::{Chosen, PluginChoice, PluginInput, is_policy};
-use runner_node::policy::chosen_plugin::ChosenPlugin;
+use runner_node::policy::request::PolicyRequest;
 
 use super::policy::PolicyArgs;
 use super::store::StoreArgs;
@@ -33,36 +32,18 @@ pub(crate) struct PluginArgs {
 }
 
 impl PluginArgs {
-    /// Returns the same arguments with this policy in the place of theirs, if one is given.
-    pub(crate) fn with_policy(&self, policy: Option<&Path>) -> Self {
-        let kept = self.plugins.iter().filter(|path| policy.is_none() || !is_policy(path));
-        Self {
-            plugins: kept.cloned().chain(policy.map(Path::to_owned)).collect(),
-            policy: if policy.is_some() { self.policy.without_file() } else { self.policy.clone() },
-            ..self.clone()
-        }
-    }
-
-    /// Finds the files, reads the policy and the settings. Loads no component.
-    pub(crate) fn chosen(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
-        let (policies, paths): (Vec<_>, Vec<_>) = self.plugins.iter().cloned().partition(|path| is_policy(path));
-        let mut overrides = Vec::new();
-        let source = self.policy.choose_source(&policies, &self.store, defaults, &mut overrides);
-        let files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
-        let override_reason = self.policy.override_policy.clone();
-
-        let choice = PluginChoice {
+    /// Returns what these arguments say, for a command without limits of its own.
+    pub(crate) fn to_request(&self, defaults: &Defaults) -> Result<PolicyRequest, Failure> {
+        Ok(PolicyRequest {
+            files: self.policy.policy.clone(),
+            plugins: self.plugins.clone(),
             store: self.store.to_absolute(),
             plugin_settings: self.plugin_settings.clone(),
             plugin_failure: self.plugin_failure.clone(),
-            is_overridden: override_reason.is_some(),
-        };
-        let mut chosen = choice.read(&files, paths, overrides, defaults)?;
-        if override_reason.is_some() {
-            chosen.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
-        }
-        let input = PluginInput { labels: self.policy.collect_labels(defaults)?, override_reason, ..PluginInput::default() };
-        Ok(Chosen { source: source.following(&chosen.plugins), input, ..chosen })
+            labels: self.policy.collect_labels(defaults)?,
+            override_reason: self.policy.override_policy.clone(),
+            ..PolicyRequest::default()
+        })
     }
 }
 
@@ -73,6 +54,8 @@ fn pair(text: &str) -> Result<(String, String), String> {
 
 #[cfg(test)]
 mod tests {
+    use runner_node::policy::chosen_plugin::ChosenPlugin;
+
     use super::*;
 
     fn args(settings: &str) -> PluginArgs {
@@ -81,9 +64,9 @@ mod tests {
 
     #[test]
     fn bad_settings_say_what_and_where() {
-        insta::assert_snapshot!(args("steady-sync=[1]").chosen(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
-        insta::assert_snapshot!(args("steady-sync={").chosen(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
-        insta::assert_snapshot!(args("steady={}").chosen(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
+        insta::assert_snapshot!(args("steady-sync=[1]").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
+        insta::assert_snapshot!(args("steady-sync={").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
+        insta::assert_snapshot!(args("steady={}").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
     }
 
     #[test]
@@ -104,7 +87,7 @@ mod tests {
             store: StoreArgs::at(folder.path().join("no-store")),
             policy: PolicyArgs::default(),
         };
-        let chosen = args.chosen(&Defaults::built_in()).unwrap();
+        let chosen = args.to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap();
         let names: Vec<&str> = chosen.plugins.iter().map(|p| p.name.as_str()).collect();
         assert_eq!(names, ["erste", "extra", "late"]);
         assert_eq!(

@@ -7,14 +7,9 @@ use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use runner_core::change::Labels;
 use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
-use runner_node::paths::{absolute, is_same_file};
-use runner_node::policy::policy_source::PolicySource;
+use runner_node::paths::absolute;
+use runner_node::policy::request::POLICY_VARIABLE;
 use runner_node::setup::resumed_policy::GivenPolicy;
-
-use super::store::StoreArgs;
-
-/// The variable that names a policy.
-const POLICY_VARIABLE: &str = "RUNNER_POLICY";
 
 /// The variable with further labels, for a command line that another tool writes.
 const LABELS_VARIABLE: &str = "RUNNER_LABELS";
@@ -28,7 +23,7 @@ const MAX_TEXT_LENGTH: usize = 512;
 pub(crate) struct PolicyArgs {
     /// The policy file; if it is given several times, all must allow the change [default: /etc/runner/policy.yaml, if it exists]
     #[arg(long, value_name = "FILE", env = POLICY_VARIABLE, value_parser = OsStringValueParser::new().try_map(parse_path))]
-    policy: Vec<PathBuf>,
+    pub(super) policy: Vec<PathBuf>,
     /// A label of this run and of the member that joins, for the policy; may be given several times, or as a list with commas.
     /// RUNNER_LABELS holds further labels
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_labels)]
@@ -58,58 +53,12 @@ impl From<ResumedPolicyArgs> for GivenPolicy {
     }
 }
 
-/// Returns where a command without `--policy` finds its policy on this node.
-pub(crate) fn find_own_source(store: &StoreArgs, defaults: &Defaults) -> PolicySource {
-    let policy = std::env::var_os(POLICY_VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from);
-    let args = PolicyArgs { policy: policy.into_iter().collect(), ..PolicyArgs::default() };
-    args.choose_source(&[], store, defaults, &mut Vec::new())
-}
-
 /// Returns the flag that says the same as the variable with labels, if that is set.
 pub(crate) fn spell_labels_variable() -> Option<String> {
     std::env::var(LABELS_VARIABLE).ok().filter(|list| !list.is_empty()).map(|list| format!("--label={list}"))
 }
 
 impl PolicyArgs {
-    /// Returns the run's policy files: those of `--policy` and among `--plugins`, else that of the variable, else the node's.
-    /// Adds a sentence to `overrides` if others take the place of the node's.
-    pub(crate) fn choose_source(
-        &self,
-        among_plugins: &[PathBuf],
-        store: &StoreArgs,
-        defaults: &Defaults,
-        overrides: &mut Vec<String>,
-    ) -> PolicySource {
-        let of_variable = std::env::var_os(POLICY_VARIABLE).map(PathBuf::from);
-        let is_displaced = !among_plugins.is_empty() && self.policy.as_slice() == of_variable.as_slice();
-        let mut files: Vec<PathBuf> = Vec::new();
-        for file in among_plugins.iter().chain(self.policy.iter().filter(|_| !is_displaced)).cloned().map(absolute) {
-            if !files.iter().any(|other| is_same_file(other, &file)) {
-                files.push(file);
-            }
-        }
-
-        if let Some((first, of_node)) = files.first().zip(defaults.find_node_policy())
-            && !files.iter().any(|file| is_same_file(file, &of_node))
-        {
-            overrides.push(format!("{} is used in place of this node's policy, {}", first.display(), of_node.display()));
-        }
-        if let Some(of_node) = defaults.find_node_policy().filter(|_| files.is_empty())
-            && let Some(ignored) =
-                Some(of_node.with_extension("yml")).filter(|it| it.exists() && !is_same_file(it, &of_node))
-        {
-            overrides.push(format!("{} is ignored, because there is {}", ignored.display(), of_node.display()));
-        }
-        let node_policy = defaults.node_policy.clone().filter(|_| files.is_empty());
-        let source = PolicySource { files, node_policy, store: store.to_absolute(), ..PolicySource::default() };
-        PolicySource { stamp: Some(source.take_stamp()), ..source }
-    }
-
-    /// Returns the same arguments without a policy.
-    pub(crate) fn without_file(&self) -> Self {
-        Self { policy: Vec::new(), ..self.clone() }
-    }
-
     /// Returns the run's labels: those of the variable and the flags, which must agree, over those of kubeadm's document.
     pub(crate) fn collect_labels(&self, defaults: &Defaults) -> Result<Labels, Failure> {
         let list = std::env::var_os(LABELS_VARIABLE).filter(|list| !list.is_empty());
@@ -176,36 +125,6 @@ fn check_text(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_nodes_policy_applies_unless_another_is_given_which_is_reported() {
-        let folder = tempfile::tempdir().unwrap();
-        let of_node = folder.path().join("policy.yaml");
-        let other = folder.path().join("other.yaml");
-        let defaults = Defaults { node_policy: Some(of_node.clone()), ..Defaults::built_in() };
-        let choose = |policy: Option<&PathBuf>, among_plugins: &[PathBuf]| {
-            let mut overrides = Vec::new();
-            let args = PolicyArgs { policy: policy.into_iter().cloned().collect(), ..PolicyArgs::default() };
-            let source = args.choose_source(among_plugins, &StoreArgs::default(), &defaults, &mut overrides);
-            (source.list_files(), overrides.len())
-        };
-        assert_eq!(choose(None, &[]), (vec![], 0));
-
-        let short = of_node.with_extension("yml");
-        std::fs::write(&short, "").unwrap();
-        assert_eq!(choose(None, &[]), (vec![short], 0));
-
-        // A link to nothing is a policy that cannot be read, not the absence of one.
-        std::os::unix::fs::symlink(folder.path().join("target.yaml"), &of_node).unwrap();
-        assert_eq!(choose(None, &[]), (vec![of_node.clone()], 1));
-
-        std::fs::write(&of_node, "").unwrap();
-        std::fs::write(&other, "").unwrap();
-        assert_eq!(choose(Some(&of_node), &[]), (vec![of_node.clone()], 0));
-        assert_eq!(choose(Some(&other), &[]), (vec![other.clone()], 1));
-        assert_eq!(choose(None, std::slice::from_ref(&other)), (vec![other.clone()], 1));
-        assert_eq!(choose(Some(&of_node), std::slice::from_ref(&other)), (vec![other, of_node], 0));
-    }
 
     #[test]
     fn labels_and_reasons_are_one_short_line() {

@@ -7,21 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use async_trait::async_trait;
 use clap::parser::ValueSource;
 use runner_config::clusters::ClusterEntry;
-use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
-use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
-use runner_core::policy_keys::StoredEntry;
 use runner_core::printed_command::{PrintedCommand, Program};
-use runner_core::summary::{PolicySummary, RunSummary, StoredRules, UnusablePlugin};
+use runner_core::summary::RunSummary;
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, printed_command};
 use runner_node::member::supervisor::Supervisor;
-use runner_node::paths::{absolute, is_same_file};
-use runner_node::policy::choice::is_policy;
+use runner_node::paths::absolute;
+use runner_node::policy::request::{choose_files, displaces, is_policy};
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
 use serde_json::Value;
 
@@ -99,11 +94,8 @@ impl PrintedCommands {
                 flags.extend(own.filter(|it| !it.is_global_set()).flat_map(|argument| read_flags(argument, matches)));
             }
         }
-        // A policy among the plugins has taken the place of the variable's.
-        let source = matches
-            .subcommand()
-            .and_then(|(_, it)| it.try_contains_id("policy").ok().and_then(|_| it.value_source("policy")));
-        if source == Some(ValueSource::EnvVariable) && flags.iter().any(is_policy_among_plugins) {
+        let (given, plugins) = (list_paths(&flags, "policy"), list_paths(&flags, "plugins"));
+        if choose_files(&given, &plugins).len() == choose_files(&[], &plugins).len() {
             flags.retain(|(name, _)| name != "policy");
         }
         Self {
@@ -135,9 +127,8 @@ impl PrintedCommands {
     /// name keeps that name, which `--plugin-settings` may use.
     fn find_displaced_policy(&self) -> Option<Flag> {
         let of_node = self.node_policy.as_ref()?;
-        let policies = self.flags.iter().filter(|flag| flag.0 == "policy" || is_policy_among_plugins(flag));
-        let files: Vec<_> = policies.filter_map(|(_, file)| file.as_deref()).collect();
-        let is_displaced = !files.is_empty() && !files.iter().any(|file| is_same_file(Path::new(file), of_node));
+        let files = choose_files(&list_paths(&self.flags, "policy"), &list_paths(&self.flags, "plugins"));
+        let is_displaced = displaces(&files, of_node);
         is_displaced.then(|| flag("policy", &of_node.to_string_lossy()))
     }
 
@@ -284,15 +275,11 @@ impl PrintedCommands {
     }
 
     /// Puts the completion in front of a reader of events, or of the notifiers.
-    pub(crate) fn before<T: ?Sized>(&self, inner: Arc<T>) -> Arc<Completing<T>> {
+    pub(crate) fn before(&self, inner: Arc<dyn EventSink>) -> Arc<dyn EventSink> {
         Arc::new(Completing { commands: self.clone(), inner })
     }
 
-    fn complete_events(&self, events: &[Event]) -> Vec<Event> {
-        events.iter().map(|event| self.complete_event(event.clone())).collect()
-    }
-
-    fn complete_event(&self, mut event: Event) -> Event {
+    pub(crate) fn complete_event(&self, mut event: Event) -> Event {
         let texts: Vec<&mut String> = match &mut event.kind {
             EventKind::Finding { message, remedy, .. } => remedy.iter_mut().chain([message]).collect(),
             EventKind::Forecast(forecast) => forecast.fix.iter_mut().chain([&mut forecast.why]).collect(),
@@ -312,6 +299,10 @@ impl PrintedCommands {
 
 fn flag(name: &str, value: &str) -> Flag {
     (name.to_owned(), Some(value.to_owned()))
+}
+
+fn list_paths(flags: &[Flag], name: &str) -> Vec<PathBuf> {
+    flags.iter().filter(|flag| flag.0 == name).flat_map(|(_, value)| value).map(PathBuf::from).collect()
 }
 
 fn is_policy_among_plugins((name, value): &Flag) -> bool {
@@ -359,12 +350,12 @@ fn render<'a>(flags: impl Iterator<Item = &'a Flag>) -> String {
 }
 
 /// Passes events on with their commands completed.
-pub(crate) struct Completing<T: ?Sized> {
+struct Completing {
     commands: PrintedCommands,
-    inner: Arc<T>,
+    inner: Arc<dyn EventSink>,
 }
 
-impl<T: EventSink + ?Sized> EventSink for Completing<T> {
+impl EventSink for Completing {
     fn mark_changed(&self) {
         self.inner.mark_changed();
     }
@@ -379,69 +370,6 @@ impl<T: EventSink + ?Sized> EventSink for Completing<T> {
 
     fn emit(&self, event: Event) {
         self.inner.emit(self.commands.complete_event(event));
-    }
-}
-
-#[async_trait]
-impl PolicyEngine for Completing<dyn PolicyEngine> {
-    async fn ready(&self) -> Result<(), Problem> {
-        self.inner.ready().await
-    }
-
-    async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
-        self.inner.check(view, newcomer).await
-    }
-
-    async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
-        self.inner.evaluate(view, candidate, window).await
-    }
-
-    async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        self.inner.notify(&self.commands.complete_events(events)).await
-    }
-
-    fn input(&self) -> PolicyInput {
-        self.inner.input()
-    }
-
-    fn set_change(&self, change: &Arc<Change>) {
-        self.inner.set_change(change);
-    }
-
-    fn set_context(&self, context: &Arc<ChangeContext>) {
-        self.inner.set_context(context);
-    }
-
-    fn is_asked_about(&self, change: ChangeKind) -> bool {
-        self.inner.is_asked_about(change)
-    }
-
-    fn is_told(&self, occasion: Occasion) -> bool {
-        self.inner.is_told(occasion)
-    }
-
-    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
-        self.inner.send_notice(&self.commands.complete_events(events), notice).await
-    }
-
-    fn summarize(&self) -> PolicySummary {
-        self.inner.summarize()
-    }
-
-    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
-        self.inner.list_unusable(change).await
-    }
-
-    async fn is_partly_ready(&self) -> bool {
-        self.inner.is_partly_ready().await
-    }
-
-    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
-        self.inner.load_stored(stored)
-    }
-
-    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem> {
-        Ok(self.inner.reload()?.map(|amendment| self.commands.before(amendment) as Arc<dyn PolicyEngine>))
     }
 }
 

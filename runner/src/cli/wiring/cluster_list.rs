@@ -6,7 +6,7 @@ use std::path::Path;
 use runner_config::clusters::{ClusterEntry, ClusterList};
 use runner_core::pipeline::Failure;
 use runner_node::paths::absolute;
-use runner_node::policy::choice::is_policy;
+use runner_node::policy::request::is_policy;
 use runner_node::setup::etcd_user::{PASSWORD, USER};
 use runner_node::urls::endpoint;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

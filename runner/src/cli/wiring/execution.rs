@@ -50,8 +50,8 @@ pub(crate) async fn execute_until(
     };
     let mut services =
         run_config.services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say(&text))?;
-    services.policy = commands.before(services.policy);
-    services.monitors = services.monitors.map(|monitors| commands.before(monitors) as _);
+    let for_notifiers = commands.clone();
+    services.complete_event = Arc::new(move |event| for_notifiers.complete_event(event));
     let interrupt = begins(&mut services);
     let run = plan.run.clone();
     let mut kept = run_config.clone();

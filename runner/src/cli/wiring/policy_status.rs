@@ -1,7 +1,6 @@
 //! Shows a cluster's rules, and what they and this node's own policy would say to a repair.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -10,15 +9,16 @@ use runner_core::cluster::View;
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Severity};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
-use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
 use runner_core::summary::Author;
 use runner_core::text::one_line;
 use runner_launch::UnmanagedLauncher;
 use runner_node::defaults::Defaults;
-use runner_node::policy::choice::Chosen;
-use runner_node::policy::cluster_policies::{ClusterPolicies, ClusterPolicy};
-use runner_node::policy::effective::Flags;
+use runner_node::policy::choice::NodePolicy;
+use runner_node::policy::cluster_policies::ClusterPolicy;
+use runner_node::policy::request::PolicyRequest;
+use runner_node::policy::set::{PolicySet, Sources};
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::run_config;
@@ -26,7 +26,6 @@ use runner_node::setup::trust::Trust;
 use serde::Serialize;
 
 use super::inquiry::Inquiry;
-use crate::cli::args::policy::find_own_source;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 
@@ -36,7 +35,7 @@ const MAX_LINE_CHARS: usize = 2000;
 const MAX_UNNAMED_STABILITY: Duration = Duration::from_secs(10);
 
 /// The policy of a command without `--policy` on this node.
-pub(crate) struct OwnPolicy(Result<Chosen, Failure>);
+pub(crate) struct OwnPolicy(Result<NodePolicy, Failure>);
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -68,14 +67,17 @@ pub(crate) struct StoredStatus {
 
 impl OwnPolicy {
     pub(crate) fn read(store: &StoreArgs, defaults: &Defaults) -> Self {
-        Self(find_own_source(store, defaults).read(defaults))
+        Self(PolicyRequest::without_flags(store.to_absolute()).read(defaults))
+    }
+
+    fn resolve(&self, keys: &PolicyKeys) -> Result<PolicySet, Failure> {
+        Ok(PolicySet::resolve(Sources::new(self.0.clone()?, keys.list_stored())))
     }
 
     /// Fails if the requirement's key is damaged.
     pub(crate) fn judge(&self, keys: &PolicyKeys) -> Result<Option<RequirementStatus>, Failure> {
         let Some(requirement) = keys.read_requirement().map_err(|refusal| refusal.without_code())? else { return Ok(None) };
-        let own = self.0.iter().flat_map(|own| own.applied.clone());
-        let applied: Vec<AppliedPolicy> = own.chain(ClusterPolicies::read(&keys.list_stored()).list_applied()).collect();
+        let applied = self.resolve(keys).map(|set| set.list_policies()).unwrap_or_default();
         let objection = match &self.0 {
             Err(failure) if requirement.later_key.is_none() => {
                 Some(format!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
@@ -114,17 +116,17 @@ impl OwnPolicy {
         is_quick: bool,
         defaults: &Defaults,
     ) -> Option<Rehearsal> {
-        let combine = |mut own: Chosen| Ok((own.combine(&Flags::default(), defaults)?, own));
-        let (effective, own) = match self.0.and_then(combine) {
-            Ok(combined) => combined,
+        let set = match self.resolve(keys) {
+            Ok(set) => set,
             Err(failure) => return Some(Rehearsal { unusable: vec![failure.problem], ..Rehearsal::default() }),
         };
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
-        let config = run_config(defaults, inquiry.trust.clone(), launcher, own, inquiry.kubernetes.clone());
+        let config =
+            run_config(defaults, inquiry.trust.clone(), launcher, set.sources.own.clone(), inquiry.kubernetes.clone());
         if !config.has_policy() && keys.list_stored().is_empty() {
             return None;
         }
-        let stage = Stage { client: Arc::clone(&inquiry.client), view, keys, own: effective, is_quick };
+        let stage = Stage { client: &*inquiry.client, view, keys, set: &set, is_quick };
         Some(config.rehearse(stage, &defaults.distribution).await)
     }
 }
@@ -157,7 +159,7 @@ impl RequirementStatus {
 impl StoredStatus {
     pub(crate) fn list(keys: &PolicyKeys) -> Vec<Self> {
         let describe = |(name, entry): (String, StoredEntry)| {
-            let read = entry.as_ref().map_err(Clone::clone).and_then(ClusterPolicy::read);
+            let read = ClusterPolicy::read(&entry);
             let (set_at, set_by) = entry.map(|stored| (stored.set_at, stored.set_by)).unwrap_or_default();
             let error = read.as_ref().err().map(|refusal| refusal.message.clone());
             Self { name, digest: read.ok().map(|policy| policy.applied.id.digest), set_at, set_by, error }

@@ -1,8 +1,6 @@
 //! The types of an etcd cluster (members, status, endpoint roles, error classes) and the calls that runner makes to
 //! one.
 
-use std::time::Duration;
-
 use crate::history::{ClusterHistory, HistoryWrite};
 use crate::policy_keys::PolicyKeys;
 use async_trait::async_trait;
@@ -21,8 +19,8 @@ mod error;
 mod member;
 mod progress;
 pub mod remedy;
-pub(crate) mod same_data;
-pub(crate) mod split;
+pub mod same_data;
+pub mod split;
 mod status;
 mod version;
 mod view;
@@ -109,15 +107,6 @@ pub trait Cluster: Send + Sync {
 
     /// Returns the revision of the write, or `None` if somebody else has written to the history first.
     async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>>;
-
-    /// Grants a lease that ends after this time, and returns its id.
-    async fn grant_lease(&self, endpoint: &str, ttl: Duration) -> Result<i64>;
-
-    /// Renews the lease. Returns false if the cluster has no such lease.
-    async fn renew_lease(&self, endpoint: &str, lease: i64) -> Result<bool>;
-
-    /// Ends the lease, which deletes its keys. Succeeds if the lease is gone already.
-    async fn revoke_lease(&self, endpoint: &str, lease: i64) -> Result<()>;
 
     /// Whether this is the learner's machine, and is known to have no connection from the voter at the learner's peer
     /// port. `list` has the other members, whose connections may be there.

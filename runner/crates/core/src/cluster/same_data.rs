@@ -11,17 +11,31 @@ const ROUNDS: usize = 2;
 
 /// What two voters disagree on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Disagreement {
+pub enum Disagreement {
     /// `behind` has answered with a lower revision after `ahead` had answered with a higher one.
-    Revisions { ahead: (Member, u64), behind: (Member, u64) },
+    Revisions {
+        /// The voter that answered first, with its revision.
+        ahead: (Member, u64),
+        /// The voter that answered later, with its revision.
+        behind: (Member, u64),
+    },
     /// `other` lists other members than `first` does.
-    Members { first: Member, other: Member, difference: String },
+    Members {
+        /// The voter whose list the others are compared with.
+        first: Member,
+        /// The voter with another list.
+        other: Member,
+        /// How the lists differ, in words.
+        difference: String,
+    },
 }
 
 /// The result of a comparison of the healthy voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Agreement {
+pub enum Agreement {
+    /// The voters have the same revision and the same members.
     Same,
+    /// The voters disagree.
     Different(Vec<Disagreement>),
     /// A voter has not answered, or the members have changed meanwhile.
     Unknown,
@@ -35,7 +49,7 @@ struct Reading<'a> {
 }
 
 /// Compares the revisions and the member lists of the healthy voters. Writes nothing.
-pub(crate) async fn compare_voters(cluster: &dyn Cluster, view: &View) -> Agreement {
+pub async fn compare_voters(cluster: &dyn Cluster, view: &View) -> Agreement {
     let voters: Vec<&MemberView> = view.voters().filter(|seen| seen.healthy()).collect();
     if voters.len() < 2 {
         return Agreement::Same;

@@ -95,7 +95,7 @@ fn report_split(text: String) -> ClusterError {
 }
 
 /// Whether the error is about an endpoint with another cluster's id, and not about two clusters with the same id.
-pub(crate) fn is_about_other_id(error: &ClusterError) -> bool {
+pub fn is_about_other_id(error: &ClusterError) -> bool {
     error.reason == Reason::ClusterIdMismatch && !error.endpoint.is_empty()
 }
 

@@ -222,18 +222,6 @@ connect_traits! {
         async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>> {
             require_builtin(&*self.0, endpoint)?.write_history(endpoint, write).await
         }
-
-        async fn grant_lease(&self, endpoint: &str, ttl: std::time::Duration) -> Result<i64> {
-            require_builtin(&*self.0, endpoint)?.grant_lease(endpoint, ttl).await
-        }
-
-        async fn renew_lease(&self, endpoint: &str, lease: i64) -> Result<bool> {
-            require_builtin(&*self.0, endpoint)?.renew_lease(endpoint, lease).await
-        }
-
-        async fn revoke_lease(&self, endpoint: &str, lease: i64) -> Result<()> {
-            require_builtin(&*self.0, endpoint)?.revoke_lease(endpoint, lease).await
-        }
     }
 }
 

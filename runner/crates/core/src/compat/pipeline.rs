@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
+use super::policy_engine::Feed;
 use super::{Adapter, Cluster, Failure, Launcher, Platform, PolicyEngine, Seeder};
 use crate::cluster::oracle::Forecast;
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, MemberView, View};
 use crate::event::EventSink;
 use crate::pipeline::{
-    self, Absent, Backups, Conclusion, FromData, Identity, Interrupt, JoinLock, JoinPlan, Journal, JournalState, Look,
-    Membership, Operation, Replaced, Watcher,
+    self, Absent, Backups, Conclusion, FromData, Identity, Interrupt, JoinLock, JoinPlan, Journal, JournalState, Membership,
+    Operation, Replaced,
 };
 use crate::workflow::{check_membership, check_removal};
 
@@ -46,6 +47,8 @@ impl From<Services> for pipeline::Services {
             seeder: services.seeder.map(|seeder| Arc::new(Adapter(seeder)) as _),
             backups: services.backups,
             lock: services.lock,
+            policy_feed: Arc::new(Feed { engine: Arc::clone(&services.policy), known: Default::default() }),
+            complete_event: Arc::new(|event| event),
             policy: Arc::new(Adapter(services.policy)),
             monitors: services.monitors.map(|monitors| Arc::new(Adapter(monitors)) as _),
             platform: services.platform.map(|platform| Arc::new(Adapter(platform)) as _),
@@ -87,21 +90,6 @@ impl Absent {
         members: &[Member],
     ) -> Option<Member> {
         self.find(&Adapter(cluster), voters, list, members).await
-    }
-}
-
-impl Watcher {
-    /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
-    /// `lock` is only read.
-    ///
-    /// Without a learner that may get a vote, this costs one member list.
-    pub async fn look(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
-        self.observe(&Adapter(cluster), lock, tell).await
-    }
-
-    /// Looks for a voter that has been absent for too long and may lose its place, and calls [`Self::set_lost`].
-    pub async fn look_for_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
-        self.find_lost(absent, &Adapter(cluster), tell).await;
     }
 }
 

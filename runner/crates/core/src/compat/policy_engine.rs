@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use tokio::sync::Mutex;
 
 use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::Event;
-use crate::pipeline::{self, Answer, Finding, Newcomer, Sample, Verdict};
-use crate::policy_keys::StoredEntry;
-use crate::summary::{PolicySummary, StoredRules, UnusablePlugin};
+use crate::pipeline::{self, AddedRules, Answer, Finding, Newcomer, PolicyFeed, Refreshed, Sample, Verdict};
+use crate::policy_keys::{StoredEntry, refuse_stored};
+use crate::summary::{PolicySummary, UnusablePlugin};
 use crate::{Problem, unchecked};
 
 /// The plugins, asked by role. Implementations report loading, logs and notes through their own event sink; the caller
@@ -113,13 +114,32 @@ connect_traits! {
                 Err(problem) => vec![UnusablePlugin { problem, has_say: self.0.is_asked_about(change) }],
             }
         }
+    }
+}
 
-        fn reload(&self) -> Result<Option<Arc<dyn pipeline::PolicyEngine>>, Problem> {
-            Ok(self.0.reload()?.map(|added| Arc::new(super::Adapter(added)) as _))
-        }
+/// Follows [`PolicyEngine::reload`]. Another program cannot ask a stored policy, so each one refuses the change.
+pub(super) struct Feed {
+    pub(super) engine: Arc<dyn PolicyEngine>,
+    pub(super) known: Mutex<AddedRules>,
+}
 
-        fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules {
-            StoredRules::refuse_all(stored)
+#[async_trait]
+impl PolicyFeed for Feed {
+    async fn refresh(&self, stored: &[StoredEntry], reads_files: bool) -> Refreshed {
+        let refuse = |entry: &StoredEntry| match entry {
+            Ok(policy) => refuse_stored(&policy.id.name, "this program cannot ask a stored policy"),
+            Err(refusal) => refusal.clone(),
+        };
+        let mut known = self.known.lock().await;
+        let unusable: Vec<_> = stored.iter().map(refuse).collect();
+        let mut has_changed = unusable != known.unusable;
+        known.unusable = unusable;
+
+        let reloaded = if reads_files { self.engine.reload() } else { Ok(None) };
+        if let Ok(Some(added)) = &reloaded {
+            known.judges = vec![Arc::new(super::Adapter(Arc::clone(added)))];
+            has_changed = true;
         }
+        Refreshed { rules: has_changed.then(|| known.clone()), file_error: reloaded.err() }
     }
 }

@@ -37,7 +37,7 @@ impl ClusterHistory {
     }
 
     /// Begins an empty history with a change from the members that a watcher has seen itself.
-    pub(crate) fn notice_first(&mut self, seen: &Members, list: &MemberList, scope: Scope, seen_at: Option<Timestamp>) {
+    pub fn notice_first(&mut self, seen: &Members, list: &MemberList, scope: Scope, seen_at: Option<Timestamp>) {
         if self.entries.is_empty() && self.unreadable.is_empty() {
             self.append_difference(seen.clone(), &[], list, scope, seen_at);
         }

@@ -26,7 +26,7 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// What is known of a member's etcd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Presence {
+pub enum Presence {
     /// It answers this machine.
     Answers,
     /// It answers, but has not applied what was committed at the look before.
@@ -43,7 +43,7 @@ pub(super) enum Presence {
 
 /// The members that nobody runs, and for how long.
 pub struct Absent {
-    pub(super) after: Duration,
+    after: Duration,
     looked: Option<(Instant, Moment)>,
     /// How long the last look took.
     look_time: Duration,
@@ -138,12 +138,14 @@ impl Absent {
     }
 
     /// Returns what the last look found of this member, or `None` if the leader did not tell.
-    pub(super) fn presence(&self, id: MemberId) -> Option<Presence> {
+    #[doc(hidden)]
+    pub fn presence(&self, id: MemberId) -> Option<Presence> {
         self.presence.get(&id).copied()
     }
 
     /// Says what this means for a voter, as the rest of a sentence that begins with its name.
-    pub(super) fn describe(&self, presence: Presence) -> String {
+    #[doc(hidden)]
+    pub fn describe(&self, presence: Presence) -> String {
         let text = match presence {
             Presence::Answers => "works again",
             Presence::Stalled => {
@@ -165,12 +167,14 @@ impl Absent {
     }
 
     /// Whether this member was absent at the last look.
-    pub(super) fn has(&self, id: MemberId) -> bool {
+    #[doc(hidden)]
+    pub fn has(&self, id: MemberId) -> bool {
         self.silent.contains_key(&id)
     }
 
     /// Whether this member had been absent for long enough at the last look.
-    pub(super) fn for_long(&self, id: MemberId) -> bool {
+    #[doc(hidden)]
+    pub fn for_long(&self, id: MemberId) -> bool {
         self.silent.get(&id).is_some_and(|silent| *silent >= self.after)
     }
 
@@ -287,7 +291,7 @@ async fn reaches_most(cluster: &dyn Cluster, list: &MemberList, except: MemberId
 }
 
 /// Returns the member's status, if it answers clients.
-pub(crate) async fn ask_status(cluster: &dyn Cluster, member: &Member) -> Option<MemberStatus> {
+pub async fn ask_status(cluster: &dyn Cluster, member: &Member) -> Option<MemberStatus> {
     let asked = join_all(member.client_urls.iter().map(|url| cluster.status(url))).await;
     asked.into_iter().flatten().find(|status| status.member_id == member.id)
 }

@@ -60,8 +60,12 @@ pub(super) async fn preflight(run: &mut Run, view: &View) -> Result<(), Failure>
 
 /// Makes another backup if a wait has made this run's last one too old.
 pub(super) async fn refresh(run: &mut Run) -> Result<(), Failure> {
-    let is_old = run.backed_up.is_some_and(|at| at.elapsed() > SHORT_WAIT);
-    if (is_old || run.checks.owes_backup) && is_due(run) {
+    if run.backed_up.is_some() { ensure(run).await } else { Ok(()) }
+}
+
+/// Makes a backup unless this run has only just made one.
+pub(super) async fn ensure(run: &mut Run) -> Result<(), Failure> {
+    if is_due(run) && run.backed_up.is_none_or(|at| at.elapsed() > SHORT_WAIT) {
         take(run).await?;
     }
     Ok(())
@@ -104,7 +108,7 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
         let message = format!("the policy asks for a backup before the members change: {}", problem.message);
         refuse(run, crate::Problem { message, ..problem })
     })?;
-    (run.backed_up, run.checks.owes_backup) = (Some(Instant::now()), false);
+    run.backed_up = Some(Instant::now());
     let (size, file) = (human::bytes(made.bytes), made.file.display());
     Ok(match made.age {
         Some(age) => format!("{file} ({size}) is only {} old", human::duration(age)),

@@ -22,26 +22,28 @@ pub use ports::launcher::{
 pub use ports::lock::{JoinLock, Queue};
 pub use ports::platform::Platform;
 pub use ports::policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
+pub use ports::policy_feed::{AddedRules, PolicyFeed, Refreshed};
 pub use ports::seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
-pub use removal::{observe_led, remove, remove_absent};
+pub use removal::{makes_way, observe_led, remove, remove_absent};
 pub use replacement::plan_replacement;
 pub use run::Interrupt;
+pub use selector::{NodeMetadata, NodeSource, Selector};
 pub use start::{FromData, start_from_data};
+pub use versions::find_untested;
 pub use waiver::Waiver;
-pub(crate) use watcher::Obstacle;
-pub use watcher::{Consent, Continuity, Look, NodeMetadata, NodeSource, Selector, Wanted, Watcher};
 pub use workflows::{check_for_worker, check_only};
 
 pub use crate::terms::{
     FailurePolicy, FaultKind, Mode, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner,
 };
 
+pub mod absent;
 pub mod adoption;
 pub mod checks;
+pub mod quiet;
 
-pub(crate) mod absent;
 pub(crate) mod leave;
 pub(crate) mod plan;
 pub(crate) mod removal;
@@ -69,16 +71,15 @@ mod own_status;
 mod peer_ports;
 pub(crate) mod ports;
 mod proof;
-mod quiet;
 mod recent_history;
 mod redundant;
 mod run;
 mod seed;
+mod selector;
 mod start;
 mod step;
 mod steps;
 mod summary;
 mod versions;
 mod waiver;
-mod watcher;
 pub(crate) mod workflows;

@@ -23,8 +23,10 @@ const LOOKS: Duration = Duration::from_secs(10);
 
 /// Whether a learner waits for another entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Waits {
+pub enum Waits {
+    /// The learner waits.
     Yes,
+    /// The learner does not wait.
     No,
     /// It may do so if the leader is connected to it.
     Perhaps,
@@ -32,7 +34,7 @@ pub(super) enum Waits {
 
 /// Writes the entries for one learner.
 #[derive(Debug, Default)]
-pub(super) struct Quiet {
+pub struct Quiet {
     /// When the next entry may be written, and the pause after that.
     next: Option<(Instant, Duration)>,
     /// The leader's last entry at the last look.
@@ -42,7 +44,7 @@ pub(super) struct Quiet {
 impl Waits {
     /// Reads it off the learner's status, or off the error in its place. `committed` is the leader's last entry, and `max_lag` how
     /// many entries a learner may be behind.
-    pub(super) fn by_status(status: Result<&MemberStatus, &ClusterError>, committed: u64, max_lag: u64) -> Self {
+    pub fn by_status(status: Result<&MemberStatus, &ClusterError>, committed: u64, max_lag: u64) -> Self {
         match status {
             Ok(own) if own.raft_index >= committed && committed.saturating_sub(own.raft_applied_index) > max_lag => {
                 Self::Yes
@@ -54,7 +56,7 @@ impl Waits {
     }
 
     /// Reads it off the metrics of a learner that does not answer clients.
-    pub(super) fn by_metrics(metrics: &MemberMetrics, committed: u64) -> Self {
+    pub fn by_metrics(metrics: &MemberMetrics, committed: u64) -> Self {
         if committed <= REFUSES {
             return Self::No;
         }
@@ -71,7 +73,7 @@ impl Waits {
 impl Quiet {
     /// Whether it is time to write an entry. It is not if somebody else has written one since the last look. `committed` is the
     /// leader's last entry.
-    pub(super) fn is_due(&mut self, waits: Waits, committed: u64) -> bool {
+    pub fn is_due(&mut self, waits: Waits, committed: u64) -> bool {
         let written = self.committed.replace(committed) != Some(committed);
         if waits == Waits::No {
             self.next = None;
@@ -81,7 +83,7 @@ impl Quiet {
     }
 
     /// Writes an entry at `leader` if the learner waits for one. That changes no data. If it fails, a later call tries it again.
-    pub(super) async fn write_for(&mut self, learner: MemberId, waits: Waits, cluster: &dyn Cluster, leader: &str) {
+    pub async fn write_for(&mut self, learner: MemberId, waits: Waits, cluster: &dyn Cluster, leader: &str) {
         let (_, pause) = self.next.unwrap_or((Instant::now(), AGAIN));
         let writes = waits == Waits::Yes || matches!(cluster.connected(leader, learner).await, Ok(Some(true)));
         let longest = if writes { LONGEST } else { LOOKS };

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
 use super::run::Run;
+use super::run::state::Due;
 use super::{Failure, history};
 use crate::cluster::{MemberId, MemberList, Result, View};
 use crate::history::{ClusterHistory, Members, RecentHistory, Scope};
@@ -45,7 +46,7 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
 
 fn is_due(run: &Run, view: &View, voters: &[MemberId]) -> bool {
     let kind = run.workflow.change_kind();
-    let is_polled = run.checks.has_awaited_approval || matches!(run.history.shown, Some(Err(_)));
+    let is_polled = run.checks.due == Due::Checks || matches!(run.history.shown, Some(Err(_)));
     let is_old = |(seen, at): &(Vec<MemberId>, Instant)| {
         (seen != voters && run.is_judged(view)) || (is_polled && at.elapsed() >= READ_INTERVAL)
     };

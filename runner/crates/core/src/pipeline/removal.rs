@@ -250,7 +250,7 @@ pub(super) async fn locked(
 
 /// Whether a voter that is down makes way for a learner in a cluster of this many voters. It does if no more are wanted.
 /// It does with an odd number, too: the learner as one more would raise the quorum by one.
-pub(super) fn makes_way(voters: usize, wanted: usize) -> bool {
+pub fn makes_way(voters: usize, wanted: usize) -> bool {
     voters == wanted || (voters < wanted && voters % 2 == 1)
 }
 

@@ -13,14 +13,13 @@ use super::findings;
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::{DataDir, Failure, Gate, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services, SuccessorNode};
+use super::{AddedRules, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services, SuccessorNode};
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
-use crate::summary::StoredRules;
 use crate::terms::Outcome;
 use crate::{runner, unchecked};
 
-mod state;
+pub(super) mod state;
 
 /// The two ways to interrupt a run: the first undoes it, the second leaves everything as it is, so that the run can be
 /// resumed.
@@ -47,14 +46,8 @@ pub(super) struct Run {
     pub(super) plan: JoinPlan,
     pub(super) workflow: Workflow,
     pub(super) services: Services,
-    /// The plugins that the policy has got since the run began.
-    pub(super) amendment: Option<Arc<dyn PolicyEngine>>,
-    /// What the cluster's policies add today.
-    pub(super) stored: StoredRules,
-    /// The gate without the cluster's policies, which may be deleted while the run waits.
-    pub(super) own_gate: Gate,
-    /// The same for the time for an approval.
-    pub(super) own_approval_timeout: Duration,
+    /// What today's policies add to the plugins in `services`.
+    pub(super) rules: AddedRules,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -99,13 +92,10 @@ impl Run {
         Self {
             endpoints: plan.endpoints.clone(),
             cluster,
-            own_gate: plan.gate,
-            own_approval_timeout: plan.timeouts.approval,
             plan,
             workflow,
             services,
-            amendment: None,
-            stored: StoredRules::default(),
+            rules: AddedRules::default(),
             journal,
             cancel,
             view: None,
@@ -147,12 +137,12 @@ impl Run {
 
     /// Returns the plugins in monitor mode.
     pub(super) fn monitors(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        self.services.monitors.iter().chain(&self.stored.monitors)
+        self.services.monitors.iter().chain(&self.rules.monitors)
     }
 
-    /// Returns the enforced plugins: those that the run began with, those that its files have got since, and the cluster's.
+    /// Returns the enforced plugins: those that the run began with, and those that today's policies add.
     pub(super) fn judges(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        std::iter::once(&self.services.policy).chain(&self.amendment).chain(&self.stored.judges)
+        std::iter::once(&self.services.policy).chain(&self.rules.judges)
     }
 
     /// Whether the policy's checks still have a say: the run has something to change, and has not changed the voters yet.
@@ -181,7 +171,7 @@ impl Run {
         let kept =
             !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::CopyProgress(_) | EventKind::PluginLog { .. });
         if kept && self.reports.events.len() < EVENTS_KEPT {
-            self.reports.events.push(event.clone());
+            self.reports.events.push((self.services.complete_event)(event.clone()));
         }
         self.services.sink.emit(event);
     }

@@ -143,7 +143,7 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
 
 /// Returns one warning for each version, of a member or of the newcomer, that is newer than the
 /// tested ones.
-pub(super) fn find_untested(view: &View, newcomer: Option<&str>) -> Vec<Finding> {
+pub fn find_untested(view: &View, newcomer: Option<&str>) -> Vec<Finding> {
     let members = view.members.iter().filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str()));
     let versions: std::collections::BTreeSet<Version> = members.chain(newcomer).filter_map(Version::parse).collect();
     let finding = |message| Finding {

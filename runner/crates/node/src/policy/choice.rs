@@ -1,10 +1,10 @@
-//! Chooses a run's plugins: the profile's, the policies', and those of the command line.
+//! Reads this node's policy: the profile's plugins, the policy files, and the plugins of the command line.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use runner_config::policy::{Backup, PolicyFile, Spec};
+use runner_config::policy::{self, Backup, PolicyFile, Watch};
 use runner_core::change::Labels;
 use runner_core::pipeline::{Failure, FailurePolicy};
 use runner_core::requirement::AppliedPolicy;
@@ -17,38 +17,28 @@ use serde::{Deserialize, Serialize};
 
 use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
-use super::effective::GivenTimeout;
+use super::effective::{GivenTimeout, find_looser_plugin};
 use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
-use super::store::StoreFolder;
+use super::request::{PolicyRequest, is_policy};
 use crate::defaults::Defaults;
 use crate::paths::locate_component;
+use crate::setup::planned::RunLimits;
 
 /// The largest file with settings, in bytes.
 const MAX_SETTINGS_SIZE: u64 = 16 << 20;
 
-/// What the command line says about plugins, besides naming them.
-#[derive(Default)]
-pub struct PluginChoice {
-    pub store: StoreFolder,
-    pub plugin_settings: Vec<(String, String)>,
-    pub plugin_failure: Vec<(String, String)>,
-    /// Whether what cannot be read is left out.
-    pub is_overridden: bool,
-}
-
-/// The plugins of a run, and its policies.
-#[derive(Debug, Default)]
-pub struct Chosen {
+/// What the profile, this node's policy files and the command line say together.
+#[derive(Clone, Debug)]
+pub struct NodePolicy {
     /// The plugins, in the order of reports.
     pub plugins: Vec<ChosenPlugin>,
-    pub policies: Vec<PolicyFile>,
-    /// The name and digest of each of those.
-    pub applied: Vec<AppliedPolicy>,
-    /// The plugins of each of those, before a flag or another policy has changed them.
-    pub demanded: Vec<Vec<ChosenPlugin>>,
-    /// What they say together, apart from their plugins and backups.
-    pub spec: Spec,
+    /// The name and digest of each policy.
+    pub policies: Vec<AppliedPolicy>,
+    pub limits: RunLimits,
+    /// The gate that the files ask for, without the flags and the defaults.
+    pub demanded_gate: policy::Gate,
+    pub watch: Watch,
     pub backups: Vec<Backup>,
     pub source: PolicySource,
     /// A sentence for each value of the command line that overrides the policy.
@@ -73,30 +63,31 @@ pub struct PluginInput {
 }
 
 impl PolicySource {
-    /// Reads the policies as they are now, with the profile's plugins.
-    pub fn read(&self, defaults: &Defaults) -> Result<Chosen, Failure> {
-        let mut today =
-            PluginChoice::with_store(self.store.clone()).read(&self.list_files(), Vec::new(), Vec::new(), defaults)?;
-        today.backups.iter_mut().for_each(|backup| backup.folder.extend(&self.backup_subfolder));
-        Ok(today)
+    /// Reads the files as they are now, without any flag.
+    pub fn read(&self, defaults: &Defaults) -> Result<NodePolicy, Failure> {
+        let request = PolicyRequest { store: self.store.clone(), ..PolicyRequest::default() };
+        request.read_files(&self.list_files(), self.clone(), Vec::new(), defaults)
     }
 }
 
-impl PluginChoice {
-    /// Creates a choice that names only the store.
-    pub fn with_store(store: StoreFolder) -> Self {
-        Self { store, ..Self::default() }
+impl PolicyRequest {
+    /// Reads the profile's plugins, the policies and the further plugins, and applies the flags. Loads no component.
+    pub fn read(&self, defaults: &Defaults) -> Result<NodePolicy, Failure> {
+        let mut overrides = Vec::new();
+        let source = self.choose_source(defaults, &mut overrides);
+        let files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
+        self.read_files(&files, source, overrides, defaults)
     }
 
-    /// Combines the profile's plugins, those of the policies in `files`, and those at `paths`.
-    pub fn read(
+    fn read_files(
         &self,
         files: &[PathBuf],
-        paths: Vec<PathBuf>,
+        source: PolicySource,
         mut overrides: Vec<String>,
         defaults: &Defaults,
-    ) -> Result<Chosen, Failure> {
-        let mut leave_out = |what: &str, failure: Failure| match self.is_overridden {
+    ) -> Result<NodePolicy, Failure> {
+        let paths: Vec<_> = self.plugins.iter().filter(|path| !is_policy(path)).cloned().collect();
+        let mut leave_out = |what: &str, failure: Failure| match self.override_reason.is_some() {
             // A mistake in a policy must not stand in the way in an emergency.
             true => {
                 overrides.push(format!("{what}: {}", failure.message));
@@ -132,8 +123,8 @@ impl PluginChoice {
         plugins.extend(of_policies);
         let ruled = plugins.len();
         let (locked, paths): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| names_locked(path));
-        for source in locked {
-            let source = source.to_string_lossy();
+        for path in locked {
+            let source = path.to_string_lossy();
             let resolved = supply::resolve(&source, store.as_ref()).map_err(Failure::from);
             plugins.push(ChosenPlugin::resolved(
                 resolved.map_err(|failure| builtins::suggest(failure.problem, &source).into_failure(failure.outcome))?,
@@ -148,14 +139,45 @@ impl PluginChoice {
         self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
         plugins.sort_by_key(|plugin| plugin.order);
 
+        if self.override_reason.is_some() {
+            plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        }
+
         let mut specs = policies.iter().map(|file| &file.policy.spec);
         let first = specs.next().cloned().unwrap_or_default();
         let spec = specs.fold(first, |all, spec| all.combine(spec, defaults.gate));
+        let (limits, watch) = self.apply_flags(&spec, &policies, defaults, &mut overrides)?;
         let mut backups: Vec<Backup> = Vec::new();
-        for backup in policies.iter().filter_map(|file| file.policy.spec.backup.clone()) {
-            backups.extend((!backups.contains(&backup)).then_some(backup));
+        for ((file, demanded), applied) in policies.iter().zip(&demanded).zip(&mut applied) {
+            let own_spec = &file.policy.spec;
+            let loosening =
+                find_looser_plugin(demanded, &plugins).or(self.find_looser_setting(own_spec, limits.gate, &watch));
+            applied.altered_by = loosening.map(str::to_owned);
+            if let Some(mut backup) = own_spec.backup.clone() {
+                backup.folder.extend(&source.backup_subfolder);
+                if !backups.contains(&backup) {
+                    backups.push(backup);
+                }
+            }
         }
-        Ok(Chosen { plugins, policies, applied, demanded, spec, backups, overrides, ..Chosen::default() })
+        let input = PluginInput {
+            labels: self.labels.clone(),
+            override_reason: self.override_reason.clone(),
+            approval_timeout: self.find_approval_timeout(&spec),
+            ..PluginInput::default()
+        };
+        let source = source.following(&plugins);
+        Ok(NodePolicy {
+            plugins,
+            policies: applied,
+            limits,
+            demanded_gate: spec.gate,
+            watch,
+            backups,
+            source,
+            overrides,
+            input,
+        })
     }
 
     /// Applies the settings and failure policies of the command line. The first `ruled` plugins come from the profile
@@ -193,7 +215,7 @@ impl PluginChoice {
         let stray =
             settings.keys().map(|n| (n, "--plugin-settings")).chain(policies.keys().map(|n| (n, "--plugin-failure")));
         // The flag may be about a plugin that the override has left out.
-        if let Some((name, flag)) = stray.into_iter().next().filter(|_| !self.is_overridden) {
+        if let Some((name, flag)) = stray.into_iter().next().filter(|_| self.override_reason.is_none()) {
             let names: Vec<&str> = plugins.iter().map(|p| p.name.as_str()).collect();
             let known = if names.is_empty() {
                 "no plugins were given".to_owned()
@@ -219,11 +241,6 @@ pub(crate) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin
         }
     }
     own
-}
-
-/// Whether this is a policy file: its name ends in `.yaml` or `.yml`.
-pub fn is_policy(path: &Path) -> bool {
-    path.extension().is_some_and(|e| e.eq_ignore_ascii_case("yaml") || e.eq_ignore_ascii_case("yml")) && !path.is_dir()
 }
 
 /// Whether this names a plugin of the store: `oci://…`, or a name that is not a file.

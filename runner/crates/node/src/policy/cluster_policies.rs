@@ -14,7 +14,6 @@ use runner_core::requirement::AppliedPolicy;
 use runner_core::{runner, user_file};
 use runner_host::{Builtin, Limits};
 
-use super::choice::add_plugins;
 use super::chosen_plugin::ChosenPlugin;
 use super::plugin_entries::{convert_limits, read_entries};
 use super::rule_files::RuleFiles;
@@ -22,14 +21,7 @@ use super::rule_files::RuleFiles;
 /// A run that waits for an approval holds the join lock.
 const MAX_APPROVAL_TIMEOUT: HumanDuration = HumanDuration(Duration::from_secs(4 * 60 * 60));
 
-/// A cluster's policies as this node reads them.
-#[derive(Clone, Debug, Default)]
-pub struct ClusterPolicies {
-    pub policies: Vec<ClusterPolicy>,
-    /// Why the others cannot be used.
-    pub unusable: Vec<Failure>,
-}
-
+/// A cluster's policy as this node reads it.
 #[derive(Clone, Debug)]
 pub struct ClusterPolicy {
     pub applied: AppliedPolicy,
@@ -37,36 +29,9 @@ pub struct ClusterPolicy {
     pub plugins: Vec<ChosenPlugin>,
 }
 
-impl ClusterPolicies {
-    pub fn read(stored: &[StoredEntry]) -> Self {
-        let mut all = Self::default();
-        for entry in stored {
-            match entry.as_ref().map_err(Failure::clone).and_then(ClusterPolicy::read) {
-                Ok(policy) => all.policies.push(policy),
-                Err(refusal) => all.unusable.push(refusal),
-            }
-        }
-        all
-    }
-
-    pub fn list_applied(&self) -> Vec<AppliedPolicy> {
-        self.policies.iter().map(|policy| policy.applied.clone()).collect()
-    }
-
-    /// Returns their plugins under names that a run with the plugins `own` does not have yet.
-    pub(crate) fn list_plugins(&self, own: &[ChosenPlugin]) -> Vec<ChosenPlugin> {
-        let mut all = own.to_vec();
-        for policy in &self.policies {
-            add_plugins(&mut all, policy.plugins.clone(), &policy.applied.id.name);
-        }
-        let mut added = all.split_off(own.len());
-        added.sort_by_key(|plugin| plugin.order);
-        added
-    }
-}
-
 impl ClusterPolicy {
-    pub fn read(stored: &StoredPolicy) -> Result<Self, Failure> {
+    pub fn read(entry: &StoredEntry) -> Result<Self, Failure> {
+        let stored = entry.as_ref().map_err(Failure::clone)?;
         let name = &stored.id.name;
         let key = PathBuf::from(PolicyKeys::name_key(name));
         let read = || {

@@ -1,4 +1,7 @@
-//! Finds and reads the policies and plugins of a run.
+//! Finds and reads the policies and plugins of a command.
+//!
+//! A [`request`] says what the command line asks for, and reading it gives this node's policy. The [`set`] adds the cluster's
+//! policies, and keeps both up to date.
 
 pub mod builtins;
 pub mod bundled;
@@ -10,5 +13,7 @@ pub mod large_settings;
 pub mod plugin_entries;
 pub mod policy_source;
 pub mod profile_rules;
+pub mod request;
 pub mod rule_files;
+pub mod set;
 pub mod store;

@@ -12,5 +12,6 @@ pub mod resumed_policy;
 pub mod route;
 pub mod run_config;
 pub mod run_plugins;
+mod run_policies;
 pub mod stale_certificates;
 pub mod trust;

@@ -3,15 +3,13 @@
 use std::sync::Arc;
 
 use runner_core::change::{ChangeContext, Occasion};
-use runner_core::event::NullSink;
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
 use runner_core::requirement::PolicyId;
-use runner_host::{Role, RunSettings};
+use runner_host::Role;
 use tokio::time::timeout;
 
 use super::run_config::RunConfig;
-use super::run_plugins::PluginPlace;
 use crate::distribution::Distribution;
 
 impl RunConfig {
@@ -32,9 +30,7 @@ impl RunConfig {
         if self.plugins.is_empty() {
             return Ok(Vec::new());
         }
-        let place =
-            PluginPlace { cluster: self.cluster_without_quorum()?, endpoints, sink: Arc::new(NullSink), recorder: None };
-        let notifiers = self.load_plugins(place, program, RunSettings::default())?;
+        let notifiers = self.load_plugins(self.make_quiet_place(endpoints)?, program)?;
         let policies = changed.unwrap_or_else(|| self.policies.iter().map(|policy| policy.id.clone()).collect());
         notifiers.set_context(&Arc::new(ChangeContext::of_command(policies, None)));
 

@@ -87,6 +87,11 @@ impl RunConfig {
     }
 }
 
+pub(super) fn note_changed_files() -> Finding {
+    let message = "the policy may have changed since the run began: its old and its new rules both apply";
+    make_note(Severity::Warning, "policy-changed", message.to_owned(), None)
+}
+
 fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
     let name = &plugin.name;
     let (severity, why) = match &plugin.triggers.operations {

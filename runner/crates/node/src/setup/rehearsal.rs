@@ -8,22 +8,18 @@ use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, Ho
 use runner_config::grants::Grants;
 use runner_core::Problem;
 use runner_core::change::{ChangeKind, InitiatorKind};
-use runner_core::cluster::View;
-use runner_core::event::NullSink;
-use runner_core::pipeline::{Mode, PolicyEngine as _, Selector};
+use runner_core::cluster::{Cluster, View};
+use runner_core::pipeline::{Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::rehearsal::{Repair, describe_history, rehearse};
 use runner_core::runner;
-use runner_etcd::EtcdCluster;
-use runner_host::{Builtin, Loading, Plugins, RunSettings};
+use runner_host::{Builtin, Loading, Plugins};
 use serde::Serialize;
 use tokio::time::timeout;
 
 use super::run_config::RunConfig;
-use super::run_plugins::PluginPlace;
 use crate::distribution::Distribution;
-use crate::policy::cluster_policies::ClusterPolicies;
-use crate::policy::effective::Effective;
+use crate::policy::set::PolicySet;
 
 /// How long a quick rehearsal may take.
 const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -50,11 +46,10 @@ pub struct Rehearsal {
 
 /// The cluster of a rehearsal.
 pub struct Stage<'a> {
-    pub client: Arc<EtcdCluster>,
+    pub client: &'a dyn Cluster,
     pub view: &'a View,
     pub keys: &'a PolicyKeys,
-    /// The node's own settings.
-    pub own: Effective,
+    pub set: &'a PolicySet,
     /// Whether to compile no plugin, and to give up after a few seconds.
     pub is_quick: bool,
 }
@@ -76,35 +71,33 @@ impl Rehearsal {
 impl RunConfig {
     /// Changes nothing, notifies nobody, and lets no plugin make a request.
     pub async fn rehearse(&self, stage: Stage<'_>, program: &Distribution) -> Rehearsal {
-        let cluster = ClusterPolicies::read(&stage.keys.list_stored());
+        let set = stage.set;
         let mut config = self.clone();
-        config.plugins.extend(cluster.list_plugins(&self.plugins));
-        config.policies.extend(cluster.list_applied());
+        config.plugins.extend(set.of_cluster.plugins.clone());
+        config.policies = set.list_policies();
         config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
-        let effective = cluster.tighten(stage.own.clone(), None);
 
         let mut rehearsal = Rehearsal {
-            stability_ms: effective.limits.gate.stability.as_millis(),
-            unusable: cluster.unusable.into_iter().map(|refusal| refusal.problem).collect(),
-            unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.message.clone()),
+            stability_ms: set.limits.gate.stability.as_millis(),
+            unusable: set.unusable.iter().map(|refusal| refusal.problem.clone()).collect(),
+            unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.problem.message),
             ..Rehearsal::default()
         };
         let limit = if stage.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
-        if timeout(limit, config.ask_plugins(&stage, &effective.watch.except, program, &mut rehearsal)).await.is_err() {
+        if timeout(limit, config.ask_plugins(&stage, program, &mut rehearsal)).await.is_err() {
             rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs()));
         }
         rehearsal
     }
 
-    async fn ask_plugins(&self, stage: &Stage<'_>, except: &[Selector], program: &Distribution, rehearsal: &mut Rehearsal) {
-        let (cluster, endpoints) = (Arc::clone(&stage.client), stage.view.endpoints());
-        let place = PluginPlace { cluster, endpoints, sink: Arc::new(NullSink), recorder: None };
-        let (configs, loading) = match self.prepare_loading(place, program) {
+    async fn ask_plugins(&self, stage: &Stage<'_>, program: &Distribution, rehearsal: &mut Rehearsal) {
+        let place = self.make_quiet_place(stage.view.endpoints());
+        let (configs, loading) = match place.and_then(|place| self.prepare_loading(place, program)) {
             Ok(prepared) => prepared,
             Err(failure) => return rehearsal.unusable.push(failure.problem),
         };
         let loading = Loading { provider: Arc::new(Silent(loading.provider)), may_compile: !stage.is_quick, ..loading };
-        let all = Plugins::load_with(configs, loading).with_settings(self.complete_settings(RunSettings::default()));
+        let all = Plugins::load_with(configs, loading).with_settings(self.make_settings());
         let of_promotion = all.list_unusable(ChangeKind::Promote).await;
         for (plugin, same) in all.list_unusable(ChangeKind::Replace).await.into_iter().zip(of_promotion) {
             if plugin.has_say || same.has_say { &mut rehearsal.unusable } else { &mut rehearsal.left_out }
@@ -114,7 +107,7 @@ impl RunConfig {
             return;
         }
 
-        let (uncompiled, mut settings) = (all.list_uncompiled().await, self.complete_settings(RunSettings::default()));
+        let (uncompiled, mut settings) = (all.list_uncompiled().await, self.make_settings());
         let asked =
             self.plugins.iter().filter(|it| it.mode == Mode::Enforce && it.triggers.is_asked_about(ChangeKind::Replace));
         for plugin in asked.filter(|plugin| plugin.is_judge(program)) {
@@ -132,8 +125,8 @@ impl RunConfig {
             }
         }
         let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
-        describe_history(&judges, &*stage.client, stage.view).await;
-        let (repairs, unread) = rehearse(&judges, stage.view, except).await;
+        describe_history(&judges, stage.client, stage.view).await;
+        let (repairs, unread) = rehearse(&judges, stage.view, &stage.set.watch.except).await;
         rehearsal.repairs = repairs;
         rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));
     }

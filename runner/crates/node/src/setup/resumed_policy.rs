@@ -39,7 +39,7 @@ pub fn apply(given: GivenPolicy, config: &mut RunConfig, state: &JournalState, d
     let is_over = state.promoted || state.undo_intended;
     let is_overridden = given.override_reason.is_some() || config.plugin_input.override_reason.is_some();
     let is_unchanged =
-        today.as_ref().is_ok_and(|today| today.applied.iter().all(|it| config.policies.iter().any(|own| own.id == it.id)));
+        today.as_ref().is_ok_and(|today| today.policies.iter().all(|it| config.policies.iter().any(|own| own.id == it.id)));
     // The run would otherwise be undone for that, with its member.
     if let Some(plugin) =
         config.plugins.iter().find(|plugin| plugin.settings.is_string()).filter(|_| !is_over && !is_overridden)

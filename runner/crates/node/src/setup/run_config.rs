@@ -8,8 +8,7 @@ use runner_config::policy::Backup;
 use runner_core::cluster::Member;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
-    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Mode, Platform, PolicyEngine,
-    Seeder, Services,
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Platform, Seeder, Services,
 };
 use runner_core::requirement::AppliedPolicy;
 use runner_core::runner;
@@ -25,10 +24,11 @@ use tempfile::TempDir;
 use super::certificates;
 use super::launcher::ChosenLauncher;
 use super::run_plugins::PluginPlace;
+use super::run_policies::{RunPolicies, split_by_mode};
 use super::trust::Trust;
 use crate::defaults::Defaults;
 use crate::distribution::Distribution;
-use crate::policy::choice::{Chosen, PluginInput};
+use crate::policy::choice::{NodePolicy, PluginInput};
 use crate::policy::chosen_plugin::ChosenPlugin;
 use crate::policy::policy_source::PolicySource;
 use crate::policy::{builtins, large_settings};
@@ -247,10 +247,12 @@ impl RunConfig {
             sink: Arc::clone(&sink),
             recorder,
         };
-        let all = self.load_for_run(change, place, defaults)?;
-        // Without an enforced plugin, the built-in checks and the gate decide alone.
-        let monitors = all.only(Mode::Monitor).map(|monitors| Arc::new(monitors) as Arc<dyn PolicyEngine>);
-        let policy = Arc::new(all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()));
+        let mut settings = self.make_settings();
+        let skipped = self.list_skipped(change, &defaults.distribution);
+        settings.summary.skipped_plugins = skipped.into_iter().map(|plugin| plugin.name.clone()).collect();
+        let plugins = self.load_plugins(place.clone(), &defaults.distribution)?.with_settings(settings);
+        let (policy, monitors) = split_by_mode(&plugins);
+        let policy_feed = Arc::new(RunPolicies::new(self.clone(), plan, change, place, defaults.clone()));
         let mut trust = self.trust.clone();
         // Those of a check end soon, on purpose.
         trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
@@ -265,7 +267,20 @@ impl RunConfig {
         }));
         let seeder = self.seeder(&cluster, &*launcher);
         let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
-        Ok(Services { cluster, launcher, seeder, backups, lock, policy, monitors, platform, sink })
+        let complete_event = Arc::new(|event| event);
+        Ok(Services {
+            cluster,
+            launcher,
+            seeder,
+            backups,
+            lock,
+            policy,
+            monitors,
+            policy_feed,
+            complete_event,
+            platform,
+            sink,
+        })
     }
 
     /// Creates a client of the cluster. If runner starts the member, it also tries the peer ports as that member. Another
@@ -346,32 +361,25 @@ pub fn run_config(
     defaults: &Defaults,
     trust: Trust,
     launcher: ChosenLauncher,
-    chosen: Chosen,
+    chosen: NodePolicy,
     kubernetes: Option<KubernetesSettings>,
 ) -> RunConfig {
     RunConfig {
-        is_adopted: false,
-        left_behind: Vec::new(),
-        trust,
-        launcher,
         plugins: chosen.plugins,
         plugin_input: PluginInput { reads_nodes: kubernetes.is_some(), ..chosen.input },
         plugin_cache: defaults.plugin_cache(),
-        policy: name_policies(&chosen.applied),
-        policies: chosen.applied,
+        policy: name_policies(&chosen.policies),
+        policies: chosen.policies,
         policy_source: Some(chosen.source),
         overrides: chosen.overrides,
         kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
         endpoint_check: kubernetes.as_ref().map(|settings| EndpointCheck { kubeconfig: settings.kubeconfig.clone() }),
-        node_proof: None,
         kubernetes,
-        notes: Vec::new(),
         profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),
-        copy_rate: None,
         backup: chosen.backups.first().cloned(),
         more_backups: chosen.backups.into_iter().skip(1).collect(),
-        certificates: None,
+        ..RunConfig::of(trust, launcher)
     }
 }
 

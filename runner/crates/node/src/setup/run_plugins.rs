@@ -1,25 +1,18 @@
 //! Loads the plugins of a run, with what they are to know about it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use runner_capabilities::{HostContext, SystemProvider};
-use runner_config::policy::Backup;
 use runner_core::change::{ChangeKind, Occasion, PolicyInput};
-use runner_core::event::EventSink;
-use runner_core::pipeline::{Failure, Mode, NodeSource, PolicyEngine};
-use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::StoredRules;
+use runner_core::event::{EventSink, NullSink};
+use runner_core::pipeline::{Failure, NodeSource, PolicyEngine};
 use runner_etcd::EtcdCluster;
 use runner_host::{Loading, PluginConfig, Plugins, Recorder, Role, RunSettings};
 use runner_kubernetes::NodeReader;
 
-use super::run_config::{RunConfig, open_backups};
-use crate::defaults::Defaults;
+use super::run_config::RunConfig;
 use crate::distribution::Distribution;
-use crate::policy::choice::{Chosen, add_plugins};
 use crate::policy::chosen_plugin::ChosenPlugin;
-use crate::policy::cluster_policies::ClusterPolicies;
-use crate::policy::effective::OPEN_GATE;
 
 /// What a run's plugins read, and where they report.
 #[derive(Clone)]
@@ -31,98 +24,29 @@ pub struct PluginPlace {
 }
 
 impl RunConfig {
-    /// Starts to load the plugins for this change. They can read their policy again.
-    pub(crate) fn load_for_run(
-        &self,
-        change: ChangeKind,
-        place: PluginPlace,
-        defaults: &Defaults,
-    ) -> Result<Plugins, Failure> {
-        let mut settings = RunSettings::default();
-        let skipped = self.list_skipped(change, &defaults.distribution);
-        settings.summary.skipped_plugins = skipped.into_iter().map(|plugin| plugin.name.clone()).collect();
-        let (config, at, program) = (self.clone(), place.clone(), defaults.distribution.clone());
-        settings.load_stored = Some(Box::new(move |stored| config.load_stored(stored, change, at.clone(), &program)));
-        if let Some(source) = self.policy_source.clone() {
-            let (config, place, defaults) = (self.clone(), place.clone(), defaults.clone());
-            let last =
-                Mutex::new((source.stamp.clone(), self.policies.iter().map(|policy| policy.id.clone()).collect::<Vec<_>>()));
-            settings.reload = Some(Box::new(move || {
-                let (last_stamp, last_ids) = &mut *last.lock().unwrap_or_else(PoisonError::into_inner);
-                let stamp = Some(source.take_stamp());
-                if stamp == *last_stamp {
-                    return Ok(None);
-                }
-                let today = source.read(&defaults).map_err(|failure| failure.problem)?;
-                let ids: Vec<_> = today.applied.iter().map(|policy| policy.id.clone()).collect();
-                let is_changed = !ids.iter().all(|id| last_ids.contains(id));
-                let plugins = is_changed.then(|| config.load_amendment(today, place.clone(), &defaults));
-                let plugins = plugins.transpose().map_err(|failure| failure.problem)?;
-                (*last_stamp, *last_ids) = (stamp, ids);
-                Ok(plugins)
-            }));
-        }
-        self.load_plugins(place, &defaults.distribution, settings)
-    }
-
-    /// Starts to load the plugins that today's policy has and this one lacks, without those that are only monitored.
-    fn load_amendment(&self, mut today: Chosen, place: PluginPlace, defaults: &Defaults) -> Result<Plugins, Failure> {
-        let program = &defaults.distribution;
-        if self.plugin_input.override_reason.is_some() {
-            today.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
-        }
-        today.plugins.retain(|plugin| plugin.mode == Mode::Enforce || !plugin.is_judge(program));
-        let mut all = self.plugins.clone();
-        add_plugins(&mut all, today.plugins, "today");
-        // A flag that alters the policy has not touched today's plugins, but still sets the gate.
-        let altered_by = self.policies.iter().find_map(|policy| policy.altered_by.clone());
-        today.applied.iter_mut().for_each(|policy| policy.altered_by = policy.altered_by.take().or(altered_by.clone()));
-
-        let mut settings = RunSettings::default();
-        settings.summary.added_gate = Some(today.spec.gate.over(OPEN_GATE));
-        let is_added = |backup: &&Backup| !self.backup.iter().chain(&self.more_backups).any(|known| known == *backup);
-        settings.summary.added_backups = open_backups(today.backups.iter().filter(is_added), &place.cluster);
-        let amendment = Self { plugins: all.split_off(self.plugins.len()), policies: today.applied, ..self.clone() };
-        amendment.load_plugins(place, program, settings)
-    }
-
-    /// Starts to load the plugins of the cluster's policies. An override only monitors them, and drops their gate.
-    fn load_stored(
-        &self,
-        stored: &[StoredEntry],
-        change: ChangeKind,
-        place: PluginPlace,
-        program: &Distribution,
-    ) -> StoredRules {
-        let cluster = ClusterPolicies::read(stored);
-        let is_obeyed = self.plugin_input.override_reason.is_none();
-        let mut config =
-            Self { plugins: cluster.list_plugins(&self.plugins), policies: cluster.list_applied(), ..self.clone() };
-        config.plugins.iter_mut().filter(|_| !is_obeyed).for_each(ChosenPlugin::apply_override);
-        let Ok(all) = config.load_plugins(place, program, RunSettings::default()) else {
-            return StoredRules::refuse_all(stored);
-        };
-
-        let share = |plugins: Plugins| Arc::new(plugins) as Arc<dyn PolicyEngine>;
-        StoredRules {
-            judges: Some(share(all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()))),
-            monitors: all.only(Mode::Monitor).map(share),
-            gate: is_obeyed.then(|| cluster.combine_gates()),
-            approval_timeout: cluster.combine_approval_timeouts(self.plugin_input.approval_timeout),
-            notes: config.list_stored_notes(change, program),
-            unusable: cluster.unusable,
-        }
-    }
-
-    /// Starts to load the plugins, and adds to `settings` what this configuration says.
-    pub fn load_plugins(
-        &self,
-        place: PluginPlace,
-        program: &Distribution,
-        settings: RunSettings,
-    ) -> Result<Plugins, Failure> {
+    /// Starts to load the plugins.
+    pub fn load_plugins(&self, place: PluginPlace, program: &Distribution) -> Result<Plugins, Failure> {
         let (configs, loading) = self.prepare_loading(place, program)?;
-        Ok(Plugins::load_with(configs, loading).with_settings(self.complete_settings(settings)))
+        Ok(Plugins::load_with(configs, loading).with_settings(self.make_settings()))
+    }
+
+    /// Loads the plugins. Fails if one that has a say in this change cannot be used.
+    pub async fn load_usable(
+        &self,
+        change: ChangeKind,
+        place: PluginPlace,
+        program: &Distribution,
+    ) -> Result<Plugins, Failure> {
+        let plugins = self.load_plugins(place, program)?;
+        match plugins.list_unusable(change).await.into_iter().find(|plugin| plugin.has_say) {
+            Some(plugin) => Err(Failure::bad_input(plugin.problem)),
+            None => Ok(plugins),
+        }
+    }
+
+    /// Returns the place for plugins that are called outside of a run, and report to nobody.
+    pub fn make_quiet_place(&self, endpoints: Vec<String>) -> Result<PluginPlace, Failure> {
+        Ok(PluginPlace { cluster: self.cluster_without_quorum()?, endpoints, sink: Arc::new(NullSink), recorder: None })
     }
 
     pub(super) fn prepare_loading(
@@ -141,7 +65,8 @@ impl RunConfig {
         Ok((configs, Loading { cache_dir: self.plugin_cache.clone(), provider, sink, recorder, may_compile: true }))
     }
 
-    pub(super) fn complete_settings(&self, mut settings: RunSettings) -> RunSettings {
+    pub(super) fn make_settings(&self) -> RunSettings {
+        let mut settings = RunSettings::default();
         let given = &self.plugin_input;
         let read_nodes = || Arc::new(NodeReader::new(self.kubeconfig.clone())) as Arc<dyn NodeSource>;
         settings.summary.policies.clone_from(&self.policies);

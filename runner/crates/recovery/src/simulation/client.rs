@@ -197,18 +197,6 @@ impl Cluster for Client {
         Err(ClusterError::new(Reason::Other, "this cluster keeps no history", endpoint))
     }
 
-    async fn grant_lease(&self, _: &str, _: std::time::Duration) -> Result<i64> {
-        panic!("a recovery takes no lease")
-    }
-
-    async fn renew_lease(&self, _: &str, _: i64) -> Result<bool> {
-        panic!("a recovery takes no lease")
-    }
-
-    async fn revoke_lease(&self, _: &str, _: i64) -> Result<()> {
-        panic!("a recovery takes no lease")
-    }
-
     async fn lacks_connection_from(&self, _: &Member, _: &Member, _: &MemberList) -> bool {
         false
     }

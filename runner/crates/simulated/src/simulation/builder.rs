@@ -272,7 +272,7 @@ impl Builder {
                 crashes: Mutex::new(Vec::new()),
                 policy_keys: Mutex::default(),
                 history_keys: Mutex::default(),
-                leases: Mutex::default(),
+                origins: Mutex::default(),
             }),
         }
     }

@@ -21,7 +21,7 @@ use runner_core::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, Mem
 /// The simulated cluster as the runner calls it.
 #[derive(Debug)]
 pub struct SimulatedCluster {
-    caller: Caller,
+    pub(super) caller: Caller,
 }
 
 impl SimulatedCluster {
@@ -47,11 +47,6 @@ impl SimulatedCluster {
             let ends = s.node_at(endpoint).zip(s.node_of(other)).filter(|(asked, other)| asked != other);
             Ok(ends.map(|(asked, other)| is_up(s, asked, other)))
         })
-    }
-
-    /// Returns the member at this endpoint if it has founded a second cluster.
-    fn find_founder(&self, endpoint: &str) -> Option<MemberId> {
-        self.caller.shared.with(|s| s.nodes[s.node_at(endpoint)?].id_in_own_cluster())
     }
 
     /// Makes one call that changes the member list.
@@ -112,22 +107,6 @@ impl Cluster for SimulatedCluster {
             None => s.through(node, |_| self.caller.shared.history_keys.lock().unwrap().write(write)),
         };
         self.caller.call(Op::WriteHistory, endpoint, None, serve).await
-    }
-
-    async fn grant_lease(&self, endpoint: &str, _ttl: Duration) -> Result<i64> {
-        if let Some(text) = self.caller.shared.with(|s| s.alarm()) {
-            return Err(answers::etcd(text, endpoint));
-        }
-        Ok(self.caller.shared.leases.lock().unwrap().grant(self.find_founder(endpoint)))
-    }
-
-    async fn renew_lease(&self, endpoint: &str, lease: i64) -> Result<bool> {
-        Ok(self.caller.shared.leases.lock().unwrap().has(self.find_founder(endpoint), lease))
-    }
-
-    async fn revoke_lease(&self, endpoint: &str, lease: i64) -> Result<()> {
-        self.caller.shared.leases.lock().unwrap().revoke(self.find_founder(endpoint), lease);
-        Ok(())
     }
 
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
@@ -191,7 +170,8 @@ impl Cluster for SimulatedCluster {
     async fn read_revision(&self, endpoint: &str) -> Option<u64> {
         self.caller.shared.with(|s| {
             let node = s.node_at(endpoint).map(|node| &s.nodes[node]).filter(|node| node.client_open && !node.hidden)?;
-            Some(if s.nodes_without_keys.contains(&node.name) { 1 } else { node.applied as u64 })
+            let is_empty = s.nodes_without_keys.contains(&node.name) || node.id_in_own_cluster().is_some();
+            Some(if is_empty { 1 } else { node.applied as u64 })
         })
     }
 

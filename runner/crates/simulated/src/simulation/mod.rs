@@ -55,12 +55,12 @@ mod faults;
 mod history;
 mod incidents;
 mod launcher;
-mod leases;
 mod lock;
 
 mod members;
 mod node;
 mod raft;
+mod records;
 mod rules;
 mod seeder;
 mod state;
@@ -79,7 +79,8 @@ struct Shared {
     crashes: Mutex<Vec<Point>>,
     policy_keys: Mutex<PolicyKeys>,
     history_keys: Mutex<history::HistoryKeys>,
-    leases: Mutex<leases::Leases>,
+    /// The records of recoveries, as a test has set them.
+    origins: Mutex<Vec<runner_core::diagnosis::Origin>>,
 }
 
 /// A call in which the runner dies or is suspended.

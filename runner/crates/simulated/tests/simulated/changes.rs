@@ -10,11 +10,11 @@ use runner_core::change::{Change, ChangeKind, InitiatorKind, Labels};
 use runner_core::event::EventKind;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Operation, Verdict};
 use runner_core::terms::Outcome;
-use runner_core::watch::WatchSettings;
 use runner_core::workflow::{RemovalCondition, plan_removal, plan_standby};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident};
+use runner_watch::WatchSettings;
 
 use crate::replace::replacing;
 use crate::watch::{standing_by, wanted};

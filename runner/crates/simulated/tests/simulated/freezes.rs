@@ -4,16 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::pipeline::{AddedRules, Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
-use runner_core::summary::StoredRules;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
-use runner_core::watch::WatchSettings;
 use runner_core::workflow::{RemovalCondition, plan_removal};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, Verdicts, World, closed, virtually};
 use runner_simulated::{Faults, Incident, MutationKind, Simulation};
+use runner_watch::WatchSettings;
 use tokio::time::sleep;
 
 use crate::replace::replacing;
@@ -148,15 +147,15 @@ impl Freeze {
             Self::FromTheStart | Self::Begins(_) => plugins.findings.lock().unwrap().push(closed()),
             Self::AddedToTheFile(_) => {
                 let findings: Vec<Finding> = Vec::from_iter((!is_overridden).then(closed));
-                let amendment = Verdicts { findings: findings.into(), ..Verdicts::default() };
-                judge_everything(&amendment);
-                *plugins.amendment.lock().unwrap() = Some(Arc::new(amendment));
+                let added = Verdicts { findings: findings.into(), ..Verdicts::default() };
+                judge_everything(&added);
+                *plugins.of_later_file.lock().unwrap() = Some(Arc::new(added));
             }
             Self::Stored | Self::StoredMeanwhile(_) => {
                 let freeze = Arc::new(Verdicts { findings: vec![closed()].into(), ..Verdicts::default() });
                 judge_everything(&freeze);
-                let mut rules = StoredRules::default();
-                *(if is_overridden { &mut rules.monitors } else { &mut rules.judges }) = Some(freeze);
+                let mut rules = AddedRules::default();
+                *(if is_overridden { &mut rules.monitors } else { &mut rules.judges }) = vec![freeze];
                 store(plugins, simulation, rules);
             }
             Self::MissingOnThisNode | Self::RequiredMeanwhile(_) => {
@@ -170,7 +169,7 @@ fn name_policy(name: &str) -> PolicyId {
     PolicyId::new(name.to_owned(), format!("sha256:{name}"))
 }
 
-fn store(plugins: &Verdicts, simulation: &Simulation, rules: StoredRules) {
+fn store(plugins: &Verdicts, simulation: &Simulation, rules: AddedRules) {
     *plugins.stored.lock().unwrap() = rules;
     let policy = StoredPolicy::new(name_policy("freeze"), String::new(), Default::default());
     simulation.edit_policy_keys(|keys| keys.with_stored(&policy, true).unwrap());
@@ -282,8 +281,8 @@ fn a_replacement_that_has_removed_its_voter_finishes() {
 #[test]
 fn a_promotion_rule_that_came_before_the_removal_is_asked_after_it() {
     let world = Way::ReplaceDown.set_up();
-    let amendment = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
-    *world.verdicts().amendment.lock().unwrap() = Some(Arc::new(amendment));
+    let added = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
+    *world.verdicts().of_later_file.lock().unwrap() = Some(Arc::new(added));
 
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::PluginRefused);
 }
@@ -322,7 +321,7 @@ fn a_deleted_policy_ends_the_wait_for_its_approval() {
     let world = Way::Join.set_up();
     let wait = Verdict::Wait { reason: "no ticket".to_owned(), retry_after: Some(Duration::from_secs(1)) };
     let judges = Arc::new(Verdicts { promotion: vec![wait; 1000].into(), ..Verdicts::default() });
-    store(world.verdicts(), &world.simulation, StoredRules { judges: Some(judges), ..StoredRules::default() });
+    store(world.verdicts(), &world.simulation, AddedRules { judges: vec![judges], ..AddedRules::default() });
     let delete = async {
         sleep(Duration::from_secs(60)).await;
         assert_eq!(world.simulation.members().learners().count(), 1);
@@ -339,7 +338,7 @@ fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rul
     delay_approval(&world, 1);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
     let judges = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
-    store(world.verdicts(), &world.simulation, StoredRules { judges: Some(Arc::new(judges)), ..StoredRules::default() });
+    store(world.verdicts(), &world.simulation, AddedRules { judges: vec![Arc::new(judges)], ..AddedRules::default() });
 
     assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::PluginRefused, "{}", world.story());
     assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::Joined);
@@ -348,7 +347,7 @@ fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rul
 #[test]
 fn a_change_restores_the_marker() {
     let world = Way::Remove.set_up();
-    store(world.verdicts(), &world.simulation, StoredRules::default());
+    store(world.verdicts(), &world.simulation, AddedRules::default());
     let undone = world.simulation.edit_policy_keys(|keys| {
         let mut keys = keys.clone();
         keys.values.remove(Requirement::KEY.as_bytes());
@@ -365,7 +364,7 @@ fn a_deleted_or_relaxed_gate_frees_a_replacement_that_has_removed_its_voter() {
     for (further, is_deleted) in [(None, true), (Some("other"), true), (Some("freeze"), false)] {
         let world = Way::ReplaceDown.set_up();
         let gate = Some(Gate { stability: Duration::from_secs(7200), ..Gate::default() });
-        store(world.verdicts(), &world.simulation, StoredRules { gate, ..StoredRules::default() });
+        store(world.verdicts(), &world.simulation, AddedRules { gate, ..AddedRules::default() });
         let edit = async {
             sleep(Duration::from_secs(50)).await;
             assert_eq!(world.simulation.members().voters().count(), 2);

@@ -1,14 +1,13 @@
 //! The cluster's history has each change of the voters once. Every other test judges that no entry claims too much.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster as _, Reason};
 use runner_core::history::{EntryKind, MemberRequest, MemberRole, RecentHistory};
-use runner_core::pipeline::{JoinLock, Operation, Purpose, Replaced, Verdict};
+use runner_core::pipeline::{Operation, Purpose, Replaced, Verdict};
 use runner_core::terms::Outcome;
-use runner_core::watch::follow_history;
+use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Fault, Faults, Incident, Moment, Op, When};
 use tokio::time::sleep;
@@ -16,6 +15,7 @@ use tokio::time::sleep;
 use crate::replace::replacing;
 use crate::tier::read_sample_step;
 use crate::watch::in_place_of_a_lost_one;
+use crate::watch_continuity::want_voters;
 
 const VERSION: &str = VERSIONS[3];
 
@@ -229,9 +229,8 @@ fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() 
     let mut world = World::of(VERSION, 4, Faults::none());
     world.plan_mut().gate.stability = Duration::from_secs(40);
     let (simulation, endpoints) = (&world.simulation, &world.plan().endpoints);
-    let told = std::cell::Cell::new(0);
-    let connect = || (world.cluster(), simulation.lock("", "") as Arc<dyn JoinLock>, endpoints.clone());
-    let watch = || follow_history(connect, || None, |_| (), |_| told.set(told.get() + 1));
+    let watch =
+        async |name| watch_until_promotion(&mut world.beside(name), want_voters(1), None, Duration::from_secs(900)).await;
     let work = async {
         let remove = async |voter| {
             sleep(Duration::from_secs(30)).await;
@@ -243,20 +242,10 @@ fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() 
         assert_eq!(world.run(Operation::Join).await.outcome, Outcome::Joined);
         remove(3).await;
     };
-    virtually(async {
-        tokio::select! {
-            never = watch() => match never {},
-            never = watch() => match never {},
-            () = work => {}
-        }
-    });
+    let (first, second, ()) = virtually(async { tokio::join!(watch("first"), watch("second"), work) });
+    let told = first.said.iter().chain(&second.said).filter(|line| line.starts_with("the members have changed")).count();
     let kinds = Vec::from_iter(simulation.read_stored_history().entries.values().map(|entry| entry.operation));
-    assert_eq!(
-        (kinds, told.get()),
-        (vec![EntryKind::Unrecorded, EntryKind::Join, EntryKind::Unrecorded], 4),
-        "{}",
-        show(&world)
-    );
+    assert_eq!((kinds, told), (vec![EntryKind::Unrecorded, EntryKind::Join, EntryKind::Unrecorded], 4), "{}", show(&world));
 }
 
 fn refuse_if(world: &World, rule: fn(&RecentHistory) -> bool) {

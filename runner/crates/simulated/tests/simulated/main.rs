@@ -36,6 +36,7 @@ mod watch_continuity;
 mod watch_load;
 mod watch_loop;
 mod watch_nodes;
+mod watch_policy;
 mod watch_reports;
 mod ways_on;
 mod wrappers;

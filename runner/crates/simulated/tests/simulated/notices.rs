@@ -5,10 +5,10 @@ use std::time::Duration;
 use runner_core::change::{Notice, Occasion};
 use runner_core::pipeline::{FaultKind, Operation, PluginFault, Verdict, remove};
 use runner_core::terms::Outcome;
-use runner_core::watch::WatchSettings;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident, MutationKind};
+use runner_watch::WatchSettings;
 use tokio::time::{Instant, sleep_until};
 
 use crate::watch::wanted;

@@ -9,14 +9,13 @@ use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use runner_core::cluster::Reason;
 use runner_core::pipeline::{
-    Absent, Interrupt, JoinLock as _, Look, NodeSource, Operation, Purpose, Replaced, Verdict, Wanted, Watcher,
-    remove_absent,
+    Absent, Interrupt, JoinLock as _, NodeSource, Operation, Purpose, Replaced, Verdict, remove_absent,
 };
 use runner_core::terms::Outcome;
-use runner_core::watch::WatchSettings;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
+use runner_watch::{Look, Wanted, WatchSettings, Watcher};
 use tokio::time::sleep;
 
 /// How long a watcher works in a test.

@@ -1,90 +1,129 @@
-//! A running watcher stays with the cluster that it has watched.
+//! A running watcher reports what its cluster says, and changes nothing in a cluster with older data or beside an old member.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
-use runner_core::cluster::AlarmKind;
-use runner_core::pipeline::{Look, Watcher};
+use runner_core::cluster::{Member, MemberId, Reason};
+use runner_core::diagnosis::{LeftBehind, Origin, RecoveryClient as _, Separation};
+use runner_core::terms::Outcome;
+use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
-use runner_simulated::{Faults, Incident};
+use runner_simulated::{Faults, Incident, Op};
+use runner_watch::{WatchEvent, WatchSettings};
 use tokio::time::sleep;
 
-use crate::watch::wanted;
+use crate::watch::{standing_by, wanted};
 
-struct Trial {
-    world: World,
-    watcher: Watcher,
-    said: Mutex<Vec<String>>,
-    pause: Duration,
+pub(crate) const MINUTE: Duration = Duration::from_secs(60);
+
+pub(crate) fn want_voters(voters: usize) -> WatchSettings {
+    WatchSettings { wanted: wanted(voters), remove_unstarted: None, replace_lost: None }
 }
 
-impl Trial {
-    fn new(version: &str, voters: usize) -> Self {
-        let world = World::of(version, voters, Faults::none());
-        let watcher = Watcher::new(wanted(3), world.simulation.endpoints());
-        // A single voter that is founded again has the same member list, so only the renewal of the mark shows the difference.
-        let pause = Duration::from_secs(if voters == 1 { 5 * 60 } else { 30 });
-        Self { world, watcher, said: Mutex::default(), pause }
-    }
-
-    /// Returns `None` if the watcher refuses what it finds after the incidents.
-    async fn count_voters_after(&mut self, incidents: impl IntoIterator<Item = Incident>) -> Option<usize> {
-        incidents.into_iter().for_each(|incident| self.world.simulation.incident(incident));
-        sleep(self.pause).await;
-        let (cluster, lock) = (self.world.cluster(), self.world.simulation.lock("watcher", "watcher"));
-        let look = self.watcher.observe(&*cluster, &*lock, &|text| self.said.lock().unwrap().push(text)).await;
-        matches!(look, Look::Nothing).then(|| self.watcher.list().voters().count())
-    }
+/// Watches for ten minutes, and starts the `events` after the first one.
+fn watch_during(world: &mut World, voters: usize, events: impl Future<Output = ()>) -> WatchLog {
+    let later = async {
+        sleep(MINUTE).await;
+        events.await;
+    };
+    virtually(async { tokio::join!(watch_until_promotion(world, want_voters(voters), None, 10 * MINUTE), later).0 })
 }
 
-#[test]
-fn a_cluster_that_was_founded_again_is_not_followed_with_any_number_of_voters() {
-    for (version, voters) in VERSIONS.into_iter().flat_map(|version| [1, 2, 3].map(|voters| (version, voters))) {
-        let mut trial = Trial::new(version, voters);
-        let first = trial.world.simulation.voter(1);
-        let second = (voters == 3).then(|| trial.world.simulation.voter(2));
-        let supervise = |founds| Incident::Supervise { node: first.clone(), founds };
-
-        virtually(async {
-            assert_eq!(trial.count_voters_after([supervise(true)]).await, Some(voters), "{version}");
-            let outage = [Some(Incident::Wipe(first.clone())), second.clone().map(Incident::Crash)];
-            assert_eq!(trial.count_voters_after(outage.into_iter().flatten()).await, None, "{version}, {voters} voters");
-            assert_eq!(trial.count_voters_after([]).await, None, "{version}, {voters} voters");
-
-            let Some(second) = second else { return };
-            let repair = [supervise(false), Incident::Wipe(first.clone()), Incident::Restart(second)];
-            assert_eq!(trial.count_voters_after(repair).await, Some(3), "{version}");
-        });
-    }
-}
-
-/// `--force-new-cluster` keeps the mark, and removes the other voters without an entry in the history.
-#[test]
-fn the_mark_counts_only_while_most_voters_stay() {
-    for (before, after, is_followed) in [(3, 2, true), (5, 3, true), (2, 1, false), (3, 1, false), (4, 2, false)] {
-        let mut trial = Trial::new(VERSIONS[3], before);
-        virtually(async {
-            assert_eq!(trial.count_voters_after([]).await, Some(before));
-            let (cluster, endpoint) = (trial.world.cluster(), trial.watcher.endpoints()[0].clone());
-            let others = trial.watcher.list().voters().filter(|voter| !voter.client_urls.contains(&endpoint));
-            for voter in others.take(before - after) {
-                cluster.remove(&endpoint, voter.id).await.unwrap();
-            }
-            assert_eq!(trial.count_voters_after([]).await, is_followed.then_some(after), "{before} to {after}");
-        });
-    }
-}
-
-#[test]
-fn a_full_database_is_watched_with_one_warning_and_known_by_its_voters() {
-    let mut trial = Trial::new(VERSIONS[3], 3);
-    let first = trial.world.simulation.voter(1);
-    virtually(async {
-        assert_eq!(trial.count_voters_after([Incident::Alarm(first.clone(), AlarmKind::Nospace)]).await, Some(3));
-        let third = trial.watcher.list().voters().find(|voter| voter.name != first).unwrap().id;
-        trial.world.cluster().remove(&trial.watcher.endpoints()[0], third).await.unwrap();
-        assert_eq!(trial.count_voters_after([Incident::Supervise { node: first.clone(), founds: true }]).await, Some(2));
-        assert_eq!(trial.said.lock().unwrap().len(), 1);
-        assert_eq!(trial.count_voters_after([Incident::Wipe(first)]).await, None);
+fn list_readiness(log: &WatchLog) -> Vec<bool> {
+    let states = log.events.iter().filter_map(|event| match event {
+        WatchEvent::Ready(is_ready) => Some(*is_ready),
+        _ => None,
     });
+    states.collect()
+}
+
+/// Returns the number of members and whether they have a quorum, as the metrics have last shown them.
+fn get_last_health(log: &WatchLog) -> Option<(usize, bool)> {
+    log.events.iter().rev().find_map(|event| match event {
+        WatchEvent::Probed(health) => Some((health.members.len(), health.has_quorum)),
+        _ => None,
+    })
+}
+
+#[test]
+fn removals_by_another_tool_are_followed_down_to_one_voter() {
+    for (before, after) in [(3, 2), (5, 3), (2, 1), (3, 1), (4, 2)] {
+        let mut world = World::of(VERSIONS[3], before, Faults::none());
+        let (cluster, members) = (world.cluster(), world.simulation.baseline().members);
+
+        let log = watch_during(&mut world, 3, async {
+            for voter in &members[after..] {
+                cluster.remove(&members[0].client_urls[0], voter.id).await.unwrap();
+            }
+        });
+
+        assert_eq!(get_last_health(&log), Some((after, true)), "{before} to {after}: {log:#?}");
+        assert_eq!(list_readiness(&log).last(), Some(&true), "{before} to {after}: {log:#?}");
+        assert_eq!(log.alerts, [], "{before} to {after}");
+    }
+}
+
+#[test]
+fn a_cluster_that_was_bootstrapped_again_raises_an_alert_with_any_number_of_voters() {
+    for (version, voters) in VERSIONS.into_iter().flat_map(|version| [1, 2, 3].map(|voters| (version, voters))) {
+        let mut world = World::of(version, voters, Faults::none());
+        let simulation = world.simulation.clone();
+
+        let log = watch_during(&mut world, 3, async {
+            simulation.incident(Incident::Supervise { node: simulation.voter(1), founds: true });
+            simulation.incident(Incident::Wipe(simulation.voter(1)));
+            if voters == 3 {
+                simulation.incident(Incident::Crash(simulation.voter(2)));
+            }
+        });
+
+        assert_eq!(list_readiness(&log), [true, false], "{version}, {voters} voters: {log:#?}");
+        assert_eq!(log.alerts, [("revision".to_owned(), Outcome::CheckRefused)], "{version}, {voters} voters");
+    }
+}
+
+#[test]
+fn the_alert_ends_when_the_real_cluster_answers_again() {
+    let mut world = World::of(VERSIONS[3], 3, Faults::none());
+    let simulation = world.simulation.clone();
+    let (first, second) = (simulation.voter(1), simulation.voter(2));
+
+    let log = watch_during(&mut world, 3, async {
+        simulation.incident(Incident::Supervise { node: first.clone(), founds: true });
+        simulation.incident(Incident::Wipe(first.clone()));
+        simulation.incident(Incident::Crash(second.clone()));
+        sleep(2 * MINUTE).await;
+        simulation.incident(Incident::Supervise { node: first.clone(), founds: false });
+        simulation.incident(Incident::Wipe(first));
+        simulation.incident(Incident::Restart(second));
+    });
+
+    assert_eq!(list_readiness(&log), [true, false, true], "{log:#?}");
+    let outcomes = Vec::from_iter(log.alerts.iter().map(|(_, outcome)| *outcome));
+    assert_eq!(outcomes, [Outcome::CheckRefused, Outcome::Accepted]);
+    assert_eq!(get_last_health(&log), Some((3, true)));
+}
+
+#[test]
+fn nobody_is_promoted_while_an_etcd_listens_at_an_old_members_address() {
+    for is_listening in [false, true] {
+        let mut world = standing_by(VERSIONS[3]);
+        let old = Member {
+            id: MemberId(0x01d),
+            name: "old".to_owned(),
+            peer_urls: vec!["http://10.9.9.9:2380".to_owned()],
+            client_urls: Vec::new(),
+            learner: false,
+        };
+        let separation =
+            Separation { left_behind: Some(LeftBehind { members: vec![old], quorum: 2 }), ..Separation::default() };
+        virtually(world.simulation.cluster().write_origin("", &Origin { separation, ..Origin::default() }, None)).unwrap();
+        if is_listening {
+            // Every peer port then accepts a connection, and does not answer.
+            world.simulation.incident(Incident::Refuse(Op::PeerMembers, Reason::Other));
+        }
+
+        let log = watch_during(&mut world, 4, async {});
+
+        assert_eq!(log.runs.is_empty(), is_listening, "{log:#?}");
+    }
 }

@@ -11,10 +11,10 @@ use runner_core::change::{Notice, Occasion};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 use runner_core::compat::{self, Adapter};
 use runner_core::pipeline::Absent;
-use runner_core::watch::WatchSettings;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident};
+use runner_watch::WatchSettings;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::watch::{standing_by, wanted};
@@ -106,8 +106,6 @@ fn a_slow_watcher_says_so_and_loses_no_healthy_voter() {
         assert_eq!(*world.verdicts().notices.lock().unwrap(), [], "{delay:?}");
         assert!(log.runs.is_empty() && world.simulation.members() == members, "{delay:?}: {log:#?}");
         assert_eq!(log.said.iter().filter(|line| line.contains("overloaded")).count(), 1, "{delay:?}: {log:#?}");
-        // This client leaves the calls for leases at their defaults.
-        assert_eq!(log.said.iter().filter(|line| line.contains("cannot mark")).count(), 1, "{delay:?}: {log:#?}");
     }
 }
 

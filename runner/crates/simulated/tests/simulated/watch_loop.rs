@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use runner_core::cluster::{MemberId, Reason};
 use runner_core::event::EventKind;
-use runner_core::pipeline::{JoinLock as _, Verdict, Wanted};
+use runner_core::pipeline::{JoinLock as _, Verdict};
 use runner_core::terms::{Outcome, Step};
-use runner_core::watch::WatchSettings;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, MutationKind, Op, When};
+use runner_watch::{Wanted, WatchSettings};
 use tokio::time::sleep;
 
 use crate::watch::{standing_by, wanted};

@@ -7,9 +7,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::event::EventKind;
-use runner_core::pipeline::{NodeMetadata, NodeSource, Outcome, Wanted};
+use runner_core::pipeline::{NodeMetadata, NodeSource, Outcome};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Incident, MutationKind, When};
+use runner_watch::Wanted;
 use tokio::time::Instant;
 
 use crate::watch::{standing_by, wanted, watch_with};

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use runner_core::change::Occasion;
-use runner_core::pipeline::{Verdict, Wanted};
-use runner_core::watch::WatchSettings;
+use runner_core::pipeline::Verdict;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident};
+use runner_watch::{Wanted, WatchSettings};
 use tokio::time::{Instant, sleep_until};
 
 use crate::watch::{standing_by, wanted};

@@ -45,7 +45,7 @@ pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Wa
 /// Fails at that end if a cluster was given up.
 pub(super) async fn watch(clusters: Vec<Watched>, stop: &Interrupt) -> Result<(), Failure> {
     let each = clusters.into_iter().zip(0..).map(|(cluster, number)| async move {
-        let (printer, health) = (cluster.printer(), cluster.health());
+        let (printer, health) = (cluster.host.get_printer(), cluster.host.health.clone());
         stop.undo.run_until_cancelled(sleep(STAGGER * number)).await;
         let why = match tokio::spawn(cluster.watch(stop.clone())).await {
             Ok(ended) => ended.err()?.problem.message,

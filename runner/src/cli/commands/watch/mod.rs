@@ -18,8 +18,6 @@ use crate::cli::wiring::promotions::PromotionArgs;
 mod cluster;
 mod health;
 mod list;
-mod policy;
-mod rehearsals;
 
 /// Arguments of `runner watch`.
 #[derive(Clone, Debug, clap::Args)]
@@ -94,12 +92,17 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     let stop = signals::listen_for_watcher(context.printer);
     if let Some(file) = &args.clusters {
         let clusters = list::read(file, &args, context)?;
-        let _probes = health::serve(args.health_address, clusters.iter().map(Watched::health).collect(), metrics).await?;
+        let _probes = health::serve(
+            args.health_address,
+            clusters.iter().map(|cluster| cluster.host.health.clone()).collect(),
+            metrics,
+        )
+        .await?;
         list::watch(clusters, &stop).await?;
     } else {
         args.promotion.use_own_member(context).await?;
         let cluster = Watched::new(&args, None, context.clone())?;
-        let _probes = health::serve(args.health_address, vec![cluster.health()], metrics).await?;
+        let _probes = health::serve(args.health_address, vec![cluster.host.health.clone()], metrics).await?;
         cluster.watch(stop).await?;
     }
     context.printer.say("stopped");

@@ -1,16 +1,14 @@
-//! A running watcher follows a recovery of its cluster, and no other cluster with the same id.
+//! A running watcher follows a recovery of its cluster, and changes nothing in a cluster with the same id and a lower revision.
 
 use std::fs;
 
-use etcd_client::AlarmAction;
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, newest};
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::clients::change_space_alarm;
 use super::fence::{Off, recover_with_bump};
 use super::old_members::await_gauge;
+use super::run;
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};
-use super::{recover, run};
 
 /// Returns a watcher that has read the cluster, and the address of its metrics.
 async fn start_watcher(nodes: &[&Node]) -> (Spawned, String) {
@@ -23,17 +21,16 @@ async fn start_watcher(nodes: &[&Node]) -> (Spawned, String) {
     (watcher, address)
 }
 
-/// Checks that the watcher refuses this node's cluster in the loop with this number, and leaves its standby alone.
-async fn expect_refusal(watcher: &Spawned, number: usize, node: &Node) {
-    let is_refused = || {
-        let log = watcher.stderr();
-        let of_loop = log.split("watching for").nth(number).unwrap_or_default();
-        of_loop.rsplit("cannot read the cluster").next().is_some_and(|last| last.contains("restart the watcher"))
-    };
-    let has_learner = async || node.client().await.member_list().await.unwrap().members().iter().any(|it| it.is_learner());
-    let has_decided = async || (is_refused() || !has_learner().await).then_some(()).ok_or_else(|| watcher.stderr());
+/// Checks that the watcher reports the lower revision of this node's cluster, and leaves its standby alone.
+async fn expect_refusal(watcher: &Spawned, node: &Node) {
+    let is_refused = || watcher.stderr().contains("restart the watcher");
+    let has_decided = async || (is_refused() || !has_learner(node).await).then_some(()).ok_or_else(|| watcher.stderr());
     eventually("the watcher to meet the second cluster", SOON, has_decided).await;
-    assert!(has_learner().await, "{}", watcher.stderr());
+    assert!(has_learner(node).await, "{}", watcher.stderr());
+}
+
+async fn has_learner(node: &Node) -> bool {
+    node.client().await.member_list().await.unwrap().members().iter().any(|member| member.is_learner())
 }
 
 fn send_signal(watcher: &Spawned, signal: Signal) {
@@ -55,7 +52,7 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
     let standby = join_standby(&scratch, &a).await;
     let old = [Off::switch(&a).await, Off::switch(&b).await, Off::switch(&standby).await];
-    recover(&c, &["--yes", "--bump-revision=0"]).await.expect_code(0);
+    recover_with_bump(&c, &[]).await;
 
     let policy = scratch.path().join("policy.yaml");
     let want_voters = |count: usize| {
@@ -71,19 +68,17 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     await_gauge(&address, "watcher_ready", 1).await;
 
     let recovered = Off::switch(&c).await;
-    // The old pair overtakes the recovered member's term and log.
-    for _ in 0..3 {
-        let _pair = [old[0].boot(), old[1].boot()];
-        write_keys(&a, "split", 30).await;
-    }
     let booted = old.each_ref().map(Off::boot);
     write_keys(&a, "split", 1).await;
-    expect_refusal(&watcher, 1, &a).await;
+    expect_refusal(&watcher, &a).await;
     await_gauge(&address, "watcher_ready", 0).await;
 
-    // Other numbers start the watcher's loop anew.
+    // The watcher remembers the revision under other settings, too.
     want_voters(5);
-    expect_refusal(&watcher, 2, &a).await;
+    await_gauge(&address, "wanted_voters", 5).await;
+    // A watcher promotes a standby within about a second.
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+    expect_refusal(&watcher, &a).await;
     assert!(!watcher.stderr().contains("answers again"), "{}", watcher.stderr());
 
     drop(booted);
@@ -92,73 +87,19 @@ async fn a_watcher_of_the_recovered_cluster_never_changes_the_old_one() {
     await_gauge(&address, "voters", 1).await;
 }
 
-/// Recovers one node, lets the old members go on, and expects the watcher to refuse the recovered node when that boots again.
-async fn expect_refusal_of_abandoned_recovery(is_database_full: bool) {
+/// `kubeadm reset` removes its member with the same call.
+#[tokio::test]
+async fn a_watcher_reports_a_quorum_after_another_tool_has_removed_one_of_two_voters() {
     let scratch = Scratch::new();
-    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
-    let (watcher, address) = start_watcher(&[&b, &c, &a]).await;
-    let pair = [Off::switch(&b).await, Off::switch(&c).await];
-    await_gauge(&address, "watcher_ready", 0).await;
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    let (_watcher, address) = start_watcher(&[&a, &b]).await;
+    await_gauge(&address, "voters", 2).await;
+    let id = b.client().await.status().await.unwrap().header().unwrap().member_id();
 
-    // The recovered node is out of the watcher's reach.
-    send_signal(&watcher, Signal::STOP);
-    recover_with_bump(&a, &[]).await;
-    let standby = join_standby(&scratch, &a).await;
-    let abandoned = [Off::switch(&a).await, Off::switch(&standby).await];
+    eventually("the removal", SOON, async || a.client().await.member_remove(id).await).await;
 
-    let booted = pair.each_ref().map(Off::boot);
-    if is_database_full {
-        write_keys(&b, "newer", 1).await;
-        change_space_alarm(&b, AlarmAction::Activate).await;
-    }
-    send_signal(&watcher, Signal::CONT);
-    await_gauge(&address, "watcher_ready", 1).await;
-    drop(booted);
-    let _booted = abandoned.each_ref().map(Off::boot);
-    write_keys(&a, "abandoned", 1).await;
-    expect_refusal(&watcher, 1, &a).await;
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_watcher_does_not_follow_a_recovery_that_the_old_members_have_outlived() {
-    expect_refusal_of_abandoned_recovery(false).await;
-}
-
-/// A full database grants no new lease, so the recovered node still has the watcher's.
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_watcher_of_a_full_database_does_not_follow_an_abandoned_recovery() {
-    expect_refusal_of_abandoned_recovery(true).await;
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_watcher_that_has_missed_a_change_does_not_follow_a_forced_copy() {
-    let scratch = Scratch::new();
-    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
-    let (watcher, address) = start_watcher(&[&a, &b, &c]).await;
-
-    send_signal(&watcher, Signal::STOP);
-    let d = Node::plan(&scratch, "d", &newest(), Tls::Off);
-    run(d.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
-    run(a.command("remove"), &["c", "--yes"]).await.expect_code(0);
-    // A forced member drops the end of its log, which would be the removal's entry in the history.
-    write_keys(&a, "later", 10).await;
-    let (first, pair) = (Off::switch(&a).await, [Off::switch(&b).await, Off::switch(&d).await]);
-    let forced = first.force_new_cluster();
-    write_keys(&a, "forced", 1).await;
-    drop(forced);
-    let copy = first.boot();
-    write_keys(&a, "copy", 1).await;
-    let standby = join_standby(&scratch, &a).await;
-    send_signal(&watcher, Signal::CONT);
-    expect_refusal(&watcher, 1, &a).await;
-    await_gauge(&address, "watcher_ready", 0).await;
-
-    kill(&standby).await;
-    drop(copy);
-    let _booted = pair.each_ref().map(Off::boot);
+    await_gauge(&address, "voters", 1).await;
+    await_gauge(&address, "has_quorum", 1).await;
     await_gauge(&address, "watcher_ready", 1).await;
 }
 
@@ -168,14 +109,15 @@ async fn a_watcher_follows_each_restore_of_an_older_snapshot_but_no_empty_cluste
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    write_keys(&a, "/later", 50).await;
     let (watcher, address) = start_watcher(&[&a, &b]).await;
     let (first, _second) = (Off::switch(&a).await, Off::switch(&b).await);
 
     fs::remove_dir_all(a.data_dir.join("member")).unwrap();
     let empty = first.found_again();
-    write_keys(&a, "/new", 50).await;
+    write_keys(&a, "/new", 5).await;
     let standby = join_standby(&scratch, &a).await;
-    expect_refusal(&watcher, 1, &a).await;
+    expect_refusal(&watcher, &a).await;
     kill(&standby).await;
     drop(empty);
 

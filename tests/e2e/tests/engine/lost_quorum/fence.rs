@@ -42,12 +42,6 @@ impl Off {
         self.arguments.retain(|argument| !argument.starts_with("--initial-cluster-state"));
         self.boot()
     }
-
-    /// Boots as the only member, as after a recovery by hand.
-    pub(super) fn force_new_cluster(&self) -> Booted {
-        let arguments = [&self.arguments[..], &["--force-new-cluster".to_owned()]].concat();
-        Self { node: self.node.clone(), arguments }.boot()
-    }
 }
 
 impl Booted {

@@ -12,8 +12,7 @@ use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyI
 use crate::cluster::{MemberId, View};
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
-use crate::policy_keys::StoredEntry;
-use crate::summary::{PolicySummary, StoredRules, UnusablePlugin};
+use crate::summary::{PolicySummary, UnusablePlugin};
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
 
 /// The joining member, as planned.
@@ -146,17 +145,11 @@ pub trait PolicyEngine: Send + Sync {
     /// Returns which policies the plugins come from.
     fn summarize(&self) -> PolicySummary;
 
-    /// If the policy's files have changed since the last call, returns the plugins that they have now and this engine lacks.
-    fn reload(&self) -> Result<Option<Arc<dyn PolicyEngine>>, Problem>;
-
     /// Waits until the plugins are loaded, and returns those that cannot be used.
     async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
 
     /// Waits until the plugins are loaded, and returns whether any of them can be called.
     async fn is_partly_ready(&self) -> bool;
-
-    /// Starts to load the policies that the cluster stores.
-    fn load_stored(&self, stored: &[StoredEntry]) -> StoredRules;
 }
 
 impl Verdict {

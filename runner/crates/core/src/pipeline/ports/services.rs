@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::cluster::Cluster;
-use crate::event::EventSink;
-use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, Seeder};
+use crate::event::{Event, EventSink};
+use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, PolicyFeed, Seeder};
 
 /// Everything outside the pipeline that a run uses.
 #[derive(Clone)]
@@ -24,6 +24,10 @@ pub struct Services {
     pub policy: Arc<dyn PolicyEngine>,
     /// The plugins in monitor mode, whose answers are only reported. `None` if there are none.
     pub monitors: Option<Arc<dyn PolicyEngine>>,
+    /// What the policies add to those plugins during the run.
+    pub policy_feed: Arc<dyn PolicyFeed>,
+    /// Writes this invocation's flags into the commands of an event, before notifiers get the event.
+    pub complete_event: Arc<dyn Fn(Event) -> Event + Send + Sync>,
     /// The platform that the members run on, or `None` if none is known.
     pub platform: Option<Arc<dyn Platform>>,
     /// The receiver of all events.

@@ -33,12 +33,8 @@ pub(in crate::pipeline) struct CheckState {
     pub node_labels: BTreeMap<String, Labels>,
     /// When the policy's health checks last answered, or `None` if one has yet to be asked.
     pub answered_at: Option<Moment>,
-    /// Whether a promotion plugin has made the run wait since the checks.
-    pub has_awaited_approval: bool,
-    /// Whether the backup's age was judged again before the change.
-    pub has_caught_up: bool,
-    /// Whether the policy has got a backup that this run has yet to make.
-    pub owes_backup: bool,
+    /// What must be repeated before the change.
+    pub due: Due,
     /// Whether the cluster's requirement, or a policy that can no longer be used, has refused the run.
     pub is_unadmitted: bool,
     /// The warnings about the policy that were given.
@@ -47,6 +43,17 @@ pub(in crate::pipeline) struct CheckState {
     pub stored: Option<(Vec<StoredEntry>, Instant)>,
     /// Why the change would be refused, in a run that changes nothing and so asks the rules all the same.
     pub objection: Option<Failure>,
+}
+
+/// What a wait has outdated. Each variant includes those before it.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::pipeline) enum Due {
+    Nothing,
+    /// The backup may be too old, or a policy has asked for a further one.
+    #[default]
+    Backup,
+    /// A promotion plugin has made the run wait since the checks.
+    Checks,
 }
 
 /// The copy of a database with which the member begins.

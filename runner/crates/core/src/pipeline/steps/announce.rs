@@ -23,7 +23,7 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let waits = async { tokio::join!(earlier, findings::tell_monitored(run, limit / 2)).0 };
     let earlier = cancel.run_until_cancelled(waits).await.and_then(Result::ok);
     let mut events = run.reports.events.clone();
-    events.push(finished.clone());
+    events.push((run.services.complete_event)(finished.clone()));
     let engines: Vec<_> = run.engines().map(Arc::clone).collect();
     // A notifier in monitor mode is called like any other, because no notifier can influence the run.
     let told = join_all(engines.iter().map(async |engine| match engine.is_partly_ready().await {

@@ -13,6 +13,7 @@ use crate::cluster::{MemberId, View};
 use crate::decision::{Round, Ruling, conclude_round};
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
+use crate::pipeline::run::state::Due;
 use crate::pipeline::{Failure, Sample, findings, notices};
 use crate::runner;
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
@@ -49,7 +50,7 @@ impl Approval {
             return Err(removed_by_other(id));
         }
         // The gate may be stricter now.
-        if policy::follow(run, view).await {
+        if policy::follow(run, run.is_judged(view)).await {
             return Ok(false);
         }
         match ask_round(run, view, id).await? {
@@ -57,7 +58,7 @@ impl Approval {
             Round::Refused(failure) => return Err(failure),
             Round::Waiting { pause, reasons } => {
                 self.due = Some(Instant::now() + if pause.is_zero() { self.choose_pause(run) } else { pause });
-                run.checks.has_awaited_approval = true;
+                run.checks.due = Due::Checks;
                 self.reasons = reasons;
             }
         }
@@ -91,11 +92,8 @@ pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> 
     let monitors = run.monitors().map(Arc::clone).collect();
     let grace = run.reports.monitored.ask_promotion(monitors, view, id, &window);
 
-    // A file that is being edited must not end the wait.
-    let amendment = if policy::find_amendments_fault(run).await.is_none() { run.amendment.clone() } else { None };
-    let judges = [Some(Arc::clone(&run.services.policy)), amendment, run.stored.judges.clone()];
     let mut answers = Vec::new();
-    for judge in judges.into_iter().flatten() {
+    for judge in run.judges().cloned().collect::<Vec<_>>() {
         answers.extend(judge.evaluate(view, id, &window).await);
     }
     let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();

@@ -37,16 +37,19 @@ pub(super) fn ask(run: &mut Run, view: &View) -> impl Future<Output = Answers> +
     let monitors = run.monitors().filter(is_asked).map(Arc::clone).collect();
     run.reports.monitored.ask_checks(monitors, &view, &newcomer);
 
-    // The files' later plugins are refused where they are read.
-    let enforced = [&run.services.policy].into_iter().chain(&run.stored.judges).map(|engine| (Arc::clone(engine), true));
-    let engines: Vec<_> = enforced.chain(run.monitors().map(|engine| (Arc::clone(engine), false))).collect();
+    // A plugin without a say stops only a change that can wait, and only if the run began with that plugin.
+    let mut engines = vec![(Arc::clone(&run.services.policy), !is_urgent)];
+    engines.extend(run.rules.judges.iter().map(|engine| (Arc::clone(engine), false)));
+    engines.extend(run.monitors().map(|engine| (Arc::clone(engine), !is_urgent)));
     let judges: Vec<_> = run.judges().filter(is_asked).map(Arc::clone).collect();
     async move {
         let (mut stopping, mut left_out): (Vec<Problem>, Vec<Problem>) = (Vec::new(), Vec::new());
-        for (engine, is_enforced) in engines {
+        for (engine, must_be_whole) in engines {
             for UnusablePlugin { problem, has_say } in engine.list_unusable(kind).await {
-                let problems = if (is_enforced && has_say) || !is_urgent { &mut stopping } else { &mut left_out };
-                problems.extend((!problems.contains(&problem)).then_some(problem));
+                let problems = if has_say || must_be_whole { &mut stopping } else { &mut left_out };
+                if !problems.contains(&problem) {
+                    problems.push(problem);
+                }
             }
         }
         if let Some(problem) = stopping.into_iter().reduce(Problem::and) {
@@ -63,18 +66,17 @@ fn is_repair(run: &Run, view: &View) -> bool {
     run.workflow.change_kind() != ChangeKind::Join || voters < MIN_TOLERANT_VOTERS || voters.is_multiple_of(2)
 }
 
-/// Asks the enforced plugins again. Of those that the run began with, it reports only the ones that no longer pass.
+/// Asks the enforced plugins again. Unless the policies or the history have changed, it reports only the ones that no longer pass.
 pub(super) async fn repeat(run: &mut Run, view: &View) -> Result<(), Failure> {
     let (view, newcomer) = describe_question(run, view);
     let kind = run.workflow.change_kind();
     let judges: Vec<_> = run.judges().filter(|judge| judge.is_asked_about(kind)).map(Arc::clone).collect();
     let answers = run.unless_interrupted(join_all(judges.iter().map(|judge| judge.check(&view, &newcomer)))).await?;
-    run.checks.answered_at = Some(Moment::present());
+    let is_first_answer = run.checks.answered_at.replace(Moment::present()).is_none();
 
     let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), clock::now());
     let rulings: Vec<_> = answers.into_iter().flatten().map(judge).collect();
-    let is_amended = run.amendment.is_some();
-    for ruling in rulings.iter().filter(|ruling| is_amended || ruling.verdict != VerdictKind::Pass) {
+    for ruling in rulings.iter().filter(|ruling| is_first_answer || ruling.verdict != VerdictKind::Pass) {
         findings::tell_ruling(run, ruling);
     }
     conclude_checks(&rulings, None).map_or(Ok(()), Err)
@@ -98,7 +100,7 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
 
 /// Fails if a plugin cannot be used. A repair or an override only gets a warning, unless the plugin has a say in the change.
 pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<Finding>>>, Failure> {
-    run.checks.is_unadmitted |= answers.left_out.is_err() && run.stored.judges.is_some();
+    run.checks.is_unadmitted |= answers.left_out.is_err() && !run.rules.judges.is_empty();
     let left_out = answers.left_out.map_err(|problem| problem.into_failure(Outcome::BadInput));
     let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
     for problem in left_out {

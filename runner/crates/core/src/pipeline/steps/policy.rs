@@ -13,15 +13,14 @@ use crate::change::InitiatorKind;
 use crate::cluster::{MemberId, View};
 use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::describe::{describe_change, publish};
-use crate::pipeline::findings;
+use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::Role;
-use crate::pipeline::ports::backups::chain_backups;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
+use crate::pipeline::run::state::Due;
 use crate::pipeline::step::Action as _;
-use crate::pipeline::{Failure, backup, history, recent_history};
+use crate::pipeline::{Failure, Refreshed, backup, history, recent_history};
 use crate::refusal::Code;
-use crate::summary::PolicySummary;
 
 /// How long the health checks' answers count as fresh.
 pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
@@ -33,16 +32,16 @@ pub(super) async fn catch_up(run: &mut Run) -> Result<(), Failure> {
         return Ok(());
     }
     // The confirmation refuses a file that cannot be used.
-    let _ = reload(run).await;
-    let is_first_call = !std::mem::replace(&mut run.checks.has_caught_up, true);
-    if std::mem::take(&mut run.checks.has_awaited_approval) {
-        run.checks.node_labels.clear();
-        check::again(run).await
-    } else if is_first_call || run.checks.owes_backup {
-        backup::refresh(run).await
-    } else {
-        Ok(())
+    refresh(run, true).await;
+    let due = std::mem::replace(&mut run.checks.due, Due::Nothing);
+    if due >= Due::Backup {
+        backup::ensure(run).await?;
     }
+    if due == Due::Checks {
+        run.checks.node_labels.clear();
+        check::again(run).await?;
+    }
+    Ok(())
 }
 
 /// Fails unless today's policy allows the change now. Call it right before the proof. Returns whether the policy or the history has
@@ -51,7 +50,7 @@ pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure>
     if !run.is_judged(view) {
         return Ok(false);
     }
-    let is_amended = admit(run, view).await?;
+    let has_new_rules = admit(run, view).await?;
     let has_new_history = recent_history::refresh(run, view).await?;
 
     let kind = run.workflow.change_kind();
@@ -60,7 +59,7 @@ pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure>
         describe_change(run, view).await?;
         plugin_checks::repeat(run, view).await?;
     }
-    Ok(is_amended || has_new_history)
+    Ok(has_new_rules || has_new_history)
 }
 
 /// Reads the policy's files and the cluster's rules again, and fails unless the run can obey them. Returns whether they have changed.
@@ -71,70 +70,64 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     if run.checks.is_for_worker || !(is_judged || lacks_stored) {
         return Ok(false);
     }
-    let mut is_amended = match if is_judged { reload(run).await } else { Ok(false) } {
-        Ok(is_amended) => is_amended,
-        Err(problem) => refuse(run, Failure::refusal(Code::PolicyUnusable, problem)).map(|()| false)?,
-    };
-
     let keys = match stored_policies::read_keys(run, view).await {
-        Ok(keys) => keys,
-        Err(refusal) if refusal.code().is_some() => return refuse(run, refusal).map(|()| is_amended),
-        Err(failure) if is_overridden(run) => {
-            return refuse(run, Failure::refusal(Code::PolicyRequired, failure.problem)).map(|()| is_amended);
-        }
-        Err(failure) => return Err(failure),
+        Err(failure) if failure.code().is_none() && !is_overridden(run) => return Err(failure),
+        keys => keys,
     };
-    is_amended |= stored_policies::take_on(run, keys.list_stored());
-    stored_policies::restore_marker(run, view, &keys).await;
+    if let Ok(keys) = &keys {
+        stored_policies::remember(run, keys.list_stored());
+        stored_policies::restore_marker(run, view, keys).await;
+    }
+    let (has_changed, file_error) = refresh(run, is_judged).await;
 
-    let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
-    let unmet = keys.find_objection(&applied).filter(|_| is_judged);
-    for refusal in run.stored.unusable.clone().into_iter().chain(unmet) {
+    let mut refusals = Vec::from_iter(file_error.map(|problem| Failure::refusal(Code::PolicyUnusable, problem)));
+    refusals.extend(run.rules.unusable.clone());
+    match keys {
+        Ok(keys) if is_judged => {
+            let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
+            refusals.extend(keys.find_objection(&applied));
+        }
+        Ok(_) => {}
+        Err(failure) => refusals.push(Failure::refusal(Code::PolicyRequired, failure.problem)),
+    }
+    for refusal in refusals {
         refuse(run, refusal)?;
     }
-    Ok(is_amended)
+    Ok(has_changed)
 }
 
-/// Does the same during a wait for an approval, which a file that is being edited must not end.
-pub(super) async fn follow(run: &mut Run, view: &View) -> bool {
-    let reloaded = if run.is_judged(view) { reload(run).await } else { Ok(false) };
-    let has_new_files = reloaded.unwrap_or_else(|problem| {
+/// Does the same during a wait, which a file that is being edited must not end.
+pub(super) async fn follow(run: &mut Run, reads_files: bool) -> bool {
+    stored_policies::poll(run).await;
+    let (has_changed, file_error) = refresh(run, reads_files).await;
+    if let Some(problem) = file_error {
         let text = format!("{}; mend it before the approval, or the change is refused", problem.message);
         warn_once(run, "policy-unusable", &text);
-        false
-    });
-    stored_policies::follow(run).await || has_new_files
-}
-
-/// Takes on what the policy's files say now, beside what the run began with. Returns whether that is news.
-async fn reload(run: &mut Run) -> Result<bool, Problem> {
-    let explain = |problem: Problem| Problem {
-        message: format!("the policy has changed since the run began, and cannot be used: {}", problem.message),
-        ..problem
-    };
-    let amendment = run.services.policy.reload().map_err(explain)?;
-    if let Some(amendment) = amendment.clone() {
-        let PolicySummary { added_gate, added_backups, .. } = amendment.summarize();
-        for gate in [&mut run.plan.gate, &mut run.own_gate] {
-            *gate = added_gate.map_or(*gate, |added| added.tighten(*gate));
-        }
-        run.checks.owes_backup |= added_backups.is_some();
-        run.services.backups = chain_backups(run.services.backups.take().into_iter().chain(added_backups));
-        (run.amendment, run.checks.answered_at) = (Some(amendment), None);
-        publish(run, run.view.as_deref());
-        findings::warn(
-            run,
-            "policy-changed",
-            "the policy may have changed since the run began: its old and its new rules both apply",
-        );
     }
-    find_amendments_fault(run).await.map_or(Ok(amendment.is_some()), |problem| Err(explain(problem)))
+    has_changed
 }
 
-/// Returns why a plugin that the files have got, and that has a say in this change, cannot be used.
-pub(super) async fn find_amendments_fault(run: &Run) -> Option<Problem> {
-    let unusable = run.amendment.as_ref()?.list_unusable(run.workflow.change_kind()).await;
-    unusable.into_iter().find(|plugin| plugin.has_say).map(|plugin| plugin.problem)
+/// Puts the run under today's policies. Returns whether they have changed, and why the files cannot be used.
+async fn refresh(run: &mut Run, reads_files: bool) -> (bool, Option<Problem>) {
+    let stored = run.checks.stored.as_ref().map_or(&[][..], |(stored, _)| stored);
+    let Refreshed { rules, mut file_error } = run.services.policy_feed.refresh(stored, reads_files).await;
+    if let Some(problem) = &mut file_error {
+        problem.message.insert_str(0, "the policy has changed since the run began, and cannot be used: ");
+    }
+    let Some(rules) = rules else { return (false, file_error) };
+
+    run.plan.gate = rules.gate.unwrap_or(run.plan.gate);
+    run.plan.timeouts.approval = rules.approval_timeout.unwrap_or(run.plan.timeouts.approval);
+    if rules.backups.is_some() {
+        run.services.backups.clone_from(&rules.backups);
+        run.backed_up = None;
+        run.checks.due = run.checks.due.max(Due::Backup);
+    }
+    findings::tell_all(run, &rules.notes, &mut Counts::default());
+    run.rules = rules;
+    run.checks.answered_at = None;
+    publish(run, run.view.as_deref());
+    (true, file_error)
 }
 
 pub(super) fn is_overridden(run: &Run) -> bool {

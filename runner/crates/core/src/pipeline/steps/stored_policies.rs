@@ -1,4 +1,4 @@
-//! Keeps a run under the policies that its cluster stores now. Unlike a file's old rules, a deleted policy no longer applies.
+//! Reads the policies that a run's cluster stores.
 
 use std::time::Duration;
 
@@ -8,12 +8,10 @@ use super::policy::warn_once;
 use crate::cluster::{Reason, View};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
-use crate::pipeline::describe::publish;
-use crate::pipeline::findings::{self, Counts};
+use crate::pipeline::findings;
 use crate::pipeline::run::Run;
 use crate::policy_keys::{PolicyKeys, StoredEntry};
 use crate::refusal::Code;
-use crate::summary::StoredRules;
 use crate::terms::Step;
 
 /// How often the keys are read while the run waits for their gate, or for an approval.
@@ -39,31 +37,17 @@ pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, 
     }
 }
 
-/// Makes these the run's stored policies. Returns whether the run had others.
-pub(super) fn take_on(run: &mut Run, stored: Vec<StoredEntry>) -> bool {
-    let before = run.checks.stored.replace((stored.clone(), Instant::now())).map(|(before, _)| before);
-    if before.as_deref().unwrap_or_default() == stored {
-        return false;
-    }
-    if before.is_some() {
+/// Notes that the cluster stores these policies now.
+pub(super) fn remember(run: &mut Run, stored: Vec<StoredEntry>) {
+    if run.checks.stored.as_ref().is_some_and(|(before, _)| *before != stored) {
         findings::warn(run, "policy-changed", "the cluster's policies have changed since the run began: today's apply");
     }
-
-    run.stored = if stored.is_empty() { StoredRules::default() } else { run.services.policy.load_stored(&stored) };
-    run.plan.gate = run.stored.gate.map_or(run.own_gate, |gate| gate.tighten(run.own_gate));
-    run.plan.timeouts.approval = run.stored.approval_timeout.unwrap_or(run.own_approval_timeout);
-    run.checks.answered_at = None;
-    publish(run, run.view.as_deref());
-    let notes = std::mem::take(&mut run.stored.notes);
-    findings::tell_all(run, &notes, &mut Counts::default());
-    true
+    run.checks.stored = Some((stored, Instant::now()));
 }
 
-/// Reads the keys again if that is due, and returns whether they have changed. The read before the change refuses what fails here.
-pub(super) async fn follow(run: &mut Run) -> bool {
-    let Some((known, read_at)) = run.checks.stored.as_mut().filter(|(_, at)| at.elapsed() >= POLL_INTERVAL) else {
-        return false;
-    };
+/// Reads the keys again if that is due. The read before the change refuses what fails here.
+pub(super) async fn poll(run: &mut Run) {
+    let Some((known, read_at)) = run.checks.stored.as_mut().filter(|(_, at)| at.elapsed() >= POLL_INTERVAL) else { return };
     *read_at = Instant::now();
     let known = known.clone();
     for endpoint in run.endpoints.clone() {
@@ -74,10 +58,9 @@ pub(super) async fn follow(run: &mut Run) -> bool {
                 let renew = |old: StoredEntry| Some(keys.find_stored(&old.as_ref().ok()?.id.name)?.or(old));
                 stored = known.into_iter().filter_map(renew).collect();
             }
-            return take_on(run, stored);
+            return remember(run, stored);
         }
     }
-    false
 }
 
 /// Writes the marker again if runner 0.1.0 has undone it. No change depends on that.

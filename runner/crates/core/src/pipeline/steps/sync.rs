@@ -114,8 +114,9 @@ impl Action for Sync {
                     watch.patience.leave_out(asked);
                 }
                 GateDecision::Closed { reason } => {
-                    if run.plan.gate != run.own_gate {
-                        super::stored_policies::follow(run).await;
+                    // The gate may be that of a stored policy, which can be deleted.
+                    if !run.rules.judges.is_empty() {
+                        super::policy::follow(run, false).await;
                     }
                     watch.link.check(run, id, seen.waits_for_data(run.plan.gate.max_lag)).await?;
                     watch.check_stall(run, &seen, &reason).await?;

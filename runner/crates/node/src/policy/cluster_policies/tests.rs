@@ -5,8 +5,9 @@ use runner_core::requirement::PolicyId;
 
 use super::*;
 use crate::defaults::Defaults;
-use crate::policy::choice::PluginChoice;
 use crate::policy::effective::GivenTimeout;
+use crate::policy::request::PolicyRequest;
+use crate::policy::set::{PolicySet, Sources};
 
 fn write_text(name: &str, spec: &str) -> String {
     format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{{spec}}}\n")
@@ -14,6 +15,10 @@ fn write_text(name: &str, spec: &str) -> String {
 
 fn write_by_hand(name: &str, spec: &str) -> StoredEntry {
     Ok(StoredPolicy::new(PolicyId::new(name.to_owned(), String::new()), write_text(name, spec), BTreeMap::new()))
+}
+
+fn resolve(stored: &[StoredEntry]) -> PolicySet {
+    PolicySet::resolve(Sources::new(PolicyRequest::default().read(&Defaults::built_in()).unwrap(), stored.to_vec()))
 }
 
 #[test]
@@ -49,10 +54,10 @@ fn neither_apply_nor_a_node_takes_what_does_more_than_refuse() {
     for spec in of_plugin.iter().map(String::as_str).chain(others) {
         std::fs::write(&path, write_text("prod", spec)).unwrap();
         assert!(PolicyFile::read(&path).is_ok() && pack(&path).is_err(), "{spec}");
-        let read = ClusterPolicies::read(&[write_by_hand("prod", spec), write_by_hand("other", "")]);
-        assert_eq!((read.unusable[0].code(), read.policies.len()), (Some(Code::PolicyUnusable), 1), "{spec}");
+        let read = resolve(&[write_by_hand("prod", spec), write_by_hand("other", "")]);
+        assert_eq!((read.unusable[0].code(), read.of_cluster.policies.len()), (Some(Code::PolicyUnusable), 1), "{spec}");
     }
-    insta::assert_snapshot!(ClusterPolicies::read(&[write_by_hand("prod", others[5])]).unusable[0], @r"
+    insta::assert_snapshot!(resolve(&[write_by_hand("prod", others[5])]).unusable[0], @r"
     the cluster's policy prod cannot be used: /runner.dev/policies/prod:4:16: spec.backup: a cluster's policy cannot have a backup [policy-unusable]
     hint: ask its owner to store it again with `runner policy apply FILE`, or to run `runner policy delete prod`
     ");
@@ -65,7 +70,7 @@ fn a_key_names_no_file_of_the_node() {
     std::fs::write(&file, "{}").unwrap();
     for path in [&file, folder.path()] {
         let spec = format!("plugins: [{{source: 'builtin:rego', settings: {{dataFiles: ['{}']}}}}]", path.display());
-        assert!(ClusterPolicies::read(&[write_by_hand("prod", &spec)]).policies.is_empty());
+        assert!(resolve(&[write_by_hand("prod", &spec)]).of_cluster.policies.is_empty());
     }
 }
 
@@ -89,13 +94,12 @@ fn a_stored_policy_has_the_digest_and_the_rules_of_its_files() {
             "p/policy.yaml",
             &write_text("prod", &format!("plugins: [{{source: 'builtin:rego', settings: {{{settings}}}}}]")),
         );
-        let of_file = PluginChoice::default()
-            .read(std::slice::from_ref(&path), Vec::new(), Vec::new(), &Defaults::built_in())
-            .unwrap();
-        let of_key = ClusterPolicy::read(&pack(&path).unwrap().0).unwrap();
+        let of_file =
+            PolicyRequest { files: vec![path.clone()], ..PolicyRequest::default() }.read(&Defaults::built_in()).unwrap();
+        let of_key = ClusterPolicy::read(&Ok(pack(&path).unwrap().0)).unwrap();
         assert_eq!(
             (&of_key.applied.id, &of_key.plugins[0].settings),
-            (&of_file.applied[0].id, &of_file.plugins[0].settings)
+            (&of_file.policies[0].id, &of_file.plugins[0].settings)
         );
     }
 
@@ -108,12 +112,17 @@ fn a_stored_policy_has_the_digest_and_the_rules_of_its_files() {
 #[test]
 fn several_policies_apply_together_and_none_shadows_a_plugin() {
     let rule = |mode: &str| format!("plugins: [{{name: freeze, source: 'builtin:cel-rules', mode: {mode}}}]");
-    let all = ClusterPolicies::read(&[
+    let all = resolve(&[
         write_by_hand("a", &format!("{}, gate: {{maxLag: 500}}, timeouts: {{approval: 1m}}", rule("Monitor"))),
         write_by_hand("b", &format!("{}, gate: {{maxLag: 5}}, timeouts: {{approval: 2m}}", rule("Enforce"))),
     ]);
-    let names: Vec<_> = all.list_plugins(&[]).into_iter().map(|plugin| plugin.name).collect();
-    assert_eq!((names, all.combine_gates().max_lag), (vec!["freeze".to_owned(), "b.freeze".to_owned()], 5));
+    let names: Vec<_> = all.of_cluster.plugins.iter().map(|plugin| plugin.name.clone()).collect();
+    assert_eq!((names, all.limits.gate.max_lag), (vec!["freeze".to_owned(), "b.freeze".to_owned()], 5));
     let given = [None, Some(GivenTimeout::ByPolicy(Duration::from_secs(600))), Some(GivenTimeout::ByCommand)];
-    assert_eq!(given.map(|it| all.combine_approval_timeouts(it).map(|time| time.as_secs())), [Some(120), Some(600), None]);
+    let wait_under = |given| {
+        let mut sources = all.sources.clone();
+        (sources.own.input.approval_timeout, sources.own.limits.timeouts.approval) = (given, Duration::from_secs(7));
+        PolicySet::resolve(sources).limits.timeouts.approval.as_secs()
+    };
+    assert_eq!(given.map(wait_under), [120, 600, 7]);
 }

@@ -1,9 +1,9 @@
 use super::*;
-use crate::policy::choice::PluginChoice;
+use crate::policy::choice::NodePolicy;
 
 const RULE: &str = "plugins: [{name: rule, source: 'builtin:cel-rules', settings: {checks: []}}]";
 
-fn choose_policies(choice: &PluginChoice, specs: &[&str]) -> Chosen {
+fn choose_policies(request: PolicyRequest, specs: &[&str]) -> NodePolicy {
     let folder = tempfile::tempdir().unwrap();
     let write = |(number, spec): (usize, &&str)| {
         let path = folder.path().join(format!("{number}.yaml"));
@@ -12,37 +12,35 @@ fn choose_policies(choice: &PluginChoice, specs: &[&str]) -> Chosen {
         path
     };
     let files: Vec<_> = specs.iter().enumerate().map(write).collect();
-    choice.read(&files, Vec::new(), Vec::new(), &Defaults::built_in()).unwrap()
+    PolicyRequest { files, ..request }.read(&Defaults::built_in()).unwrap()
 }
 
 /// Returns what alters the last policy, and the result.
 fn watch_under(specs: &[&str], arguments: &str, defers: bool) -> (Option<String>, Watch) {
-    let mut chosen = choose_policies(&PluginChoice::default(), specs);
     let watch = Some(WatchFlags { watch: serde_json::from_str(arguments).unwrap(), defers });
-    let effective = chosen.combine(&Flags { watch, ..Flags::default() }, &Defaults::built_in()).unwrap();
-    (chosen.applied.pop().unwrap().altered_by, effective.watch)
+    let mut chosen = choose_policies(PolicyRequest { watch, ..PolicyRequest::default() }, specs);
+    (chosen.policies.pop().unwrap().altered_by, chosen.watch)
 }
 
 #[test]
 fn flags_beat_the_policy_and_never_in_silence() {
-    let mut chosen = choose_policies(&PluginChoice::default(), &["gate: {maxLag: 10, stability: 2s}, timeouts: {lock: 1m}"]);
     let gate = policy::Gate { max_lag: Some(500), stability: "2s".parse().ok(), interval: None };
-    let flags = Flags { spec: Spec { gate, ..Spec::default() }, watch: None, is_external: true };
-    let RunLimits { gate, timeouts, .. } = chosen.combine(&flags, &Defaults::built_in()).unwrap().limits;
+    let flags = PolicyRequest { spec: Spec { gate, ..Spec::default() }, is_external: true, ..PolicyRequest::default() };
+    let chosen = choose_policies(flags, &["gate: {maxLag: 10, stability: 2s}, timeouts: {lock: 1m}"]);
+    let RunLimits { gate, timeouts, .. } = chosen.limits;
     assert_eq!((gate.max_lag, gate.stability), (500, Duration::from_secs(2)));
     assert_eq!((timeouts.lock, timeouts.start), (Duration::from_secs(60), Duration::from_secs(1800)));
     assert_eq!(chosen.overrides, ["--max-lag 500 overrides the policy's 10"]);
-    assert_eq!(chosen.applied[0].altered_by.as_deref(), Some("--max-lag"));
+    assert_eq!(chosen.policies[0].altered_by.as_deref(), Some("--max-lag"));
 }
 
 #[test]
 fn a_flag_that_changes_nothing_alters_no_policy() {
     for (settings, cause) in [(r#"{"checks": []}"#, None), ("{}", Some("--plugin-settings"))] {
         let choice =
-            PluginChoice { plugin_settings: vec![("rule".to_owned(), settings.to_owned())], ..PluginChoice::default() };
-        let mut chosen = choose_policies(&choice, &[RULE]);
-        chosen.combine(&Flags::default(), &Defaults::built_in()).unwrap();
-        assert_eq!(chosen.applied[0].altered_by.as_deref(), cause);
+            PolicyRequest { plugin_settings: vec![("rule".to_owned(), settings.to_owned())], ..PolicyRequest::default() };
+        let chosen = choose_policies(choice, &[RULE]);
+        assert_eq!(chosen.policies[0].altered_by.as_deref(), cause);
     }
 }
 
@@ -80,7 +78,8 @@ fn another_policy_cannot_loosen_the_watch_of_a_required_one() {
 #[test]
 fn an_override_leaves_out_only_the_entry_that_cannot_be_read() {
     let spec = "plugins: [{source: ./missing.wasm}, {source: 'builtin:run-summary'}], backup: {folder: /backups}";
-    let chosen = choose_policies(&PluginChoice { is_overridden: true, ..PluginChoice::default() }, &[spec]);
+    let chosen =
+        choose_policies(PolicyRequest { override_reason: Some("INC-1".to_owned()), ..PolicyRequest::default() }, &[spec]);
     let names: Vec<_> = chosen.plugins.iter().map(|plugin| &plugin.name).collect();
     assert_eq!((names, chosen.backups.len(), chosen.overrides.len()), (vec![&"run-summary".to_owned()], 1, 1));
 }

@@ -46,8 +46,8 @@ pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt:
 /// Whether a resumed join is refused by something that it did not begin with. It then stays as it is, so that the operator can
 /// resume it with the right policy or an override.
 fn is_held_by_todays_policy(run: &Run, failure: &Failure) -> bool {
-    let has_new_rules = run.amendment.is_some() || run.stored.judges.is_some();
-    let is_by_plugin = has_new_rules && matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
+    let is_by_plugin =
+        !run.rules.judges.is_empty() && matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
     run.is_resumed && !run.member.promotion_sent && (run.checks.is_unadmitted || is_by_plugin)
 }
 

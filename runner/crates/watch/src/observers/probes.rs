@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use runner_core::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, MemberStatus, quorum};
+use runner_core::overload::attend;
+use runner_core::pipeline::absent::ask_status;
 use tokio::time::Instant;
-
-use crate::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, MemberStatus, quorum};
-use crate::overload::attend;
-use crate::pipeline::absent::ask_status;
 
 /// How long a voter must show no sign of life. A restart of etcd usually takes less.
 const LOST_DELAY: Duration = Duration::from_secs(8);

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use crate::Problem;
 use crate::cluster::{Member, MemberId};
 
 /// Names members: `cp-4`, `8e9e05c52164694d`, `label:KEY`, `label:KEY=VALUE`, or the same with `annotation:`.
@@ -29,6 +31,13 @@ pub struct NodeMetadata {
     pub annotations: BTreeMap<String, String>,
 }
 
+/// The Nodes of the members' machines.
+#[async_trait]
+pub trait NodeSource: Send + Sync {
+    /// Returns the Node of this name, or `None` if there is none. Answers or fails within seconds.
+    async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem>;
+}
+
 impl Selector {
     /// Whether it looks at Nodes.
     pub fn needs_node(&self) -> bool {
@@ -36,12 +45,14 @@ impl Selector {
     }
 
     /// Whether it is this member's name or id.
-    pub(crate) fn names(&self, member: &Member) -> bool {
+    #[doc(hidden)]
+    pub fn names(&self, member: &Member) -> bool {
         matches!(self, Self::Member(name) if *name == member.name || name.parse().is_ok_and(|id: MemberId| id == member.id))
     }
 
     /// Whether it is a label or an annotation that this Node has.
-    pub(super) fn matches(&self, node: &NodeMetadata) -> bool {
+    #[doc(hidden)]
+    pub fn matches(&self, node: &NodeMetadata) -> bool {
         let (found, wanted) = match self {
             Self::Member(_) => return false,
             Self::Label(key, value) => (node.labels.get(key), value),

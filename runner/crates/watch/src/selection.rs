@@ -5,24 +5,15 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use async_trait::async_trait;
-
-use super::selector::{NodeMetadata, Selector};
-use crate::Problem;
-use crate::clock::Moment;
-use crate::cluster::Member;
+use runner_core::Problem;
+use runner_core::clock::Moment;
+use runner_core::cluster::Member;
+use runner_core::pipeline::{NodeMetadata, NodeSource, Selector};
 
 /// How old an answer about a Node may be when a promotion begins.
-pub(super) const FRESH: Duration = Duration::from_secs(1);
+pub(super) const MAX_NODE_AGE: Duration = Duration::from_secs(1);
 /// How old it may be when only a report depends on it.
-pub(super) const STALE: Duration = Duration::from_secs(30);
-
-/// The Nodes of the members' machines.
-#[async_trait]
-pub trait NodeSource: Send + Sync {
-    /// Returns the Node of this name, or `None` if there is none. Answers or fails within seconds.
-    async fn node(&self, name: &str) -> Result<Option<NodeMetadata>, Problem>;
-}
+pub(super) const MAX_REPORTED_NODE_AGE: Duration = Duration::from_secs(30);
 
 /// Why a watcher does not touch a member.
 #[derive(Clone, Debug)]
@@ -41,7 +32,7 @@ pub(super) enum LeftAlone {
 pub(super) struct Selection {
     members: Vec<Selector>,
     except: Vec<Selector>,
-    nodes: Option<Arc<dyn NodeSource>>,
+    pub(super) nodes: Option<Arc<dyn NodeSource>>,
     answers: Mutex<BTreeMap<String, (Moment, Answer)>>,
 }
 
@@ -85,7 +76,7 @@ impl Selection {
 
     async fn node(&self, name: &str, max_age: Duration) -> Answer {
         let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
-        answers().retain(|_, (at, _)| at.elapsed() < STALE);
+        answers().retain(|_, (at, _)| at.elapsed() < MAX_REPORTED_NODE_AGE);
         if let Some((_, answer)) = answers().get(name).filter(|(at, _)| at.elapsed() < max_age) {
             return answer.clone();
         }

@@ -5,67 +5,52 @@
 //! or as many voters as are wanted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::clock::Moment;
+use runner_core::cluster::split::is_about_other_id;
+use runner_core::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
+use runner_core::pipeline::absent::Presence;
+use runner_core::pipeline::{Absent, JoinLock, NodeSource, Selector, find_untested, makes_way, quiet};
+use runner_core::{Problem, runner};
 use tokio::time::Instant;
 
-pub use self::consent::Consent;
-pub use self::continuity::Continuity;
-pub(crate) use self::obstacle::Obstacle;
-pub use self::selection::NodeSource;
-pub use self::selector::{NodeMetadata, Selector};
-
-use self::selection::{FRESH, LeftAlone, STALE, Selection};
-use super::absent::Presence;
-use super::quiet::{self, Quiet};
-use super::removal::makes_way;
-use super::versions::find_untested;
-use super::{Absent, JoinLock};
-use crate::clock::Moment;
-use crate::cluster::split::is_about_other_id;
-use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
-use crate::human;
-use crate::runner;
-
-mod consent;
-mod continuity;
-mod obstacle;
-mod selection;
-mod selector;
+use crate::Consent;
+use crate::learner::{Learner, MIN_LEARNER_UPTIME, Waits, find_wait};
+use crate::revision::HighestRevision;
+use crate::selection::{LeftAlone, MAX_NODE_AGE, MAX_REPORTED_NODE_AGE, Selection};
 
 /// The pause between two looks at a cluster without a learner.
-const QUIET: Duration = Duration::from_secs(5);
+const QUIET_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a cluster does not count as quiet after its members have changed. A learner often follows a removal.
 const QUIET_DELAY: Duration = Duration::from_secs(60);
 /// The pause while a learner stands by.
-const IDLE: Duration = Duration::from_millis(250);
+const STANDBY_INTERVAL: Duration = Duration::from_millis(250);
 /// The same while a learner that is to get a vote catches up.
-const SOON: Duration = Duration::from_millis(100);
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(100);
 /// The pause after a failed promotion of the same learner. It doubles with each failure.
-const AGAIN: Duration = Duration::from_secs(5);
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// The longest such pause.
-const LONGEST: Duration = Duration::from_secs(10 * 60);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(10 * 60);
 
 /// How long the plugins may think about a learner at the first try. Meanwhile no other node can join.
-const THINK: Duration = Duration::from_secs(30);
+const FIRST_APPROVAL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a learner that is ready is left to a join in progress, which may be its own. After that the watcher waits in
 /// the queue for the join lock: the join may be waiting for this learner, and makes way for whoever queues.
-const OWN_JOIN: Duration = Duration::from_secs(5);
+const JOIN_GRACE_PERIOD: Duration = Duration::from_secs(5);
 
 /// How long a lost voter is known to be lost. [`Absent`] looks every few seconds; after a longer pause, for
 /// example because this process was stopped, it must look again.
-const KNOWN: Duration = Duration::from_secs(30);
+const MAX_LOSS_AGE: Duration = Duration::from_secs(30);
 
-/// How long a learner that came up after a voter was lost must be ready before it takes that voter's place. After a power cut
-/// the machines do not come back at the same time.
-const STEADY: Duration = Duration::from_secs(5 * 60);
+/// How often all endpoints are asked while the members stay the same. A second cluster may answer at one of them.
+const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
 /// Which learners get a vote, and how many voters there are to be.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
     /// The learners. If this is empty, all learners.
     pub members: Vec<Selector>,
@@ -101,89 +86,62 @@ pub enum Look {
 
 /// The search for learners, with what is known from earlier looks.
 pub struct Watcher {
-    wanted: Wanted,
-    selection: Arc<Selection>,
+    pub(crate) wanted: Wanted,
+    pub(crate) selection: Arc<Selection>,
     /// What was last reported about the members that are left alone because of their Nodes.
-    left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
+    pub(crate) left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
     /// What was last reported about each voter.
     presence: BTreeMap<MemberId, Presence>,
     /// The voters that are down, and whose Nodes protected them when they were last read.
-    protected: BTreeSet<MemberId>,
+    pub(crate) protected: BTreeSet<MemberId>,
     /// Whether a voter has been down for too long, whatever its Node says. It then matters when a learner comes up.
-    overdue: bool,
+    is_overdue: bool,
     /// The endpoints that were given.
     given: Vec<String>,
     /// The endpoints of the voters, the leader's first. Empty until the cluster was read.
     known: Vec<String>,
     /// The cluster's id, once it was read. Its endpoints may belong to another cluster some day.
     cluster: Option<u64>,
-    continuity: Arc<Continuity>,
-    learners: BTreeMap<MemberId, Learner>,
+    highest: HighestRevision,
+    /// The members of a cluster that answers with a lower revision, and the alert about that.
+    setback: Option<(MemberList, Problem)>,
+    /// When all endpoints were last asked, or `None` if the next look must ask them.
+    full_look_at: Option<Moment>,
+    pub(crate) learners: BTreeMap<MemberId, Learner>,
     /// The member list at the last look.
-    list: MemberList,
+    pub(crate) list: MemberList,
     /// When it last differed from the one before.
     changed_at: Option<Instant>,
     /// A voter that is lost, and makes way for a learner, and when [`Self::set_lost`] last said so. `None` if that is in doubt.
-    lost: Option<(Member, Option<Moment>)>,
+    pub(crate) lost: Option<(Member, Option<Moment>)>,
     /// Why the cluster could not be read, or `None` if it could.
-    silent: Option<Reason>,
+    last_error: Option<Reason>,
     /// The warnings about untested versions that were reported.
     version_warnings: BTreeSet<String>,
-}
-
-/// What is known about a learner that has no vote yet.
-#[derive(Default)]
-struct Learner {
-    /// Whether it has a place, and its Node allows it a vote.
-    eligible: bool,
-    /// What was last reported about it.
-    told: Option<Discriminant<Waits>>,
-    /// While it catches up: what it had applied when it last made progress, and when that was.
-    progress: Option<(u64, Instant)>,
-    /// Whether its lack of progress was reported.
-    stuck: bool,
-    /// When its promotion may be tried again, and the pause before that.
-    failed: Option<(Instant, Duration)>,
-    /// Since when it is ready and waits for a join in progress.
-    joins: Option<Instant>,
-    /// When it last did not answer, or was first seen, while a voter was lost.
-    silent: Option<Instant>,
-    quiet: Quiet,
-}
-
-/// Why a learner has no vote yet.
-enum Waits {
-    Unstarted,
-    Silent(ClusterError),
-    Behind(u64),
-    Enough(usize),
-    Join,
-    Back,
 }
 
 impl Watcher {
     /// Starts from these endpoints. Sends nothing yet.
     pub fn new(wanted: Wanted, endpoints: Vec<String>) -> Self {
-        let (known, learners, list) = (Vec::new(), BTreeMap::new(), MemberList::default());
-        let (selection, left_alone) =
-            (Arc::new(Selection::new(wanted.members.clone(), wanted.except.clone(), None)), BTreeMap::new());
         Self {
+            selection: Arc::new(Selection::new(wanted.members.clone(), wanted.except.clone(), None)),
             wanted,
-            selection,
-            left_alone,
+            left_alone: BTreeMap::new(),
             presence: BTreeMap::new(),
             protected: BTreeSet::new(),
-            overdue: false,
+            is_overdue: false,
             given: endpoints,
-            known,
+            known: Vec::new(),
             cluster: None,
-            continuity: Arc::default(),
-            learners,
-            list,
+            highest: HighestRevision::default(),
+            setback: None,
+            full_look_at: None,
+            learners: BTreeMap::new(),
+            list: MemberList::default(),
             changed_at: None,
             lost: None,
             version_warnings: BTreeSet::new(),
-            silent: None,
+            last_error: None,
         }
     }
 
@@ -194,50 +152,69 @@ impl Watcher {
         self
     }
 
-    /// Stays with the cluster that an earlier watcher has followed.
-    #[must_use]
-    pub(crate) fn with_continuity(self, continuity: Arc<Continuity>) -> Self {
-        Self { continuity, ..self }
+    /// Watches for other learners or numbers from now on.
+    pub(crate) fn set_wanted(&mut self, wanted: Wanted) {
+        let selection = Selection::new(wanted.members.clone(), wanted.except.clone(), self.selection.nodes.clone());
+        (self.wanted, self.selection) = (wanted, Arc::new(selection));
+        self.learners.clear();
+        self.left_alone.clear();
+        self.protected.clear();
+        self.lost = None;
     }
 
     /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
-    /// `lock` is only read.
-    ///
-    /// Without a learner that may get a vote, this costs one member list.
     #[doc(hidden)]
     pub async fn observe(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
-        match self.next(cluster, lock, tell).await {
-            Ok(ready) => {
-                if self.silent.take().is_some() {
-                    tell("the cluster answers again".to_owned());
-                }
-                let Some(learner) = ready else { return Look::Nothing };
-                let in_doubt = |known: Option<Moment>| known.is_none_or(|known| known.elapsed() > KNOWN);
-                if self.lost.as_ref().is_some_and(|(_, known)| in_doubt(*known)) {
-                    return Look::Nothing;
-                }
-                let failed = self.learners.get(&learner.member.id).and_then(|learner| learner.failed);
-                Look::Ready {
-                    learner: Box::new(learner),
-                    think: failed.map_or(THINK, |(_, pause)| 12 * pause),
-                    in_place_of: self.makes_way().cloned(),
-                }
-            }
+        let ready = match self.find_ready(cluster, lock, tell).await {
+            Ok(ready) => ready,
             // A second cluster with the same id has not replaced this one, and is a reason for the watcher's alerts.
-            Err(error) if is_about_other_id(&error) && self.cluster.is_some() => Look::OtherCluster(error),
+            Err(error) if is_about_other_id(&error) && self.cluster.is_some() => return Look::OtherCluster(error),
             Err(error) => {
-                self.continuity.outdate_mark();
-                let is_split = error.reason == Reason::ClusterIdMismatch;
-                if is_split {
-                    self.continuity.note_second_cluster();
-                }
-                if self.silent.replace(error.reason) != Some(error.reason) {
+                // A second cluster often appears during an outage.
+                self.full_look_at = None;
+                if self.last_error.replace(error.reason) != Some(error.reason) {
+                    let is_split = error.reason == Reason::ClusterIdMismatch;
                     let hint = if is_split { format!("; run {}", runner!("status")) } else { String::new() };
                     tell(format!("cannot read the cluster, trying again until it answers: {error}{hint}"));
                 }
-                Look::Unreachable
+                return Look::Unreachable;
             }
+        };
+        if self.setback.is_some() {
+            return Look::Unreachable;
         }
+        if self.last_error.take().is_some() {
+            tell("the cluster answers again".to_owned());
+        }
+
+        let Some(learner) = ready else { return Look::Nothing };
+        if let Some((_, confirmed_at)) = &self.lost
+            && confirmed_at.is_none_or(|at| at.elapsed() > MAX_LOSS_AGE)
+        {
+            return Look::Nothing;
+        }
+        let failed = self.learners.get(&learner.member.id).and_then(|learner| learner.failed);
+        Look::Ready {
+            learner: Box::new(learner),
+            think: failed.map_or(FIRST_APPROVAL_TIMEOUT, |(_, pause)| 12 * pause),
+            in_place_of: self.makes_way().cloned(),
+        }
+    }
+
+    /// Returns the voters' endpoints, and then the other given ones.
+    pub(crate) fn list_all_endpoints(&self) -> Vec<String> {
+        let given = self.given.iter().filter(|url| !self.known.contains(url));
+        self.known.iter().chain(given).cloned().collect()
+    }
+
+    /// Returns the members of the cluster that has last answered, even if the watcher does not act on that cluster.
+    pub(crate) fn get_answering_list(&self) -> &MemberList {
+        self.setback.as_ref().map_or(&self.list, |(list, _)| list)
+    }
+
+    /// Returns the alert about a cluster whose revision has gone back.
+    pub(crate) fn get_setback(&self) -> Option<Problem> {
+        self.setback.as_ref().map(|(_, alert)| alert.clone())
     }
 
     /// Returns the endpoints of the voters, the leader's first. Empty if the cluster was never read.
@@ -261,7 +238,7 @@ impl Watcher {
         let voters = self.replaceable();
         absent.find(cluster, &self.known, &self.list, &voters).await;
         self.protected.retain(|id| absent.has(*id));
-        self.overdue = false;
+        self.is_overdue = false;
         let mut lost = None;
         self.presence.retain(|id, _| self.list.get(*id).is_some());
         for voter in voters {
@@ -279,8 +256,8 @@ impl Watcher {
                 absent.forgive(voter.id);
             }
             let due = absent.for_long(voter.id);
-            self.overdue |= due;
-            match self.node_allows(&voter, if due { FRESH } else { STALE }, tell).await {
+            self.is_overdue |= due;
+            match self.node_allows(&voter, if due { MAX_NODE_AGE } else { MAX_REPORTED_NODE_AGE }, tell).await {
                 Ok(()) if due => lost = lost.or(Some(voter)),
                 Ok(()) => drop(self.protected.remove(&voter.id)),
                 Err(LeftAlone::Excepted(_)) => drop(self.protected.insert(voter.id)),
@@ -335,11 +312,11 @@ impl Watcher {
 
     /// Returns how long to wait before the next look.
     pub fn pause(&self) -> Duration {
-        let near = |learner: &Learner| learner.progress.is_some() && !learner.stuck;
+        let near = |learner: &Learner| learner.progress.is_some() && !learner.is_stuck;
         if self.learners.is_empty() && self.changed_at.is_none_or(|at| at.elapsed() >= QUIET_DELAY) {
-            return QUIET;
+            return QUIET_INTERVAL;
         }
-        if self.learners.values().any(near) { SOON } else { IDLE }
+        if self.learners.values().any(near) { CATCH_UP_INTERVAL } else { STANDBY_INTERVAL }
     }
 
     /// Lets every learner be tried again at once.
@@ -350,41 +327,60 @@ impl Watcher {
     /// Notes that the promotion of this learner has failed. Returns how long it is left alone.
     pub fn failed(&mut self, id: MemberId) -> Duration {
         let learner = self.learners.entry(id).or_default();
-        let pause = learner.failed.map_or(AGAIN, |(_, pause)| (2 * pause).min(LONGEST));
+        let pause = learner.failed.map_or(MIN_RETRY_DELAY, |(_, pause)| (2 * pause).min(MAX_RETRY_DELAY));
         learner.failed = Some((Instant::now() + pause, pause));
         pause
     }
 
-    async fn next(
+    /// Whether the usual voter has the same members as at the last look, and no lower revision. Other members may mean another
+    /// cluster with the same id.
+    async fn is_unchanged(&mut self, cluster: &dyn Cluster) -> bool {
+        let Some(endpoint) = self.known.first() else { return false };
+        if self.full_look_at.is_none_or(|at| at.elapsed() >= FULL_LOOK_INTERVAL) {
+            return false;
+        }
+        if cluster.member_list(endpoint).await.as_ref() != Ok(&self.list) {
+            return false;
+        }
+        !self.highest.is_due() || self.highest.find_setback(cluster, endpoint).await == Ok(None)
+    }
+
+    /// Returns a learner that is ready for its vote.
+    async fn find_ready(
         &mut self,
         cluster: &dyn Cluster,
         lock: &dyn JoinLock,
         tell: &(dyn Fn(String) + Sync),
     ) -> Result<Option<MemberView>> {
-        // A second cluster often appears during an outage, and stays reported until it is gone.
-        if let Some(endpoint) = self.known.first().filter(|_| !self.continuity.is_renewal_due())
-            && let Ok(list) = cluster.member_list(endpoint).await
-            // Other members may mean another cluster with the same id.
-            && list == self.list
-        {
-            // Over the years, all of these may be replaced.
-            let urls = list.voters().flat_map(|voter| &voter.client_urls).filter(|url| *url != endpoint);
-            self.known = std::iter::once(endpoint).chain(urls).cloned().collect();
-            if !self.any(&list, tell).await {
+        if self.is_unchanged(cluster).await {
+            // A voter that did not answer at the last full look may be needed for the next.
+            let first = self.known[0].clone();
+            let others = self.list.voters().flat_map(|voter| voter.client_urls.clone()).filter(|url| *url != first);
+            self.known = std::iter::once(first.clone()).chain(others).collect();
+            if !self.update_learners(&self.list.clone(), tell).await {
                 return Ok(None);
             }
         }
-        let given = self.given.iter().filter(|url| !self.known.contains(url));
-        let endpoints: Vec<_> = self.known.iter().chain(given).cloned().collect();
-        let view = View::read_cluster(cluster, &endpoints, self.cluster).await?;
-        self.continuity.follow(cluster, &view, tell).await?;
+        let view = View::read_cluster(cluster, &self.list_all_endpoints(), self.cluster).await?;
+        if let Some(highest) = self.highest.find_setback(cluster, view.membership_endpoint()?).await? {
+            let alert = explain_setback(highest);
+            if self.setback.is_none() {
+                tell(format!("{}; {}", alert.message, alert.hints.join("; ")));
+            }
+            (self.setback, self.full_look_at) = (Some((view.list(), alert)), None);
+            return Ok(None);
+        }
+        if self.setback.take().is_some() {
+            tell("the cluster has its revision again".to_owned());
+        }
+        self.full_look_at = Some(Moment::present());
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
         for finding in find_untested(&view, None) {
             if self.version_warnings.insert(finding.message.clone()) {
                 tell(finding.message);
             }
         }
-        if !self.any(&view.list(), tell).await {
+        if !self.update_learners(&view.list(), tell).await {
             return Ok(None);
         }
         // Without the leader's own status, nobody knows how far behind a learner is.
@@ -397,25 +393,25 @@ impl Watcher {
         let (mut ready, takes_place) = (None, self.makes_way().is_some());
         for seen in &view.members {
             let Some(learner) = self.learners.get_mut(&seen.member.id) else { continue };
-            if (takes_place || self.overdue) && seen.status.is_err() {
+            if (takes_place || self.is_overdue) && seen.status.is_err() {
                 learner.silent = Some(Instant::now());
             }
-            if !learner.eligible {
+            if !learner.is_eligible {
                 continue;
             }
-            match waits(seen, committed, self.wanted.max_lag) {
+            match find_wait(seen, committed, self.wanted.max_lag) {
                 Some(why) => {
                     let waits = quiet::Waits::by_status(seen.status.as_ref(), committed, self.wanted.max_lag);
                     if learner.quiet.is_due(waits, committed) {
                         learner.quiet.write_for(seen.member.id, waits, cluster, leader).await;
                     }
-                    learner.waits(&seen.member, why, tell);
-                    learner.catches_up(seen, self.wanted.stall, tell);
+                    learner.report_wait(&seen.member, why, tell);
+                    learner.follow_progress(seen, self.wanted.stall, tell);
                 }
                 None => {
-                    (learner.progress, learner.stuck) = (None, false);
-                    if takes_place && learner.silent.is_some_and(|silent| silent.elapsed() < STEADY) {
-                        learner.waits(&seen.member, Waits::Back, tell);
+                    (learner.progress, learner.is_stuck) = (None, false);
+                    if takes_place && learner.silent.is_some_and(|silent| silent.elapsed() < MIN_LEARNER_UPTIME) {
+                        learner.report_wait(&seen.member, Waits::Back, tell);
                     } else if learner.failed.is_none_or(|(until, _)| Instant::now() >= until) {
                         ready = ready.or(Some(seen));
                     }
@@ -425,16 +421,16 @@ impl Watcher {
         let Some(ready) = ready else { return Ok(None) };
         let joining = lock.waited_for(view.membership_endpoint()?).await?;
         let learner = self.learners.entry(ready.member.id).or_default();
-        if joining && learner.joins.get_or_insert_with(Instant::now).elapsed() < OWN_JOIN {
-            learner.waits(&ready.member, Waits::Join, tell);
+        if joining && learner.waits_for_join_since.get_or_insert_with(Instant::now).elapsed() < JOIN_GRACE_PERIOD {
+            learner.report_wait(&ready.member, Waits::Join, tell);
             return Ok(None);
         }
-        learner.joins = None;
+        learner.waits_for_join_since = None;
         Ok(Some(ready.clone()))
     }
 
-    /// Whether a learner in this list needs a closer look. Forgets the learners that are gone.
-    async fn any(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
+    /// Takes the learners of this list. Returns whether one of them needs a closer look.
+    async fn update_learners(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
         if self.list.members.is_empty() {
             let unknown =
                 |except: &&Selector| !except.needs_node() && !list.members.iter().any(|member| except.names(member));
@@ -455,25 +451,25 @@ impl Watcher {
         self.lost.take_if(|(lost, _)| !list.voters().any(|voter| voter.id == lost.id));
         let has_place = voters - usize::from(self.lost.is_some()) < self.wanted.voters;
         // Nodes are also read while no place is free: a missing permission must not first show when a voter is lost.
-        let max_age = if has_place { FRESH } else { STALE };
+        let max_age = if has_place { MAX_NODE_AGE } else { MAX_REPORTED_NODE_AGE };
         let watched: Vec<_> = list.learners().filter(|member| self.selection.may_include(member)).collect();
         self.learners.retain(|id, _| watched.iter().any(|member| member.id == *id));
         for member in watched {
             // A learner has no name before it has started.
             let allowed = !member.started() || self.node_allows(member, max_age, tell).await.is_ok();
-            let new = || Learner { silent: self.overdue.then(Instant::now), ..Learner::default() };
+            let new = || Learner { silent: self.is_overdue.then(Instant::now), ..Learner::default() };
             let learner = self.learners.entry(member.id).or_insert_with(new);
-            learner.eligible = allowed && has_place;
-            if !learner.eligible {
-                (learner.progress, learner.stuck) = (None, false);
+            learner.is_eligible = allowed && has_place;
+            if !learner.is_eligible {
+                (learner.progress, learner.is_stuck) = (None, false);
             }
             if !allowed {
                 learner.told = None;
             } else if !has_place && member.started() {
-                learner.waits(member, Waits::Enough(voters), tell);
+                learner.report_wait(member, Waits::Enough(voters), tell);
             }
         }
-        self.learners.values().any(|learner| learner.eligible || self.overdue)
+        self.learners.values().any(|learner| learner.is_eligible || self.is_overdue)
     }
 
     /// Checks that the member's Node allows a change of it. Reports each new reason why it does not.
@@ -495,63 +491,8 @@ impl Watcher {
     }
 }
 
-impl Learner {
-    /// Reports why the learner waits, unless that was the last report about it.
-    fn waits(&mut self, member: &Member, why: Waits, tell: &(dyn Fn(String) + Sync)) {
-        if self.told.replace(discriminant(&why)) != Some(discriminant(&why)) {
-            tell(format!("{}: {why}", member.label()));
-        }
-    }
-
-    /// Reports once if the learner has made no progress for too long.
-    fn catches_up(&mut self, seen: &MemberView, stall: Duration, tell: &(dyn Fn(String) + Sync)) {
-        let (now, applied) = (Instant::now(), seen.status.as_ref().map_or(0, |status| status.raft_applied_index));
-        let (last, since) = *self.progress.get_or_insert((applied, now));
-        if applied > last {
-            (self.progress, self.stuck) = (Some((applied, now)), false);
-        } else if now - since >= stall && !std::mem::replace(&mut self.stuck, true) {
-            let (who, time) = (seen.member.label(), human::duration(now - since));
-            tell(match (seen.member.started(), &seen.status) {
-                (false, _) => format!(
-                    "{who} has not published its name for {time}: it may be loading a large database, or not be running; if nobody will start \
-                     it, {} makes room for another one",
-                    runner!("remove {}", seen.member.id)
-                ),
-                (true, Err(error)) => format!("{who} has not answered for {time}, look at its etcd's log: {error}"),
-                (true, Ok(_)) => format!("{who} has made no progress for {time}, look at its etcd's log"),
-            });
-        }
-    }
-}
-
-/// Returns why this learner cannot be promoted now, or `None` if it can. `committed` is the leader's last entry.
-fn waits(seen: &MemberView, committed: u64, max_lag: u64) -> Option<Waits> {
-    if !seen.member.started() {
-        return Some(Waits::Unstarted);
-    }
-    match &seen.status {
-        Err(error) => Some(Waits::Silent(error.clone())),
-        Ok(status) => {
-            let lag = committed.saturating_sub(status.raft_applied_index);
-            (lag > max_lag).then_some(Waits::Behind(lag))
-        }
-    }
-}
-
-impl fmt::Display for Waits {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unstarted => f.write_str("a learner that has not published its name yet"),
-            Self::Silent(error) => write!(f, "a learner that does not answer yet: {error}"),
-            Self::Behind(lag) => write!(f, "a learner that is catching up, {lag} entries behind"),
-            Self::Enough(1) => f.write_str("stays a learner, as the cluster has 1 voter"),
-            Self::Enough(voters) => write!(f, "stays a learner, as the cluster has {voters} voters"),
-            Self::Back => write!(
-                f,
-                "a learner that has just come up, and takes the place of the voter that is down if that one stays down for {} more",
-                human::duration(STEADY)
-            ),
-            Self::Join => f.write_str("a learner that has caught up, and is left to the join in progress for a moment"),
-        }
-    }
+fn explain_setback(highest: u64) -> Problem {
+    Problem::new(format!("the watcher changes nothing: the cluster's revision is below {highest}, which it has had before"))
+        .hint(format!("a second cluster with the same id may answer, so run {} on each node", runner!("status")))
+        .hint("if you have restored a snapshot on purpose, restart the watcher")
 }

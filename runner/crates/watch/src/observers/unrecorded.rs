@@ -1,16 +1,17 @@
 //! Notices the changes of the members that no run has recorded, and adds them to the cluster's history.
 
 use std::convert::Infallible;
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use runner_core::cluster::{Class, Result};
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
+use runner_core::{Problem, clock};
+use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep};
 
-use crate::clock;
-use crate::cluster::{Class, Cluster, Result};
-use crate::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
-use crate::pipeline::JoinLock;
+use super::{Observer, Sighting};
+use crate::WatchEvent;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -34,58 +35,55 @@ struct Follower {
     newest: Option<HistoryEntry>,
 }
 
-/// Follows the members until it is dropped. `connect` returns today's client, lock and endpoints. After each look, `report` gets
-/// the newest unrecorded change of the last hour. `take_sighting` returns the members that the watcher has read since the last
-/// call, with that time.
-pub async fn follow_history(
-    connect: impl Fn() -> (Arc<dyn Cluster>, Arc<dyn JoinLock>, Vec<String>),
-    take_sighting: impl Fn() -> Option<(Members, Timestamp)>,
-    report: impl Fn(Option<&HistoryEntry>),
-    say: impl Fn(&str),
+/// Follows the members. While the cluster has a policy, `alert` gets the newest unrecorded change of the last hour.
+pub(super) async fn follow(
+    observer: &Observer<'_>,
+    has_policy: &(dyn Fn() -> bool + Sync),
+    alert: &Sender<Option<Problem>>,
 ) -> Infallible {
-    let (mut follower, mut failures, mut told_reason) = (Follower::default(), 0, None);
+    let (mut follower, mut told_reason) = (Follower::default(), None);
     loop {
         sleep(POLL_INTERVAL).await;
-        let (cluster, lock, endpoints) = connect();
-        let Some(endpoint) = endpoints.get(failures % endpoints.len().max(1)) else { continue };
         let known = follower.newest.clone();
-        if let Err(error) = Box::pin(follower.look(&*cluster, &*lock, endpoint, take_sighting())).await {
-            failures += 1;
-            // The watcher's loop reports a cluster that does not answer.
-            if error.class() == Class::Fatal && told_reason.replace(error.reason) != Some(error.reason) {
-                say(&format!("cannot keep the cluster's history: {error}"));
-            }
-        }
-
-        let recent = follower.newest.as_ref().filter(|entry| clock::today().duration_since(entry.time) < ALERT_DURATION);
-        if let Some(entry) = recent.filter(|_| follower.newest != known) {
-            say(&format!("the members have changed: {}", entry.describe()));
+        // The controller reports a cluster that does not answer.
+        if let Err(error) = Box::pin(follower.look(observer.get_sighting())).await
+            && error.class() == Class::Fatal
+            && told_reason.replace(error.reason) != Some(error.reason)
+        {
+            observer.say(format!("cannot keep the cluster's history: {error}"));
         }
         // Until the history was read, nobody knows that there is no such change.
-        if follower.cluster.is_some() {
-            report(recent);
+        if follower.cluster.is_none() {
+            continue;
         }
+
+        let mut problem = None;
+        if let Some(entry) =
+            follower.newest.as_ref().filter(|entry| clock::today().duration_since(entry.time) < ALERT_DURATION)
+        {
+            if follower.newest != known {
+                observer.say(format!("the members have changed: {}", entry.describe()));
+            }
+            if has_policy() {
+                problem = Some(Problem::new(format!("a change may have got past the policy: {}", entry.describe())));
+            }
+        }
+        observer.report(WatchEvent::UnrecordedChange(problem.is_some()));
+        alert.send_replace(problem);
     }
 }
 
 impl Follower {
-    async fn look(
-        &mut self,
-        cluster: &dyn Cluster,
-        lock: &dyn JoinLock,
-        endpoint: &str,
-        sighting: Option<(Members, Timestamp)>,
-    ) -> Result<()> {
+    async fn look(&mut self, sighting: Sighting) -> Result<()> {
+        let Some(endpoint) = sighting.voter_endpoints.first() else { return Ok(()) };
+        let (cluster, lock) = (&*sighting.connection.cluster, &sighting.connection.lock);
         let (began, suspected) = (clock::today(), self.suspected.take());
-        if let Some((recorded, _)) = self.recorded.as_ref().filter(|(_, at)| at.elapsed() < IDLE_READ_INTERVAL) {
-            let (members, seen_at) = match sighting {
-                Some(sighting) => sighting,
-                None => (Members::of(&cluster.member_list(endpoint).await?.members), began),
-            };
-            if members == *recorded {
-                self.seen_at = Some(seen_at);
-                return Ok(());
-            }
+        if let Some((recorded, read_at)) = &self.recorded
+            && read_at.elapsed() < IDLE_READ_INTERVAL
+            && Members::of(&sighting.list.members) == *recorded
+        {
+            self.seen_at = self.seen_at.max(Some(sighting.seen_at));
+            return Ok(());
         }
 
         let before = ClusterHistory::read_recent(cluster, endpoint).await?;

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::cluster::{Member, View};
+use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
 use tokio::time::sleep;
 
-use super::selection::{FRESH, LeftAlone, Selection};
-use crate::cluster::{Member, View};
-use crate::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
+use super::selection::{LeftAlone, MAX_NODE_AGE, Selection};
 
 /// The consent of the learner's Node, and of that of the voter that makes way. As a run's [`Platform`], it reads them once
 /// more right before the members change.
@@ -22,7 +22,7 @@ impl Consent {
     /// requests just when a control-plane node is lost.
     pub async fn withdrawn(&self) -> String {
         loop {
-            sleep(FRESH).await;
+            sleep(MAX_NODE_AGE).await;
             if let Some(why) = self.refusal(|why| !matches!(why, LeftAlone::Unknown(_))).await {
                 return why;
             }

@@ -1,49 +1,51 @@
 //! Delivers the news of lost voters to the notifiers.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::change::Notice;
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::PolicyEngine;
+use runner_core::{Problem, human};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;
 
-use crate::change::Notice;
-use crate::cluster::MemberId;
-use crate::pipeline::PolicyEngine;
-use crate::{Problem, human};
+use crate::observers::Observer;
 
 /// The pause before news is sent again: to a notifier that has failed, or whose receiver forgets an alert when it restarts.
 pub(super) const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Loads the notifiers. They are dropped after each delivery, as a watcher may have many clusters.
-pub type LoadNotifiers = Box<dyn Fn() -> Result<Arc<dyn PolicyEngine>, Problem> + Send + Sync>;
+pub(crate) type LoadNotifiers<'a> = &'a (dyn Fn() -> Result<Arc<dyn PolicyEngine>, Problem> + Sync);
 
-/// Delivers the latest news of each voter, until nobody sends any.
-pub(super) async fn deliver_all(mut news: UnboundedReceiver<Notice>, load: LoadNotifiers, say: &(dyn Fn(String) + Sync)) {
+/// Delivers the latest news of each voter.
+pub(super) async fn deliver_all(
+    mut news: UnboundedReceiver<Notice>,
+    load: LoadNotifiers<'_>,
+    observer: &Observer<'_>,
+) -> Infallible {
     // A notifier that cannot be used must not first show when a voter is lost.
-    if let Err(problem) = async { load()?.ready().await }.await {
-        say(format!("cannot tell anybody of a lost voter: {}", problem.message));
+    if let Err(problem) = Box::pin(async { load()?.ready().await }).await {
+        observer.say(format!("cannot tell anybody of a lost voter: {}", problem.message));
     }
 
     let mut untold: BTreeMap<MemberId, Notice> = BTreeMap::new();
     loop {
-        let first = match timeout(RETRY_DELAY, news.recv()).await {
-            Ok(None) => return,
-            Ok(notice) => notice,
-            Err(_) => None,
-        };
+        let first = timeout(RETRY_DELAY, news.recv()).await.unwrap_or_default();
         let notices = first.into_iter().chain(std::iter::from_fn(|| news.try_recv().ok()));
         untold.extend(notices.filter_map(|notice| Some((notice.voter()?.id, notice))));
         if !untold.is_empty()
-            && let Err(problem) = deliver(&mut untold, &load).await
+            && let Err(problem) = Box::pin(deliver(&mut untold, load)).await
         {
-            say(format!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
+            observer.say(format!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
         }
     }
 }
 
 /// Sends the news, and keeps what some notifier has not taken, or needs again.
-async fn deliver(untold: &mut BTreeMap<MemberId, Notice>, load: &LoadNotifiers) -> Result<(), Problem> {
+async fn deliver(untold: &mut BTreeMap<MemberId, Notice>, load: LoadNotifiers<'_>) -> Result<(), Problem> {
     let notifiers = load()?;
 
     let mut result = Ok(());

@@ -1,22 +1,22 @@
 //! Reports the members' health, when a voter is lost, why it is not replaced, and when it is back or removed. It needs no
-//! quorum, and runs beside the watcher's loop, so that neither waits for the other.
+//! quorum.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use tokio::sync::{mpsc, watch};
+use runner_core::change::{Notice, VoterNews};
+use runner_core::cluster::{Cluster, Member, MemberId, MemberList, quorum};
+use runner_core::overload::MAX_LATENESS;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::WatchEvent;
+use super::Observer;
 use super::probes::{Probes, Sign};
-use crate::change::{Notice, VoterNews};
-use crate::cluster::{Cluster, Member, MemberId, MemberList, quorum};
-use crate::overload::{MAX_LATENESS, Overload};
-use crate::pipeline::Obstacle;
+use crate::obstacle::Obstacle;
+use crate::{Overload, WatchEvent};
 
 /// The time between two rounds, each of which reports and starts the probes that are due.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -24,28 +24,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const OVERLOAD_MESSAGE: &str = "the watcher is overloaded or was paused, and may be late to notice a lost voter; if that goes on, \
     give it more processor time or fewer clusters";
 
-/// What the watcher's loop has last seen.
-#[derive(Clone)]
-pub(super) struct Sighting {
-    pub(super) cluster: Arc<dyn Cluster>,
-    /// Empty until the loop has read it, which needs a quorum.
-    pub(super) list: MemberList,
-    /// What would keep each voter from being replaced.
-    pub(super) obstacles: BTreeMap<MemberId, Obstacle>,
-}
-
 /// The voters that were reported as lost, each with the reason that was last given.
 #[derive(Default)]
 struct LostVoters(BTreeMap<MemberId, (Member, Option<Obstacle>)>);
 
-/// Follows the members until it is dropped. `endpoints` are the given ones, and `news` leads to the notifiers.
-pub(super) async fn follow(
-    sightings: watch::Receiver<Sighting>,
-    endpoints: Vec<String>,
-    news: mpsc::UnboundedSender<Notice>,
-    overload: &Overload,
-    report: &(dyn Fn(WatchEvent) + Sync),
-) -> Infallible {
+/// Probes the members. `news` leads to the notifiers.
+pub(super) async fn follow(observer: &Observer<'_>, news: mpsc::UnboundedSender<Notice>, overload: &Overload) -> Infallible {
     let mut probes = Probes::default();
     let mut running = FuturesUnordered::new();
     let mut lost = LostVoters::default();
@@ -71,24 +55,24 @@ pub(super) async fn follow(
         if is_unknown || round.elapsed() > MAX_LATENESS {
             probes.doubt_silence();
             if overload.note() {
-                report(WatchEvent::Message(OVERLOAD_MESSAGE.to_owned()));
+                observer.say(OVERLOAD_MESSAGE.to_owned());
             }
         }
 
-        let sighting = sightings.borrow().clone();
+        let sighting = observer.get_sighting();
+        let cluster = &sighting.connection.cluster;
         if !sighting.list.members.is_empty() {
             list = sighting.list;
         } else if list.members.is_empty() {
-            let Some(found) = read_list_without_quorum(&*sighting.cluster, &endpoints).await else { continue };
+            let Some(found) = read_list_without_quorum(&**cluster, &sighting.endpoints).await else { continue };
             list = found;
         }
         probes.retain(&list);
 
         for notice in lost.update(&list, &probes) {
             if let Some(voter) = notice.voter() {
-                report(WatchEvent::Message(voter.message.clone()));
+                observer.say(voter.message.clone());
             }
-            // Without notifiers, nobody receives it.
             let _ = news.send(notice);
         }
         let alive = count_alive(&list, &probes);
@@ -97,13 +81,13 @@ pub(super) async fn follow(
             _ => (alive < quorum(list.voters().count())).then_some(Obstacle::NoQuorum),
         };
         for line in lost.explain(common.as_ref(), &sighting.obstacles) {
-            report(WatchEvent::Message(line));
+            observer.say(line);
         }
         if let Some(health) = probes.summarize(&list) {
-            report(WatchEvent::Probed(health));
+            observer.report(WatchEvent::Probed(health));
         }
         let due = round.min(Instant::now());
-        running.extend(list.members.iter().filter_map(|member| probes.start(&sighting.cluster, &list, member, due)));
+        running.extend(list.members.iter().filter_map(|member| probes.start(cluster, &list, member, due)));
     }
 }
 

@@ -3,13 +3,13 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::{Look, Watcher};
-use crate::cluster::Member;
-use crate::human;
-use crate::pipeline::absent::Presence;
-use crate::pipeline::removal::makes_way;
-use crate::pipeline::{Absent, Outcome};
-use crate::runner;
+use runner_core::cluster::Member;
+use runner_core::human;
+use runner_core::pipeline::absent::Presence;
+use runner_core::pipeline::{Absent, Outcome, makes_way};
+use runner_core::runner;
+
+use crate::{Look, WatchSettings, Watcher};
 
 /// What keeps a voter in its place. It holds nothing that changes while the cause stays the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +33,8 @@ pub(crate) enum Obstacle {
     OtherVoterFirst,
     /// The last promotion of this learner ended so.
     PromotionFailed(String, Outcome),
+    /// This member, which a recovery has left behind, runs.
+    OldMemberRuns(String),
     /// The promotion of this learner is under way.
     Promoting(String),
     LearnerNotReady,
@@ -40,7 +42,7 @@ pub(crate) enum Obstacle {
 
 impl Watcher {
     /// Returns what would keep this voter in its place if it were down. `absent` is `None` if no voter is to be replaced,
-    /// and `last_outcome` is that of the last promotion.
+    /// and `last` is what has stopped the last promotion.
     ///
     /// What an operator can mend comes before what only takes time.
     pub(crate) fn find_obstacle(
@@ -48,7 +50,8 @@ impl Watcher {
         voter: &Member,
         look: &Look,
         absent: Option<&Absent>,
-        last_outcome: Option<Outcome>,
+        settings: &WatchSettings,
+        last: Option<&Obstacle>,
     ) -> Obstacle {
         let Some(absent) = absent else { return Obstacle::NotEnabled(voter.argument()) };
         if self.selection.excepts(voter) {
@@ -82,14 +85,14 @@ impl Watcher {
         match &self.lost {
             Some((lost, _)) if lost.id == voter.id => {}
             Some(_) if absent.for_long(voter.id) => return Obstacle::OtherVoterFirst,
-            _ => return Obstacle::TooEarly(absent.after),
+            _ => return Obstacle::TooEarly(settings.replace_lost.unwrap_or_default()),
         }
 
-        let failed = standbys.iter().find(|member| self.learners[&member.id].failed.is_some());
-        match (failed.zip(last_outcome), look) {
-            (Some((learner, outcome)), _) => Obstacle::PromotionFailed(learner.label(), outcome),
-            (None, Look::Ready { learner, .. }) => Obstacle::Promoting(learner.member.label()),
-            (None, _) => Obstacle::LearnerNotReady,
+        let has_failed = standbys.iter().any(|member| self.learners[&member.id].failed.is_some());
+        match (last, look) {
+            (Some(last), _) if has_failed || matches!(last, Obstacle::OldMemberRuns(_)) => last.clone(),
+            (_, Look::Ready { learner, .. }) => Obstacle::Promoting(learner.member.label()),
+            _ => Obstacle::LearnerNotReady,
         }
     }
 }
@@ -125,6 +128,9 @@ impl fmt::Display for Obstacle {
                 write!(f, "the policy refuses the promotion of {learner}")
             }
             Self::PromotionFailed(learner, outcome) => write!(f, "the promotion of {learner} has failed ({outcome})"),
+            Self::OldMemberRuns(name) => {
+                write!(f, "{name}, which a recovery has left behind, runs; see {}", runner!("status"))
+            }
             Self::Promoting(learner) => write!(f, "the promotion of {learner} is still under way"),
             Self::LearnerNotReady => f.write_str("no learner is ready to take its place"),
         }

@@ -1,0 +1,191 @@
+//! The one set of policies that applies to a change, for runs, `status`, rehearsals and the watcher.
+//!
+//! This node's policy comes first. The cluster's policies only tighten it, so no flag reaches them.
+
+use runner_config::policy::{Backup, Watch};
+use runner_core::pipeline::Failure;
+use runner_core::policy_keys::StoredEntry;
+use runner_core::requirement::AppliedPolicy;
+
+use super::choice::{NodePolicy, add_plugins};
+use super::chosen_plugin::ChosenPlugin;
+use super::cluster_policies::ClusterPolicy;
+use super::effective::GivenTimeout;
+use super::policy_source::Stamp;
+use super::request::PolicyRequest;
+use crate::defaults::Defaults;
+use crate::setup::planned::RunLimits;
+
+/// Everything that a set is made from.
+#[derive(Clone, Debug)]
+pub struct Sources {
+    pub own: NodePolicy,
+    /// A watcher's arguments. With them, changed files take the place of `own`.
+    pub request: Option<PolicyRequest>,
+    /// What the files have become during a run. The run obeys both these rules and `own`.
+    pub later: Option<NodePolicy>,
+    /// The policies that the cluster stores now. A deleted one no longer applies.
+    pub stored: Vec<StoredEntry>,
+    /// What the files held when they were last read, or `None` if they must be read again.
+    pub stamp: Option<Stamp>,
+}
+
+/// What a refresh does about this node's files.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Files {
+    Keep,
+    ReadIfChanged,
+    /// Reads them even if they look the same, because a plugin in the store may have been updated.
+    Read,
+}
+
+/// The policies of one source, with the plugins that no earlier source has.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Layer {
+    pub policies: Vec<AppliedPolicy>,
+    pub plugins: Vec<ChosenPlugin>,
+}
+
+/// What all policies say together.
+#[derive(Clone, Debug)]
+pub struct PolicySet {
+    pub sources: Sources,
+    pub of_cluster: Layer,
+    pub of_later_files: Layer,
+    pub limits: RunLimits,
+    pub watch: Watch,
+    pub backups: Vec<Backup>,
+    /// Why some of the cluster's policies cannot be used.
+    pub unusable: Vec<Failure>,
+}
+
+impl Sources {
+    /// Returns the sources of a command that has just read this node's policy.
+    pub fn new(own: NodePolicy, stored: Vec<StoredEntry>) -> Self {
+        Self { stamp: own.source.stamp.clone(), own, request: None, later: None, stored }
+    }
+
+    fn replace_own(&mut self, mut today: NodePolicy) -> Result<(), Failure> {
+        // An editor or a deployment may have moved the file away for a moment.
+        if let (Some(gone), []) = (self.own.policies.first(), &today.policies[..]) {
+            return Err(Failure::bad_input(format!("{} is gone", gone.file.display()))
+                .hint("put it back; or restart the watcher, which then runs without a policy"));
+        }
+        today.input.told = self.own.input.told.clone();
+        self.stamp.clone_from(&today.source.stamp);
+        self.own = today;
+        Ok(())
+    }
+
+    fn add_later(&mut self, mut today: NodePolicy) {
+        let known = &self.later.as_ref().unwrap_or(&self.own).policies;
+        if today.policies.iter().all(|policy| known.iter().any(|other| other.id == policy.id)) {
+            return;
+        }
+        if self.own.input.override_reason.is_some() {
+            today.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        }
+        // A flag that alters the policy has not touched today's plugins, but still sets the gate.
+        if let Some(flag) = self.own.policies.iter().find_map(|policy| policy.altered_by.clone()) {
+            today.policies.iter_mut().for_each(|policy| policy.altered_by = Some(flag.clone()));
+        }
+        self.later = Some(today);
+    }
+}
+
+impl PolicySet {
+    /// Combines the sources. Reads no file, and loads no plugin.
+    pub fn resolve(sources: Sources) -> Self {
+        let own = &sources.own;
+        let is_overridden = own.input.override_reason.is_some();
+        let (mut limits, mut watch, mut backups) = (own.limits, own.watch.clone(), own.backups.clone());
+        let mut plugins = own.plugins.clone();
+
+        let (mut of_cluster, mut unusable, mut longest_approval) = (Layer::default(), Vec::new(), None);
+        for policy in sources.stored.iter().map(ClusterPolicy::read) {
+            let policy = match policy {
+                Ok(policy) => policy,
+                Err(refusal) => {
+                    unusable.push(refusal);
+                    continue;
+                }
+            };
+            if !is_overridden {
+                limits.gate = limits.gate.tighten(policy.spec.gate.over(limits.gate));
+            }
+            longest_approval = longest_approval.max(policy.spec.timeouts.approval);
+            watch.except.extend(policy.spec.watch.except);
+            add_plugins(&mut plugins, policy.plugins, &policy.applied.id.name);
+            of_cluster.policies.push(policy.applied);
+        }
+        limits.timeouts.approval = match (longest_approval, own.input.approval_timeout) {
+            (None, _) | (_, Some(GivenTimeout::ByCommand)) => limits.timeouts.approval,
+            (Some(stored), Some(GivenTimeout::ByPolicy(of_node))) => stored.0.max(of_node),
+            (Some(stored), None) => stored.0,
+        };
+
+        let (mut of_later_files, earlier_plugins) = (Layer::default(), plugins.len());
+        if let Some(later) = sources.later.clone() {
+            limits.gate = limits.gate.tighten(later.demanded_gate.over(limits.gate));
+            backups.extend(later.backups.into_iter().filter(|backup| !own.backups.contains(backup)));
+            add_plugins(&mut plugins, later.plugins, "today");
+            of_later_files.policies = later.policies;
+        }
+        of_later_files.plugins = plugins.split_off(earlier_plugins);
+        of_cluster.plugins = plugins.split_off(own.plugins.len());
+        of_cluster.plugins.sort_by_key(|plugin| plugin.order);
+        if is_overridden {
+            of_cluster.plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        }
+        Self { sources, of_cluster, of_later_files, limits, watch, backups, unusable }
+    }
+
+    /// Returns the set under these stored policies, or `None` if its sources are the same.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the files cannot be used.
+    pub fn refresh(&self, stored: &[StoredEntry], files: Files, defaults: &Defaults) -> Result<Option<Self>, Failure> {
+        let stamp =
+            if files == Files::Keep { self.sources.stamp.clone() } else { Some(self.sources.own.source.take_stamp()) };
+        let has_new_files = files == Files::Read || stamp != self.sources.stamp;
+        if !has_new_files && stored == self.sources.stored {
+            return Ok(None);
+        }
+        let mut sources = Sources { stored: stored.to_vec(), stamp, ..self.sources.clone() };
+        match &self.sources.request {
+            _ if !has_new_files => {}
+            Some(request) => sources.replace_own(request.read(defaults)?)?,
+            None => sources.add_later(sources.own.source.read(defaults)?),
+        }
+        Ok(Some(Self::resolve(sources)))
+    }
+
+    /// Fails if a watcher cannot work under this set, because it lacks the Kubernetes API or a directory.
+    pub fn check_watchable(&self, has_kubernetes: bool) -> Result<(), Failure> {
+        let mut selectors = self.watch.members.iter().chain(&self.watch.except);
+        if !has_kubernetes && let Some(selector) = selectors.find(|selector| selector.needs_node()) {
+            return Err(Failure::bad_input(format!("{selector} needs the Kubernetes API"))
+                .hint("give this cluster's kubeconfig, or use the members' names"));
+        }
+        // The rest is about a cluster of a list, which must not use this machine's kubeconfig.
+        let own = &self.sources.own;
+        if own.source.backup_subfolder.is_none() {
+            return Ok(());
+        }
+        if !has_kubernetes && let Some(plugin) = own.plugins.iter().find(|plugin| !plugin.grants.kubernetes.is_empty()) {
+            let text = format!("the plugin {} reads Kubernetes objects, and this cluster has no `kubeconfig`", plugin.name);
+            return Err(Failure::bad_input(text));
+        }
+        match own.backups.iter().filter_map(|backup| backup.folder.parent()).find(|folder| !folder.is_dir()) {
+            Some(folder) => Err(Failure::bad_input(format!("there is no folder {} for backups", folder.display()))
+                .hint("create it: each cluster of the list gets a folder in it")),
+            None => Ok(()),
+        }
+    }
+
+    /// Lists the policies of all sources.
+    pub fn list_policies(&self) -> Vec<AppliedPolicy> {
+        [&self.sources.own.policies[..], &self.of_cluster.policies, &self.of_later_files.policies].concat()
+    }
+}

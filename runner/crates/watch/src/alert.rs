@@ -1,0 +1,68 @@
+//! Tells the notifiers of a trouble that belongs to no run, such as a policy that blocks the watcher, and when it is over.
+//!
+//! The news has the form of a check that was refused or has passed, so that every released notifier understands it.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use runner_core::Problem;
+use runner_core::event::{Event, EventKind};
+use runner_core::terms::{Outcome, RunKind};
+use tokio::sync::watch::Receiver;
+use tokio::time::timeout;
+
+use crate::news::{LoadNotifiers, RETRY_DELAY};
+use crate::observers::Observer;
+
+/// The way to the notifiers of one cluster.
+pub(crate) struct Alerts<'a> {
+    pub(crate) observer: &'a Observer<'a>,
+    pub(crate) load: LoadNotifiers<'a>,
+    /// The cluster's name in a list.
+    pub(crate) cluster: Option<&'a str>,
+}
+
+impl Alerts<'_> {
+    /// Delivers each new trouble that `find` sees in the `source`. `subject` stands in the place of a member's name, and `relief` is
+    /// the message for the trouble's end.
+    pub(crate) async fn follow<T>(
+        &self,
+        subject: &str,
+        relief: &str,
+        mut source: Receiver<T>,
+        find: fn(&T) -> Option<Problem>,
+    ) -> Infallible {
+        let subject = self.cluster.map_or_else(|| subject.to_owned(), |name| format!("{subject} of {name}"));
+        let (mut trouble, mut is_due) = (None, false);
+        loop {
+            let has_changed = timeout(RETRY_DELAY, source.wait_for(|now| find(now) != trouble)).await.is_ok();
+            if !has_changed && !is_due {
+                continue;
+            }
+            trouble = find(&source.borrow());
+            is_due = Box::pin(deliver(trouble.clone(), &subject, relief, self.load)).await.unwrap_or_else(|problem| {
+                self.observer.say(format!("{}; trying again", problem.message));
+                true
+            });
+        }
+    }
+}
+
+/// Returns whether the news has to be repeated for some notifier.
+async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, load: LoadNotifiers<'_>) -> Result<bool, Problem> {
+    let notifiers = load()?;
+    let repeats = trouble.is_some() && notifiers.summarize().repeats_alerts;
+
+    let (outcome, Problem { message, hints }) = match trouble {
+        Some(problem) => (Outcome::CheckRefused, problem),
+        None => (Outcome::Accepted, Problem::new(relief)),
+    };
+    let events = [
+        EventKind::RunStarted { run: "watch".to_owned(), operation: RunKind::Check, member: subject.to_owned() },
+        EventKind::RunFinished { outcome, exit_status: outcome.exit_status(), message, hints, duration: Duration::ZERO },
+    ];
+    for answer in notifiers.notify(&events.map(Event::now)).await {
+        answer.result.map_err(|fault| Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)))?;
+    }
+    Ok(repeats)
+}
