@@ -20,7 +20,7 @@ pub type PolicyFile = Mutex<Result<WatchSettings, Failure>>;
 /// What a watcher has done.
 #[derive(Debug, Default)]
 pub struct WatchLog {
-    /// Its messages.
+    /// Its messages, without those that only repeat its settings.
     pub said: Vec<String>,
     /// Its other events.
     pub events: Vec<WatchEvent>,
@@ -124,6 +124,7 @@ impl Host for SimulatedHost<'_> {
     fn report(&self, event: WatchEvent) {
         let mut log = self.log.lock().unwrap();
         match event {
+            WatchEvent::Message(text) if self.file.lock().unwrap().as_ref().is_ok_and(|it| it.to_string() == text) => {}
             WatchEvent::Message(text) => log.said.push(text),
             // Most events repeat every few seconds.
             event => {

@@ -11,8 +11,8 @@ use runner_core::cluster::{Cluster, Result};
 use runner_core::history::{ClusterHistory, EntryKind};
 use tokio::time::Instant;
 
-/// How often the revision is read while the members stay the same.
-const READ_INTERVAL: Duration = Duration::from_secs(5);
+/// How often the revision is read while the members stay the same. Each change of the members reads it, too.
+const READ_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The highest revision that the watcher has seen.
 #[derive(Default)]

@@ -13,7 +13,7 @@ use runner_core::compat::{self, Adapter};
 use runner_core::pipeline::Absent;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
-use runner_simulated::{Faults, Incident};
+use runner_simulated::{Faults, Incident, Op};
 use runner_watch::WatchSettings;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -131,7 +131,11 @@ fn a_quiet_cluster_gets_one_call_a_second() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: None };
     virtually(watch_until_promotion(&mut world, settings, None, 10 * MINUTE));
-    assert!(world.simulation.calls() <= 600, "{}", world.simulation.calls());
+    // Besides, the watcher reads the history and the member list once a minute.
+    let history_calls = 2 * world.simulation.count(Op::ReadHistory) as u64;
+    assert!(history_calls <= 20, "{history_calls}");
+    // Every five minutes, it reads the cluster with five calls, and compares the voters with five more.
+    assert!(world.simulation.calls() <= 600 + history_calls + 2 * 10, "{}", world.simulation.calls());
 }
 
 #[test]
