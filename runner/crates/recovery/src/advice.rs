@@ -9,7 +9,7 @@ use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use crate::separation::Gap;
-use crate::survey::{Survey, Survivor};
+use crate::situation::{Situation, Survivor};
 use crate::{Clues, LocalMember, Recovery, Request};
 
 pub(crate) const LOGIN_HINT: &str = "add --user root, with its password in ETCDCTL_PASSWORD or --password-file";
@@ -31,12 +31,12 @@ pub enum JoinMethod<'a> {
 }
 
 /// Returns the lines that say what is left, what would be lost, and what to do first.
-pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, is_bumped: bool) -> Vec<String> {
-    let name = survey.own.label();
-    let mut lines = vec![format!("  {name} (this node): {}", describe_state(&survey.own))];
-    lines.extend(survey.others.iter().map(|other| format!("  {}: {}", other.label(), describe_state(other))));
+pub(crate) fn describe_risks(situation: &Situation, request: &Request, clues: &Clues, is_bumped: bool) -> Vec<String> {
+    let name = situation.own.label();
+    let mut lines = vec![format!("  {name} (this node): {}", describe_state(&situation.own))];
+    lines.extend(situation.others.iter().map(|other| format!("  {}: {}", other.label(), describe_state(other))));
     lines.extend(clues.silent_sources.iter().cloned());
-    let position = survey.source.position;
+    let position = situation.source.position;
     lines.push(match &request.snapshot {
         None => format!(
             "{name} becomes the only voter of a new cluster, with its data up to {position}. Later writes are lost, \
@@ -49,7 +49,7 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
             describe_file_time(&snapshot.path)
         ),
     });
-    if survey.is_foreign_snapshot() {
+    if situation.is_foreign_snapshot() {
         lines.push("The snapshot may be another cluster's: none of its members was at an address of this one.".to_owned());
     }
     if !is_bumped {
@@ -62,8 +62,8 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
              clients afterwards: in Kubernetes also the kubelets and operators."
         ));
     }
-    for alarm in &survey.source.alarms {
-        let members = survey.source.members.iter().chain(survey.list_all().map(|survivor| &survivor.member));
+    for alarm in &situation.source.alarms {
+        let members = situation.source.members.iter().chain(situation.list_all().map(|survivor| &survivor.member));
         lines.push(format!(
             "The data has {}. runner disarms the alarms of members that are gone, and says so if writes still fail.",
             name_alarm(*alarm, members)
@@ -73,7 +73,7 @@ pub(crate) fn describe_risks(survey: &Survey, request: &Request, clues: &Clues, 
 }
 
 /// Returns the lines that say what becomes of the old members, and what to do about them first.
-pub(crate) fn describe_separation(survey: &Survey, separation: &Separation, gap: Option<Gap>) -> Vec<String> {
+pub(crate) fn describe_separation(situation: &Situation, separation: &Separation, gap: Option<Gap>) -> Vec<String> {
     let mut lines = Vec::new();
     if separation.is_copy {
         lines.push(
@@ -81,14 +81,14 @@ pub(crate) fn describe_separation(survey: &Survey, separation: &Separation, gap:
              cluster."
                 .to_owned(),
         );
-    } else if survey.is_from_file {
+    } else if situation.is_from_file {
         lines
             .push("If this is a drill, and the snapshot's cluster must go on working, answer no and add --copy.".to_owned());
     }
-    lines.extend(describe_missing_members(survey));
+    lines.extend(describe_missing_members(situation));
 
     let left = separation.left_behind.iter().flat_map(|left| &left.members);
-    let names = join_labels(survey.others.iter().filter(|other| left.clone().any(|member| *member == other.member)));
+    let names = join_labels(situation.others.iter().filter(|other| left.clone().any(|member| *member == other.member)));
     let reason = match gap {
         _ if names.is_empty() => return lines,
         _ if separation.is_copy => "a copy has none",
@@ -110,26 +110,26 @@ pub(crate) fn describe_separation(survey: &Survey, separation: &Separation, gap:
     lines
 }
 
-fn describe_missing_members(survey: &Survey) -> Vec<String> {
-    if survey.others.is_empty() {
+fn describe_missing_members(situation: &Situation) -> Vec<String> {
+    if situation.others.is_empty() {
         let text = "runner knows of no other member, and has asked nobody. If this cluster has had others, give them as --endpoints.";
         return vec![text.to_owned()];
     }
     let is_voter = |other: &&Survivor| !other.member.peer_urls.is_empty() && other.member.voter();
-    let names = join_labels(survey.list_left_behind().filter(is_voter).filter(|voter| !voter.is_alive()));
+    let names = join_labels(situation.list_left_behind().filter(is_voter).filter(|voter| !voter.is_alive()));
     if names.is_empty() {
         return Vec::new();
     }
-    let may_help = |voter: &&Survivor| !voter.is_alive() && !survey.source.removed.contains(&voter.member.id);
-    let helpful = join_labels(survey.list_left_behind().filter(is_voter).filter(may_help));
+    let may_help = |voter: &&Survivor| !voter.is_alive() && !situation.source.removed.contains(&voter.member.id);
+    let helpful = join_labels(situation.list_left_behind().filter(is_voter).filter(may_help));
     let mut lines = Vec::from_iter((!helpful.is_empty()).then(|| {
         format!(
             "runner cannot tell a lost node from one that is only cut off from here. If any of {helpful} still has its data, \
              bring it back instead: that may end the outage, and loses nothing."
         )
     }));
-    let needed = quorum(survey.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
-    if survey.list_left_behind().filter(is_voter).count() >= needed {
+    let needed = quorum(situation.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
+    if situation.list_left_behind().filter(is_voter).count() >= needed {
         lines.push(format!(
             "First make sure that {names} cannot come back with their old data: power them off, and keep their disks until \
              the new cluster works. A majority of the old voters would be a second cluster, whose clients see other data."

@@ -1,4 +1,4 @@
-//! Decides from a survey whether a new cluster may be made on this node. Nothing here asks anybody.
+//! Decides from a situation whether a new cluster may be made on this node. Nothing here asks anybody.
 //!
 //! A member that is silent at all of its addresses refuses nothing: such members are what a recovery is for.
 
@@ -13,17 +13,17 @@ use runner_core::text::quote_for_shell;
 
 use crate::Request;
 use crate::advice::{STOP_OTHERS_HINT, join_labels};
-use crate::survey::{Survey, Survivor};
+use crate::situation::{Situation, Survivor};
 
 #[cfg(test)]
 mod tests;
 
 const COPY_HINT: &str = "only to make a separate copy, which that cluster's clients will never use: add --copy";
 
-/// A survey, and what the operator has asked for.
+/// A situation, and what the operator has asked for.
 #[derive(Clone, Copy)]
 pub(crate) struct Case<'a> {
-    pub(crate) survey: &'a Survey,
+    pub(crate) situation: &'a Situation,
     pub(crate) request: &'a Request,
 }
 
@@ -57,54 +57,54 @@ impl<'a> Case<'a> {
 
     /// Lists the other members, without those that the operator may leave out and has named.
     fn list_others(self) -> impl Iterator<Item = &'a Survivor> + Clone {
-        self.survey.others.iter().filter(move |other| {
+        self.situation.others.iter().filter(move |other| {
             // What a member of this cluster says by itself always counts.
             let may_be_ignored = !other.is_listed || other.presence.has_quorum() == Fact::Unknown;
             let is_named = other.is_named_in(&self.request.ignored_members) || (self.request.is_copy && !other.is_listed);
-            !(may_be_ignored && is_named) || self.survey.is_own_working_source(other)
+            !(may_be_ignored && is_named) || self.situation.is_own_working_source(other)
         })
     }
 
     fn list_counted(self) -> impl Iterator<Item = &'a Survivor> + Clone {
-        [&self.survey.own].into_iter().chain(self.list_others())
+        [&self.situation.own].into_iter().chain(self.list_others())
     }
 
     /// Whether runner itself may stop a working cluster: its only voter goes back to a snapshot, or goes above the revisions
     /// of a cluster that was given up.
     fn is_going_back_alone(self) -> bool {
-        let survey = self.survey;
-        let has_other_voter = survey.others.iter().any(|other| other.is_listed && other.member.voter());
-        (survey.is_from_file || self.request.has_high_bump()) && !has_other_voter
+        let situation = self.situation;
+        let has_other_voter = situation.others.iter().any(|other| other.is_listed && other.member.voter());
+        (situation.is_from_file || self.request.has_high_bump()) && !has_other_voter
     }
 
     fn is_corrupt(self, survivor: &Survivor) -> bool {
-        self.survey.alarms.contains(&Alarm { member: survivor.member.id, kind: AlarmKind::Corrupt })
+        self.situation.alarms.contains(&Alarm { member: survivor.member.id, kind: AlarmKind::Corrupt })
             && survivor.member.id.0 != 0
     }
 
     /// Whether the member has writes that the new cluster would lack.
     fn is_newer(self, survivor: &Survivor) -> Fact {
-        let Self { survey, .. } = self;
-        let (its, source) = (survivor.position, survey.source.position);
-        let is_source = survey.is_own(survivor) && !survey.is_from_file;
+        let Self { situation, .. } = self;
+        let (its, source) = (survivor.position, situation.source.position);
+        let is_source = situation.is_own(survivor) && !situation.is_from_file;
         if is_source || (its.index.is_none() && !survivor.is_alive()) || self.is_corrupt(survivor) {
             return Fact::No;
         }
         // Not every entry is a write, but only the log tells which are.
         let by_index = its.index.map(|index| survivor.last_write.or(Some(index)) > source.index).into();
-        let shares_log = match survey.is_from_file {
+        let shares_log = match situation.is_from_file {
             // A restore gives new ids.
-            true => survey.source.members.iter().any(|member| member.id == survivor.member.id),
+            true => situation.source.members.iter().any(|member| member.id == survivor.member.id),
             false if survivor.shares_log == Fact::Yes => return by_index,
             false => false,
         };
         let revision = survivor.revision_before_bump.or(its.get_written());
-        let kept = match survey.find_origin(survivor) {
+        let kept = match situation.find_origin(survivor) {
             // A killed member's last writes are only in its log.
             Some(origin) if survivor.last_write > Some(origin.index) => return Fact::Yes,
             Some(origin) => Some(origin.revision),
             // Another cluster's revisions say nothing about this one's, which began at 1.
-            None if survey.is_foreign_snapshot() && !shares_log => Some(1),
+            None if situation.is_foreign_snapshot() && !shares_log => Some(1),
             None => source.revision,
         };
         match (revision.zip(kept).map(|(its, kept)| its > kept), shares_log) {
@@ -116,7 +116,7 @@ impl<'a> Case<'a> {
     }
 
     fn check_named_survivor(self) -> Result<(), Failure> {
-        let own = &self.survey.own;
+        let own = &self.situation.own;
         match &self.request.survivor {
             Some(name) if !own.is_named_in(std::slice::from_ref(name)) => {
                 let text = format!("--survivor names {}, but this node's member is {}", quote_for_shell(name), own.label());
@@ -128,12 +128,12 @@ impl<'a> Case<'a> {
     }
 
     fn check_none_recovers(self) -> Result<(), Failure> {
-        let rival = self.survey.others.iter().find(|other| other.presence == Presence::Recovering);
+        let rival = self.situation.others.iter().find(|other| other.presence == Presence::Recovering);
         rival.map_or(Ok(()), |rival| Err(refuse_rival(&rival.label())))
     }
 
     fn check_none_has_quorum(self) -> Result<(), Failure> {
-        let own = &self.survey.own;
+        let own = &self.situation.own;
         let own_works =
             own.presence.status().is_some() && own.presence.has_quorum() != Fact::No && !self.is_going_back_alone();
         let Some(working) = own_works.then_some(own).or_else(|| self.find_working_other()) else { return Ok(()) };
@@ -146,10 +146,10 @@ impl<'a> Case<'a> {
         }
         let urls = working.member.client_urls.join(",");
         let endpoints = quote_for_shell(&urls);
-        let is_own_source = self.survey.is_own_working_source(working);
-        let is_other_cluster = !self.survey.is_own(working) && working.shares_log == Fact::No && !is_own_source;
+        let is_own_source = self.situation.is_own_working_source(working);
+        let is_other_cluster = !self.situation.is_own(working) && working.shares_log == Fact::No && !is_own_source;
         let code = match is_other_cluster {
-            _ if self.survey.is_in_copied_cluster(working) => Code::SnapshotSourceWorks,
+            _ if self.situation.is_in_copied_cluster(working) => Code::SnapshotSourceWorks,
             true => Code::OtherClusterHasQuorum,
             false => Code::ClusterHasQuorum,
         };
@@ -170,7 +170,7 @@ impl<'a> Case<'a> {
                 .hint("to take that cluster back to the snapshot, recover on one of its own nodes")
                 .hint(COPY_HINT));
         }
-        if self.survey.is_unrelated_snapshot() && !working.is_listed {
+        if self.situation.is_unrelated_snapshot() && !working.is_listed {
             failure = failure
                 .hint("to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it");
         }
@@ -201,14 +201,14 @@ impl<'a> Case<'a> {
     }
 
     fn check_majority_is_gone(self) -> Result<(), Failure> {
-        let Self { survey, request } = self;
+        let Self { situation, request } = self;
         let is_voter = |survivor: &&Survivor| survivor.is_listed && survivor.member.voter();
-        let is_left = |voter: &&Survivor| match survey.is_own(voter) {
+        let is_left = |voter: &&Survivor| match situation.is_own(voter) {
             // With a snapshot, the data of this node is given up, and so is its vote.
             true => voter.is_alive() || request.snapshot.is_none(),
             false => voter.is_alive() && voter.shares_log != Fact::No,
         };
-        let voters = survey.list_all().filter(is_voter).count();
+        let voters = situation.list_all().filter(is_voter).count();
         let left: Vec<_> = self.list_counted().filter(is_voter).filter(is_left).collect();
         if left.len() < quorum(voters) || self.is_going_back_alone() {
             return Ok(());
@@ -220,7 +220,7 @@ impl<'a> Case<'a> {
             Code::MajorityLeft,
             format!("{text}: the cluster can go on without a recovery, and lose nothing"),
         );
-        let failure = match (survey.is_running, &request.snapshot) {
+        let failure = match (situation.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
             (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))),
             (true, None) => failure.hint(format!(
@@ -239,7 +239,7 @@ impl<'a> Case<'a> {
     }
 
     fn check_own_data(self) -> Result<(), Failure> {
-        let own = &self.survey.own;
+        let own = &self.situation.own;
         if self.request.snapshot.is_some() {
             return Ok(());
         }
@@ -257,7 +257,7 @@ impl<'a> Case<'a> {
                 format!("{} is a learner, which etcd cannot force into a cluster", own.label()),
             )
             .hint("recover on a voter's node, if one is left that has the same data")
-            .hint(&self.survey.own_database_hint));
+            .hint(&self.situation.own_database_hint));
         }
         Ok(())
     }
@@ -269,7 +269,7 @@ impl<'a> Case<'a> {
             _ => format!("{} names a leader, but serves no read", other.label()),
         });
         let reasons = reasons.reduce(|all, reason| format!("{all}; {reason}"))?;
-        let may_be_copy = self.survey.is_unrelated_snapshot() && unknown.iter().all(|other| !other.is_listed);
+        let may_be_copy = self.situation.is_unrelated_snapshot() && unknown.iter().all(|other| !other.is_listed);
         let (names, flags) = (join_labels(unknown.iter().copied()), format_ignore_flags(unknown.into_iter()));
         let problem = Failure::refusal(
             Code::MemberUnaskable,
@@ -284,23 +284,23 @@ impl<'a> Case<'a> {
     }
 
     fn find_newer(self) -> Option<Failure> {
-        let survey = self.survey;
+        let situation = self.situation;
         let newer = self.list_counted().filter(|survivor| self.is_newer(survivor) == Fact::Yes);
         let newest = newer.max_by_key(|survivor| (survivor.position.revision, rank(survivor)))?;
-        let source = match survey.is_from_file {
-            true if survey.is_foreign_snapshot() => "the snapshot, which may be another cluster's,",
+        let source = match situation.is_from_file {
+            true if situation.is_foreign_snapshot() => "the snapshot, which may be another cluster's,",
             true => "the snapshot",
             false => "this node",
         };
-        let way = match survey.is_own(newest) {
+        let way = match situation.is_own(newest) {
             true if newest.presence.has_quorum() == Fact::Yes => {
                 format!("leave the cluster as it is, or save them with {}", runner!("snapshot"))
             }
             true => format!("run {} without --snapshot", runner!("recover")),
             false => format!("run {} on {}", runner!("recover").elsewhere(), describe_node(newest)),
         };
-        let (its, ours) = (newest.position, survey.source.position);
-        if let Some(origin) = survey.find_origin(newest) {
+        let (its, ours) = (newest.position, situation.source.position);
+        if let Some(origin) = situation.find_origin(newest) {
             let text = format!(
                 "{} has writes that the snapshot lacks: it has data up to {its}, and the snapshot's cluster was recovered from revision {}",
                 newest.label(),
@@ -321,21 +321,21 @@ impl<'a> Case<'a> {
     }
 
     fn find_uncompared(self) -> Option<Failure> {
-        let Self { survey, request } = self;
+        let Self { situation, request } = self;
         let is_unknown =
             |other: &&Survivor| self.is_newer(other) == Fact::Unknown && other.presence.has_quorum() != Fact::Unknown;
         let names = join_labels(self.list_others().filter(is_unknown));
         if names.is_empty() || request.survivor.is_some() {
             return None;
         }
-        let (source, choice) = match survey.is_from_file {
+        let (source, choice) = match situation.is_from_file {
             true => (
                 "the snapshot",
                 "if no node has more than the snapshot, add --ignore-newer; otherwise recover without --snapshot",
             ),
             false => ("this node", "then recover"),
         };
-        let ours = survey.source.position;
+        let ours = situation.source.position;
         let problem = Failure::refusal(
             Code::DataNotComparable,
             format!("{source} has data up to {ours}, and {names} may have more, which cannot be read from here"),
@@ -352,24 +352,24 @@ impl<'a> Case<'a> {
 
     /// Of survivors with the same data, every node must choose the same one, as `runner status` does.
     fn find_winner(self) -> Option<Failure> {
-        let Self { survey, request } = self;
-        if survey.is_from_file || request.survivor.is_some() {
+        let Self { situation, request } = self;
+        if situation.is_from_file || request.survivor.is_some() {
             return None;
         }
         let is_rival = |other: &&Survivor| {
-            other.shares_log == Fact::Yes && other.position.index == survey.own.position.index && !self.is_corrupt(other)
+            other.shares_log == Fact::Yes && other.position.index == situation.own.position.index && !self.is_corrupt(other)
         };
         let winner = self
             .list_others()
             .filter(is_rival)
             .max_by_key(|other| rank(other))
-            .filter(|other| rank(other) > rank(&survey.own))?;
+            .filter(|other| rank(other) > rank(&situation.own))?;
         let problem = Failure::refusal(
             Code::SurvivorHasPrecedence,
             format!("{} has the same data as this node, and is the one to recover", winner.label()),
         )
         .hint(format!("run {} on {}", runner!("recover").elsewhere(), describe_node(winner)))
-        .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&survey.own.member.name)));
+        .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&situation.own.member.name)));
         Some(problem)
     }
 }

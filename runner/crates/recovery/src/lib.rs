@@ -7,15 +7,13 @@ pub use advice::{JoinMethod, list_next_steps};
 pub use journal::{Phase, Recovery, RecoveryJournal, Request};
 pub use local::{LocalMember, read_holdings};
 pub use members::Clues;
-pub use neighbours::Neighbourhood;
 pub use node::GivenPrograms;
 pub use proposal::Proposal;
-pub use restored::{
-    EarlierCluster, FormerMember, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded,
-};
+pub use restored::{EarlierCluster, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded};
 pub use restored_policies::describe_restored_policies;
 pub use settling::settle;
 pub use snapshot::Snapshot;
+pub use stored_member::StoredMember;
 pub use workflow::{Host, abandon, roll_back, run};
 
 mod advice;
@@ -34,6 +32,7 @@ mod separation;
 mod settling;
 #[cfg(test)]
 mod simulation;
+mod situation;
 mod snapshot;
-mod survey;
+mod stored_member;
 mod workflow;

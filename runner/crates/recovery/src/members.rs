@@ -1,7 +1,7 @@
 //! Puts together who was in the old cluster, from what is left of it.
 
-use runner_core::cluster::{Member, MemberId};
-use runner_core::diagnosis::{Lineage, Survey, Witness};
+use runner_core::cluster::Member;
+use runner_core::diagnosis::{Survey, Witness, make_entry};
 use runner_core::pipeline::{Identity, JoinPlan};
 
 /// What this node knows of its cluster, besides its member's database.
@@ -75,23 +75,6 @@ impl Candidates {
     }
 }
 
-/// Adds what the journal says to the `rest` of what is known. The other members may lack this node's.
-pub(crate) fn describe_own_cluster(plan: &JoinPlan, identity: Identity, others: &[Member], rest: Lineage) -> Lineage {
-    let own = Member { id: identity.member_id, ..make_entry(&plan.name, &plan.peer_urls, &plan.client_urls) };
-    Lineage { id: Some(identity.cluster_id), members: Some([others, &[own]].concat()), ..rest }
-}
-
-/// Returns the entry of a member whose id is not known.
-pub(crate) fn make_entry(name: &str, peer_urls: &[String], client_urls: &[String]) -> Member {
-    Member {
-        id: MemberId(0),
-        name: name.to_owned(),
-        peer_urls: peer_urls.to_vec(),
-        client_urls: client_urls.to_vec(),
-        learner: false,
-    }
-}
-
 /// etcd 3.5 before 3.5.20 writes a member to its database only when it is added: there it stays a
 /// learner without a name. Unless a running member says otherwise, such an entry counts as a voter,
 /// which could be part of a second cluster.
@@ -118,6 +101,8 @@ pub(crate) fn merge(known: &[Member], remembered: &[Member], answered: &[Member]
 
 #[cfg(test)]
 mod tests {
+    use runner_core::cluster::MemberId;
+
     use super::*;
 
     fn entry(name: &str, learner: bool) -> Member {

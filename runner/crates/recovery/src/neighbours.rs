@@ -4,71 +4,42 @@
 //! a recovery has left behind is asked at its client port if its peer port is unknown or does not answer.
 
 use futures::future::{join, join_all};
-use runner_core::cluster::{Member, MemberId, MemberList, quorum};
-use runner_core::diagnosis::{Lineage, OriginsError, RecoveryClient, Relation, Survey, Witness, relate};
-use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::cluster::{Member, MemberList};
+use runner_core::diagnosis::{
+    Command, Encounter, OriginsError, RecoveryClient, Relation, Survey, Verdict, Witness, decide, relate,
+};
+use runner_core::pipeline::Failure;
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
-use crate::Recovery;
-use crate::members::describe_own_cluster;
+use crate::StoredMember;
 
 mod forgotten;
 mod founders;
 #[cfg(test)]
 mod tests;
 
-/// A member that is about to start, and the nodes that it knows.
-pub struct Neighbourhood<'a> {
-    /// The ids in its data.
-    pub identity: Identity,
-    /// Its name and URLs.
-    pub plan: &'a JoinPlan,
-    /// The members of its cluster.
-    pub members: Vec<Member>,
-    /// The members that its cluster has removed.
-    pub removed: Vec<MemberId>,
-    /// The recoveries on this node that have led to its ids.
-    pub recoveries: Vec<Recovery>,
-    /// The members that a restore by hand has left behind. Such a restore is none of the recoveries.
-    pub left_behind: Vec<Member>,
-}
-
-/// An etcd at a known address that belongs to another cluster, or does not list this member.
-struct Sighting {
-    list: MemberList,
-    lineage: Lineage,
-    /// A client URL of one of its cluster's voters.
-    endpoint: Option<String>,
-    /// The list that a quorum has confirmed at that URL.
-    confirmed: Option<MemberList>,
-    /// Whether a majority of its cluster's voters runs.
-    has_majority: bool,
-}
-
-impl Neighbourhood<'_> {
+impl StoredMember<'_> {
     /// Refuses the start if it may lead to two clusters. Returns a warning for each answer that leaves this open.
     /// The members whose names or ids are `ignored` are not asked.
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
-    pub async fn check(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
+    pub async fn check_start(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
         let former = self.recoveries.iter().flat_map(|recovery| &recovery.former_members).chain(&self.left_behind);
         let others = self.members.iter().chain(former.filter(|former| !self.has_node_of(former)));
         let others: Vec<_> =
             others.filter(|other| other.id != self.identity.member_id && !is_among(other, ignored)).collect();
 
-        let mut survey = Survey::default();
         let peer_urls = others.iter().flat_map(|other| &other.peer_urls).collect();
         let open_ports = join_all(others.iter().map(|other| find_open_port(cluster, other)));
-        let ((), open_ports) = join(survey.ask(cluster, Vec::new(), peer_urls), open_ports).await;
+        let (mut survey, open_ports) = join(Survey::of(cluster, Vec::new(), peer_urls), open_ports).await;
         // A firewall may open the old peer ports only to the old nodes.
         let silent = others.iter().filter(|other| !self.has_node_of(other) && survey.find_witness(other).is_none());
         survey.ask(cluster, silent.flat_map(|other| &other.client_urls).collect(), Vec::new()).await;
 
         let mut warnings = Vec::from_iter(self.check_is_remembered(cluster, &mut survey, ignored).await?);
 
-        let ours = self.describe();
         for (other, open_port) in others.into_iter().zip(open_ports) {
             let Some(witness) = other.peer_urls.iter().find_map(|url| survey.get(url)).or(survey.find_witness(other)) else {
                 let error = open_port.and_then(|url| survey.find_error(url));
@@ -78,121 +49,83 @@ impl Neighbourhood<'_> {
             };
             // An old database lacks names, so the operator knows only the name in the answer.
             let is_ignored = |its: &Member| !has_name(other) && ignored.contains(&its.label());
-            if !self.is_own(&ours, witness) && !find_at_address(&witness.list, other).is_some_and(is_ignored) {
-                let (url, list) = (witness.url.clone(), witness.list.clone());
-                let sighting = self.observe(cluster, &mut survey, other, list).await;
-                warnings.push(self.judge(other, &url, &sighting, ignored)?);
+            if self.is_own(witness) || find_at_address(&witness.list, other).is_some_and(is_ignored) {
+                continue;
             }
+            let witness = witness.clone();
+            let encounter = self.meet(cluster, &mut survey, other, &witness).await;
+            warnings.extend(self.explain(other, &witness.url, &encounter, ignored)?);
         }
         Ok(warnings)
     }
 
-    /// The records in the database are not read: that would delay each start by seconds.
-    fn describe(&self) -> Lineage {
-        let journaled = self.recoveries.iter().map(Recovery::describe_origin).collect();
-        describe_own_cluster(self.plan, self.identity, &self.members, Lineage { journaled, ..Lineage::default() })
+    fn is_own(&self, witness: &Witness) -> bool {
+        decide(Command::Start { is_former_node: false }, &Encounter::new(&self.describe(), witness)) == Verdict::Own
     }
 
-    /// Whether this answer is from the member's own cluster, and lists the member.
-    fn is_own(&self, ours: &Lineage, witness: &Witness) -> bool {
-        witness.list.get(self.identity.member_id).is_some()
-            && matches!(relate(ours, &witness.describe()), Relation::Same | Relation::SameId { .. })
-            && !self.is_before_restore(&witness.list)
+    /// Asks the voters in this answer. A peer port's list may be outdated, so a quorum's list is taken if there is one.
+    async fn meet(&self, cluster: &dyn RecoveryClient, survey: &mut Survey, other: &Member, witness: &Witness) -> Encounter {
+        let endpoint = choose_endpoint(&witness.list, other);
+        let peer_urls = witness.list.voters().filter_map(|voter| voter.peer_urls.first()).collect();
+        survey.ask(cluster, Vec::from_iter(endpoint), peer_urls).await;
+
+        let confirmed = endpoint.and_then(|url| survey.get_confirmed(url).ok());
+        let confirmed = confirmed.filter(|its| its.list.cluster_id == witness.list.cluster_id && !self.is_own(its));
+        survey.meet(cluster, self.describe_command(other), &self.describe(), confirmed.unwrap_or(witness)).await
     }
 
-    /// Whether this is the cluster that a restore by hand has left behind. A restore can repeat the ids, so they do not tell.
-    fn is_before_restore(&self, list: &MemberList) -> bool {
-        let voters = self.members.iter().filter(|member| member.voter()).count();
-        // Such a cluster cannot have gained a voter while this member was stopped.
-        let needs_every_voter = quorum(voters) >= voters;
-        self.left_behind.iter().filter(|old| !self.has_node_of(old)).any(|old| {
-            list.using_peer_url(&old.peer_urls).is_some_and(|its| its.id == old.id || (needs_every_voter && its.voter()))
-        })
+    fn describe_command(&self, other: &Member) -> Command {
+        Command::Start { is_former_node: !self.has_node_of(other) }
     }
 
-    /// Asks what the list alone does not tell.
-    async fn observe(
+    /// Puts the verdict about the cluster on the node of `other` into words: a refusal, or a warning.
+    fn explain(
         &self,
-        cluster: &dyn RecoveryClient,
-        survey: &mut Survey,
         other: &Member,
-        list: MemberList,
-    ) -> Sighting {
-        // A learner serves no reads.
-        let answering = find_at_address(&list, other).filter(|its| its.voter());
-        let endpoint = answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first()).cloned();
-        let peer_urls: Vec<_> = list.voters().filter_map(|voter| voter.peer_urls.first()).collect();
-        survey.ask(cluster, Vec::from_iter(&endpoint), peer_urls.clone()).await;
-
-        let ours = self.describe();
-        let is_theirs = |its: &&Witness| its.list.cluster_id == list.cluster_id && !self.is_own(&ours, its);
-        let working = endpoint.as_ref().and_then(|url| survey.get(url)).filter(|its| its.has_quorum).filter(is_theirs);
-        let running = peer_urls.iter().filter_map(|url| survey.get(url)).filter(is_theirs).count();
-        let mut lineage = Lineage::from(&list);
-        if let Some(witness) = working {
-            lineage = lineage.with_records(cluster, &witness.url).await;
-        }
-        // Where a restore by hand has repeated the ids, the starting member votes in the old cluster, too.
-        let has_own_vote = self.left_behind.contains(other)
-            && list.cluster_id == self.identity.cluster_id
-            && list.get(self.identity.member_id).is_some_and(Member::voter);
-        let has_majority = working.is_some() || running + usize::from(has_own_vote) >= quorum(list.voters().count());
-        Sighting { list, lineage, endpoint, confirmed: working.map(|witness| witness.list.clone()), has_majority }
-    }
-
-    /// Refuses the start, or returns a warning.
-    fn judge(&self, other: &Member, url: &str, sighting: &Sighting, ignored: &[String]) -> Result<String, Failure> {
-        let (name, list, endpoint) = (&self.plan.name, &sighting.list, sighting.endpoint.as_deref());
-        let (place, label) = (endpoint.unwrap_or(url), other.label());
-        if let (Some(OriginsError::Later(key)), None) = (&sighting.lineage.error, list.get(self.identity.member_id)) {
-            let mut refusal = key.refuse();
-            refusal.message = format!("{name} was not started: the cluster at {place} does not list this member, and {key}");
-            return Err(refusal);
-        }
-
-        let (ours, is_left_behind) = (self.describe(), !self.has_node_of(other));
-        let relation = relate(&ours, &sighting.lineage);
-        // The peer port's list may be outdated, so only a quorum's list counts.
-        let has_gone_on = sighting.confirmed.as_ref().is_some_and(|list| self.lacks_own_majority(list));
-        let (code, reason) = match relation {
-            // One old member that came back must not keep the recovered cluster down.
-            _ if is_left_behind && !sighting.has_majority => {
+        url: &str,
+        encounter: &Encounter,
+        ignored: &[String],
+    ) -> Result<Option<String>, Failure> {
+        let (name, list, label) = (&self.plan.name, &encounter.list, other.label());
+        let endpoint = choose_endpoint(list, other).map(String::as_str);
+        let place = endpoint.unwrap_or(url);
+        let (code, reason) = match (decide(self.describe_command(other), encounter), &encounter.theirs.error) {
+            (Verdict::Own, _) => return Ok(None),
+            (Verdict::Minority, _) => {
                 let text = format!("the node of {label} runs a member of another cluster, which has no majority");
-                return Ok(format!("{text}; start no more of that cluster's members, and run {}", runner!("status")));
+                return Ok(Some(format!("{text}; start no more of that cluster's members, and run {}", runner!("status"))));
             }
-            Relation::Same | Relation::SameId { .. } if !is_left_behind && has_gone_on => {
+            (Verdict::Unconfirmed, _) => {
+                let text =
+                    format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
+                return Ok(Some(format!("{text}; run {} before you start another member", runner!("status"))));
+            }
+            (Verdict::Refuse(Code::UpgradeNeeded), Some(OriginsError::Later(key))) => {
+                let mut refusal = key.refuse();
+                refusal.message =
+                    format!("{name} was not started: the cluster at {place} does not list this member, and {key}");
+                return Err(refusal);
+            }
+            (Verdict::Refuse(code @ Code::ClusterWithoutMember), _) => {
                 return Err(self
-                    .refuse(Code::ClusterWithoutMember, &format!("the cluster at {place} works without this member"))
+                    .refuse(code, &format!("the cluster at {place} works without this member"))
                     .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
                     .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(list, endpoint))));
             }
-            Relation::Same | Relation::SameId { .. }
-                if ours.shares_member(&sighting.lineage) && !self.is_before_restore(list) =>
-            {
-                let text =
-                    format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
-                return Ok(format!("{text}; run {} before you start another member", runner!("status")));
+            (Verdict::Refuse(code @ Code::RecoveredWithoutMember), _) => {
+                (code, format!("the cluster at {place} was recovered without this member"))
             }
-            Relation::Descendant(origin) if !origin.separation.is_copy => {
-                (Code::RecoveredWithoutMember, format!("the cluster at {place} was recovered without this member"))
+            (Verdict::Refuse(code @ Code::OldClusterRuns), _) => {
+                (code, format!("this node was recovered, but the old cluster runs again at {place}"))
             }
-            Relation::Ancestor(_) => {
-                (Code::OldClusterRuns, format!("this node was recovered, but the old cluster runs again at {place}"))
-            }
-            Relation::Same
-            | Relation::SameId { .. }
-            | Relation::Descendant(_)
-            | Relation::Sibling(_)
-            | Relation::SharesNode
-            | Relation::Unrelated
-            | Relation::Unknown => (
+            _ => (
                 Code::OtherClusterRuns,
                 format!("the node of {label} runs another cluster at {place}, so there could be two with different data"),
             ),
         };
 
         let mut refusal = self.refuse(code, &reason);
-        if is_left_behind && self.members.len() > 1 {
+        if !self.has_node_of(other) && self.members.len() > 1 {
             refusal = refusal.hint(
                 "start no other member of this node's cluster until you have decided: the other nodes do not check that address",
             );
@@ -211,9 +144,9 @@ impl Neighbourhood<'_> {
                     .to_owned()
             }
         });
-        if matches!(relation, Relation::SharesNode | Relation::Unrelated | Relation::Unknown)
-            && self.may_be_stranger(other, list)
-        {
+        let relation = relate(&encounter.ours, &encounter.theirs);
+        let has_no_record = matches!(relation, Relation::SharesNode | Relation::Unrelated | Relation::Unknown);
+        if has_no_record && list.cluster_id != self.identity.cluster_id && self.may_be_stranger(other, list) {
             let flags = format_ignored(ignored);
             refusal = refusal.hint(
                 "runner cannot rule out that both clusters come from the same data, because replaced or restored members \
@@ -260,12 +193,12 @@ impl Neighbourhood<'_> {
     fn has_node_of(&self, other: &Member) -> bool {
         self.members.iter().any(|member| member.has_peer_urls(&other.peer_urls) || serves_endpoint(member, other))
     }
+}
 
-    /// Whether the voters that this list lacks could form a cluster of their own.
-    fn lacks_own_majority(&self, list: &MemberList) -> bool {
-        let voters = || self.members.iter().filter(|member| member.voter());
-        voters().filter(|voter| list.get(voter.id).is_none()).count() >= quorum(voters().count())
-    }
+/// Returns a voter's client URL, if possible on the node of `other`. A learner serves no reads.
+fn choose_endpoint<'a>(list: &'a MemberList, other: &Member) -> Option<&'a String> {
+    let answering = find_at_address(list, other).filter(|its| its.voter());
+    answering.into_iter().chain(list.voters()).find_map(|voter| voter.client_urls.first())
 }
 
 async fn find_open_port<'a>(cluster: &dyn RecoveryClient, member: &'a Member) -> Option<&'a String> {

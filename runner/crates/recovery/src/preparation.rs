@@ -12,7 +12,7 @@ use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
 use crate::node::StoredData;
 use crate::separation;
-use crate::survey::{Inquiry, Survey};
+use crate::situation::{Inquiry, Situation};
 use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal};
 
 /// One attempt to prepare a recovery's data.
@@ -34,7 +34,7 @@ impl Preparation<'_> {
 
         // Minutes may have passed since the question, or days since a kill: a quorum that is back may need this member.
         let before = self.unless_interrupted(self.take_survey(false)).await??;
-        Case { survey: &before, request }.check()?;
+        Case { situation: &before, request }.check()?;
 
         host.begin_step("stop", &format!("stopping {}", local.plan.name));
         let folder = journal.make_work_folder()?;
@@ -47,7 +47,7 @@ impl Preparation<'_> {
         host.begin_step("check", "asking the other members again");
         let mut now = self.take_survey(true).await?;
         self.look_past_rivals(&mut now, &before).await;
-        Case { survey: &now, request }.check()?;
+        Case { situation: &now, request }.check()?;
         Ok(prepared)
     }
 
@@ -55,20 +55,20 @@ impl Preparation<'_> {
         self.interrupt.undo.run_until_cancelled(work).await.ok_or_else(Failure::interrupted)
     }
 
-    async fn take_survey(&self, is_suspended: bool) -> Result<Survey, Failure> {
+    async fn take_survey(&self, is_suspended: bool) -> Result<Situation, Failure> {
         let Self { local, journal, recovery, .. } = *self;
         let clues = Clues { remembered: recovery.former_members.clone(), ..Clues::default() };
         let last = journal.find_last_origin(local);
         let inquiry = Inquiry { local, request: &recovery.request, clues: &clues, origin: last.as_ref(), is_suspended };
-        let mut survey = Survey::take(inquiry).await?;
+        let mut situation = Situation::collect(inquiry).await?;
         // The database of a stopped member may not count its last entries.
-        survey.source.position.index = survey.source.position.index.max(Some(recovery.source_index));
-        Ok(survey)
+        situation.source.position.index = situation.source.position.index.max(Some(recovery.source_index));
+        Ok(situation)
     }
 
     /// Shows this recovery to the other nodes, and only then looks for theirs. Of two that see each other, the one with
     /// the higher peer URL yields at once, and the other one waits for that.
-    async fn claim(&self, survey: &Survey) -> Result<(), Failure> {
+    async fn claim(&self, situation: &Situation) -> Result<(), Failure> {
         let local = self.local;
         for url in &local.plan.peer_urls {
             if let Err(problem) = local.node.hold_peer_port(url).await {
@@ -76,7 +76,7 @@ impl Preparation<'_> {
             }
         }
         let mut asked = Vec::new();
-        for member in survey.others.iter().map(|other| &other.member) {
+        for member in situation.others.iter().map(|other| &other.member) {
             let waits = local.plan.peer_urls.iter().min() < member.peer_urls.iter().min();
             asked.push(async move { is_recovering(local, member, waits).await.then_some(member) });
         }
@@ -89,7 +89,7 @@ impl Preparation<'_> {
 
     /// A rival that yields stops its member and starts it again. That member has had no quorum meanwhile, so it still has
     /// the data that it had `before`.
-    async fn look_past_rivals(&self, now: &mut Survey, before: &Survey) {
+    async fn look_past_rivals(&self, now: &mut Situation, before: &Situation) {
         for other in &mut now.others {
             let Some(earlier) = before.others.iter().find(|earlier| earlier.member.peer_urls == other.member.peer_urls)
             else {
@@ -106,12 +106,12 @@ impl Preparation<'_> {
         }
     }
 
-    async fn stage(&self, survey: &Survey) -> Result<(Identity, Option<Origin>), Failure> {
+    async fn stage(&self, situation: &Situation) -> Result<(Identity, Option<Origin>), Failure> {
         let Self { local, recovery, host, .. } = *self;
         let (node, programs, spec) = (&local.node, &recovery.programs, local.make_spec(None));
         let snapshot = recovery.request.snapshot.as_ref();
-        let bump = recovery.request.get_bump().saturating_add(survey.count_lost_revisions());
-        let fence = recovery.separation.fence.clone().map(|fence| separation::complete(fence, survey, &recovery.request));
+        let bump = recovery.request.get_bump().saturating_add(situation.count_lost_revisions());
+        let fence = recovery.separation.fence.clone().map(|fence| separation::complete(fence, situation, &recovery.request));
         let path = snapshot.map(|snapshot| snapshot.path.as_path());
         let restore = || {
             self.unless_interrupted(async {
@@ -159,14 +159,14 @@ impl Preparation<'_> {
         fence.iter().try_for_each(|fence| check_is_fenced(fence, identity, &data)).map_err(Failure::launch)?;
         let separation = Separation { fence, ..recovery.separation.clone() };
         let origin = revision.zip(data.position.revision).map(|(revision, bumped_revision)| {
-            let listed = survey
+            let listed = situation
                 .list_all()
-                .filter(|survivor| survivor.is_listed && !survey.is_from_file)
+                .filter(|survivor| survivor.is_listed && !situation.is_from_file)
                 .map(|survivor| &survivor.member);
-            let mut members: Vec<_> = survey.source.members.iter().chain(listed).map(|member| member.id).collect();
+            let mut members: Vec<_> = situation.source.members.iter().chain(listed).map(|member| member.id).collect();
             members.sort();
             members.dedup();
-            let index = survey.source.position.index.max(committed).unwrap_or_default();
+            let index = situation.source.position.index.max(committed).unwrap_or_default();
             Origin { run: recovery.plan.run.clone(), members, index, revision, bumped_revision, separation }
         });
         Ok((identity, origin))

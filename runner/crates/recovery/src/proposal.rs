@@ -9,14 +9,14 @@ use runner_seed::stored::Recoveries;
 use crate::advice::{LOGIN_HINT, describe_risks, describe_separation};
 use crate::decision::Case;
 use crate::separation::{self, Past};
-use crate::survey::{Inquiry, Survey};
+use crate::situation::{Inquiry, Situation};
 use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request, Snapshot};
 
 /// A recovery that has passed its checks, and has changed nothing yet.
 pub struct Proposal {
     /// The lines that say what is left, what would be lost, and what to do first.
     pub risks: Vec<String>,
-    survey: Survey,
+    situation: Situation,
     separation: Separation,
     request: Request,
     given: GivenPrograms,
@@ -37,14 +37,15 @@ impl Proposal {
         journal: &RecoveryJournal,
     ) -> Result<Self, Failure> {
         let origin = journal.find_last_origin(local);
-        let survey =
-            Survey::take(Inquiry { local, request: &request, clues, origin: origin.as_ref(), is_suspended: false }).await?;
-        let case = Case { survey: &survey, request: &request };
+        let situation =
+            Situation::collect(Inquiry { local, request: &request, clues, origin: origin.as_ref(), is_suspended: false })
+                .await?;
+        let case = Case { situation: &situation, request: &request };
         case.check_is_possible()?;
 
         let programs = local.node.check_ready(&request, &given).await;
         let problem =
-            find_missing_login(local, &survey).into_iter().chain(programs.as_ref().err().cloned()).reduce(Problem::and);
+            find_missing_login(local, &situation).into_iter().chain(programs.as_ref().err().cloned()).reduce(Problem::and);
         match (case.find_risks(true), problem) {
             (Some(risks), problem) => return Err(problem.into_iter().fold(risks, Failure::and_problem)),
             (None, Some(problem)) => return Err(Failure::bad_input(problem)),
@@ -53,10 +54,10 @@ impl Proposal {
 
         let can_restore = programs.is_ok_and(|programs| programs.can_restore());
         let past = read_past(local, &request, journal);
-        let (separation, gap) = separation::plan(&survey, &request, &past, can_restore);
-        let mut risks = describe_risks(&survey, &request, clues, can_restore);
-        risks.extend(describe_separation(&survey, &separation, gap));
-        Ok(Self { risks, survey, separation, request, given, can_restore })
+        let (separation, gap) = separation::plan(&situation, &request, &past, can_restore);
+        let mut risks = describe_risks(&situation, &request, clues, can_restore);
+        risks.extend(describe_separation(&situation, &separation, gap));
+        Ok(Self { risks, situation, separation, request, given, can_restore })
     }
 
     /// Writes the journal of the new recovery. `setup` is what the command needs to describe this member again.
@@ -75,16 +76,16 @@ impl Proposal {
             );
         }
 
-        let former_members: Vec<Member> = self.survey.list_left_behind().map(|other| other.member.clone()).collect();
+        let former_members: Vec<Member> = self.situation.list_left_behind().map(|other| other.member.clone()).collect();
         let mut plan = local.plan.clone();
         plan.endpoints.extend(former_members.iter().flat_map(|member| member.client_urls.clone()));
         let mut recovery = Recovery {
             plan,
             setup,
             request: self.request,
-            member: self.survey.own.member,
+            member: self.situation.own.member,
             former_members,
-            source_index: self.survey.source.position.index.unwrap_or_default(),
+            source_index: self.situation.source.position.index.unwrap_or_default(),
             was_running: local.node.is_running().await,
             programs,
             separation: self.separation,
@@ -114,8 +115,8 @@ fn read_past(local: &LocalMember, request: &Request, journal: &RecoveryJournal) 
 }
 
 /// A password cannot be tried without a quorum, but the data tells whether one is needed.
-fn find_missing_login(local: &LocalMember, survey: &Survey) -> Option<Problem> {
-    let users = survey.source.users.as_ref()?;
+fn find_missing_login(local: &LocalMember, situation: &Situation) -> Option<Problem> {
+    let users = situation.source.users.as_ref()?;
     let is_known = local.client_name.as_ref().is_some_and(|name| users.contains(name));
     (!is_known).then(|| Problem::new("etcd asks for a login, and this command has none of its users").hint(LOGIN_HINT))
 }

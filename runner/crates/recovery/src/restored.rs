@@ -3,33 +3,22 @@
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{
-    Comparison, Fact, Holdings, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Separation, relate,
+    Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Verdict, decide,
     suggest_recovery_above,
 };
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 
+use crate::StoredMember;
 use crate::installed::{identify, read_database};
-use crate::members::describe_own_cluster;
 
 mod by_hand;
 mod refusals;
 
 pub use by_hand::EarlierCluster;
-
-/// This node's member, in a cluster that may have been recovered without it.
-pub struct FormerMember<'a> {
-    /// Its ids.
-    pub identity: Identity,
-    /// Its name and URLs, and the endpoints that it was set up with.
-    pub plan: &'a JoinPlan,
-    /// The members that its database and its journal list.
-    pub members: Vec<Member>,
-    /// Its data, or `None` if that is lost.
-    pub holdings: Option<Holdings>,
-}
 
 /// Data that was restored by hand, and has passed [`check_restored`].
 #[non_exhaustive]
@@ -77,7 +66,7 @@ pub async fn check_restored(
 pub async fn check_superseded(
     cluster: &dyn RecoveryClient,
     endpoints: &[String],
-    member: &FormerMember<'_>,
+    member: &StoredMember<'_>,
     ignores_newer: bool,
 ) -> Result<Option<String>, Failure> {
     if endpoints.is_empty() {
@@ -86,16 +75,19 @@ pub async fn check_superseded(
     }
     let (ours, mut sides) = (member.describe(), None);
     for endpoint in endpoints {
-        let list = cluster.member_list(endpoint).await;
-        let list = list.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
-        let theirs = Lineage::from(&list).with_records(cluster, endpoint).await;
-        let relation = relate(&ours, &theirs);
-        check_is_successor(endpoint, member, &list, &theirs, relation)?;
+        let encounter = Encounter::read(cluster, &ours, endpoint).await;
+        let encounter = encounter.map_err(|error| Failure::cluster("cannot read the recovered cluster", &error))?;
+        let mut client_urls = encounter.list.members.iter().flat_map(|other| &other.client_urls);
+        let has_known_endpoint = client_urls.any(|url| member.plan.endpoints.contains(url));
+        let verdict = decide(Command::LeaveAfterRecovery { has_known_endpoint }, &encounter);
+        if let Verdict::Refuse(code) = verdict {
+            return Err(explain_refusal(code, endpoint, member, &encounter.theirs));
+        }
 
-        let Some(comparison) = compare(cluster, endpoint, member, &theirs).await else { continue };
+        let Some(comparison) = compare(cluster, endpoint, member, &encounter.theirs).await else { continue };
         // A cluster keeps every acknowledged write of a member that it removes.
-        if relation != Relation::Same || comparison.has_more == Fact::Yes {
-            judge(member, &comparison, &theirs, relation, ignores_newer)?;
+        if verdict != Verdict::Own || comparison.has_more == Fact::Yes {
+            check_no_loss(member, &comparison, &encounter.theirs, verdict, ignores_newer)?;
             sides.get_or_insert(comparison.description);
         }
     }
@@ -105,7 +97,7 @@ pub async fn check_superseded(
 /// Checks that this member may be given up with the cluster that the recovery `run` has made. Returns the step that follows.
 pub async fn check_is_given_up(
     cluster: &dyn RecoveryClient,
-    member: &FormerMember<'_>,
+    member: &StoredMember<'_>,
     run: &str,
     warn: impl Fn(&str),
 ) -> Result<String, Failure> {
@@ -135,36 +127,27 @@ pub async fn check_is_given_up(
 pub async fn check_not_dropped(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
-    list: &MemberList,
-    member: &FormerMember<'_>,
+    member: &StoredMember<'_>,
     ignores_newer: bool,
 ) -> Result<Option<String>, Failure> {
-    let (ours, theirs) = (member.describe(), Lineage::from(list).with_records(cluster, endpoint).await);
-    let Some(comparison) = compare(cluster, endpoint, member, &theirs).await else { return Ok(None) };
-    match (relate(&ours, &theirs), comparison.has_more) {
-        (Relation::Same, Fact::Unknown) => Ok(None),
-        // Ordinary removals can leave the same member list as `--force-new-cluster`.
-        (Relation::SameId { has_no_record: true }, Fact::Unknown) => Ok(Some(format!(
+    let encounter = Encounter::read(cluster, &member.describe(), endpoint).await;
+    let encounter = encounter.map_err(|error| Failure::cluster("cannot read the cluster", &error))?;
+    let Some(comparison) = compare(cluster, endpoint, member, &encounter.theirs).await else { return Ok(None) };
+    match (decide(Command::Leave, &encounter), comparison.has_more) {
+        (Verdict::Own, Fact::Unknown) => Ok(None),
+        (Verdict::Unconfirmed, Fact::Unknown) => Ok(Some(format!(
             "not checked whether the cluster has all writes of {}: a removal loses none, but a recovery can; if the \
              cluster was recovered, keep this node's old data",
             member.plan.name
         ))),
-        (relation, _) => judge(member, &comparison, &theirs, relation, ignores_newer).map(|()| None),
-    }
-}
-
-impl FormerMember<'_> {
-    /// Its journal and its plan tell something even if its database does not.
-    fn describe(&self) -> Lineage {
-        let stored = self.holdings.as_ref().map(|holdings| holdings.lineage.clone()).unwrap_or_default();
-        describe_own_cluster(self.plan, self.identity, &self.members, stored)
+        (verdict, _) => check_no_loss(member, &comparison, &encounter.theirs, verdict, ignores_newer).map(|()| None),
     }
 }
 
 async fn compare(
     cluster: &dyn RecoveryClient,
     endpoint: &str,
-    member: &FormerMember<'_>,
+    member: &StoredMember<'_>,
     theirs: &Lineage,
 ) -> Option<Comparison> {
     let holdings = member.holdings.as_ref()?;
@@ -178,11 +161,11 @@ async fn compare(
 }
 
 /// Refuses to give up writes unasked.
-fn judge(
-    member: &FormerMember<'_>,
+fn check_no_loss(
+    member: &StoredMember<'_>,
     comparison: &Comparison,
     theirs: &Lineage,
-    relation: Relation<'_>,
+    verdict: Verdict,
     ignores_newer: bool,
 ) -> Result<(), Failure> {
     if ignores_newer || comparison.has_more == Fact::No {
@@ -192,44 +175,17 @@ fn judge(
         return Err(key.refuse());
     }
     // A removal alone never parts two histories.
-    let has_parted = comparison.has_more == Fact::Yes || !matches!(relation, Relation::Same | Relation::SameId { .. });
+    let has_parted = comparison.has_more == Fact::Yes || verdict == Verdict::Second;
     Err(refusals::refuse_loss(&member.plan.name, comparison, has_parted))
 }
 
-fn check_is_successor(
-    endpoint: &str,
-    member: &FormerMember<'_>,
-    list: &MemberList,
-    theirs: &Lineage,
-    relation: Relation<'_>,
-) -> Result<(), Failure> {
-    let id = member.identity.member_id;
-    if list.get(id).is_some() {
-        return Err(refusals::refuse_listed(endpoint, id));
-    }
-    let mut others = member.members.iter().filter(|other| other.id != id);
-    let has_common_node = others.any(|other| list.using_peer_url(&other.peer_urls).is_some())
-        || list.members.iter().flat_map(|other| &other.client_urls).any(|url| member.plan.endpoints.contains(url));
-    // A copy takes the place of no member of its source.
-    let has_left_behind = |Separation { is_copy, left_behind, .. }: &Separation| {
-        !is_copy || left_behind.iter().flat_map(|left| &left.members).any(|old| old.id == id)
-    };
-    match relation {
-        _ if has_common_node => Ok(()),
-        Relation::Same => Ok(()),
-        Relation::Descendant(origin) if has_left_behind(&origin.separation) => Ok(()),
-        // A restore without a fence may be a copy that nobody has declared.
-        Relation::Sibling(origin) if origin.separation.fence.is_some() || origin.members.contains(&id) => Ok(()),
-        Relation::Sibling(_) => Err(refusals::refuse_sibling(endpoint)),
-        Relation::Ancestor(_) => Err(refusals::refuse_ancestor(endpoint)),
-        Relation::Descendant(_)
-        | Relation::SameId { .. }
-        | Relation::SharesNode
-        | Relation::Unrelated
-        | Relation::Unknown => Err(match &theirs.error {
-            Some(OriginsError::Later(key)) => key.refuse(),
-            Some(OriginsError::Unreadable(error)) => refusals::refuse_unreadable_origins(&error.to_string()),
-            None => refusals::refuse_unrelated(endpoint),
-        }),
+fn explain_refusal(code: Code, endpoint: &str, member: &StoredMember<'_>, theirs: &Lineage) -> Failure {
+    match (code, &theirs.error) {
+        (Code::StillAMember, _) => refusals::refuse_listed(endpoint, member.identity.member_id),
+        (Code::ClusterIsSibling, _) => refusals::refuse_sibling(endpoint),
+        (Code::ClusterIsAncestor, _) => refusals::refuse_ancestor(endpoint),
+        (_, Some(OriginsError::Later(key))) => key.refuse(),
+        (_, Some(OriginsError::Unreadable(error))) => refusals::refuse_unreadable_origins(&error.to_string()),
+        (_, None) => refusals::refuse_unrelated(endpoint),
     }
 }

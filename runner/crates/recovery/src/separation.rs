@@ -8,7 +8,7 @@ use runner_core::diagnosis::{Fence, LeftBehind, Origin, Separation, USUAL_BUMP};
 use crate::Request;
 use crate::members::merge;
 use crate::node::StoredData;
-use crate::survey::{Survey, Survivor};
+use crate::situation::{Situation, Survivor};
 
 /// Why the fence may not stop the old members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,44 +31,44 @@ pub(crate) struct Past {
 }
 
 /// Returns the separation, and what the operator must know of its fence. `is_restored` says whether etcdutl makes the new data.
-pub(crate) fn plan(survey: &Survey, request: &Request, past: &Past, is_restored: bool) -> (Separation, Option<Gap>) {
-    let is_copy = request.is_copy || survey.others.iter().any(|other| survey.is_working_source(other));
-    let mut separation = Separation { fence: None, left_behind: list_left_behind(survey, request, past), is_copy };
+pub(crate) fn plan(situation: &Situation, request: &Request, past: &Past, is_restored: bool) -> (Separation, Option<Gap>) {
+    let is_copy = request.is_copy || situation.others.iter().any(|other| situation.is_working_source(other));
+    let mut separation = Separation { fence: None, left_behind: list_left_behind(situation, request, past), is_copy };
     if is_copy || !is_restored {
         return (separation, None);
     }
 
-    let (own_id, source_id) = (survey.identity.map(|own| own.cluster_id), find_source_id(survey, past));
-    let has_own_peers = survey.others.iter().any(|other| other.is_listed);
+    let (own_id, source_id) = (situation.identity.map(|own| own.cluster_id), find_source_id(situation, past));
+    let has_own_peers = situation.others.iter().any(|other| other.is_listed);
     // A node that was founded again with the same flags has its old ids, which is worth a try.
-    let guessed_id = own_id.filter(|_| has_own_peers || count_common_members(survey) > 0);
+    let guessed_id = own_id.filter(|_| has_own_peers || count_common_members(situation) > 0);
     separation.fence = source_id.or(guessed_id).map(|cluster_id| {
         let origins = || past.own.iter().chain(&past.of_snapshot);
         let fences = || origins().filter_map(|origin| origin.separation.fence.as_ref());
         let removed = origins().flat_map(|origin| &origin.members).chain(fences().flat_map(|fence| &fence.removed));
         let term = raise_term(fences().map(|fence| fence.term), request);
-        complete(Fence { cluster_id, term, removed: removed.copied().collect() }, survey, request)
+        complete(Fence { cluster_id, term, removed: removed.copied().collect() }, situation, request)
     });
     let gap = match source_id {
         None => Some(Gap::UnknownId),
         Some(_) if source_id == own_id => None,
         Some(_) if has_own_peers && own_id.is_some() => Some(Gap::TwoIds),
         Some(_) => {
-            (!survey.source.members.iter().any(|member| survey.is_at_this_node(member))).then_some(Gap::UnknownAddress)
+            (!situation.source.members.iter().any(|member| situation.is_at_this_node(member))).then_some(Gap::UnknownAddress)
         }
     };
     (separation, gap)
 }
 
-/// Adds the ids and the terms that this survey has seen.
-pub(crate) fn complete(fence: Fence, survey: &Survey, request: &Request) -> Fence {
-    let mut removed = list_own_ids(survey);
-    removed.extend(fence.removed.into_iter().chain(list_ids(&survey.source)));
-    removed.extend(survey.list_all().flat_map(|it| it.reported_members.iter().copied().chain([it.member.id])));
+/// Adds the ids and the terms that this situation has seen.
+pub(crate) fn complete(fence: Fence, situation: &Situation, request: &Request) -> Fence {
+    let mut removed = list_own_ids(situation);
+    removed.extend(fence.removed.into_iter().chain(list_ids(&situation.source)));
+    removed.extend(situation.list_all().flat_map(|it| it.reported_members.iter().copied().chain([it.member.id])));
     removed.remove(&MemberId(0));
 
-    let told = survey.list_all().filter_map(|survivor| survivor.presence.status()).map(|status| status.raft_term);
-    let term = raise_term(told.chain(survey.source.term).chain(survey.own_data.term), request).max(fence.term);
+    let told = situation.list_all().filter_map(|survivor| survivor.presence.status()).map(|status| status.raft_term);
+    let term = raise_term(told.chain(situation.source.term).chain(situation.own_data.term), request).max(fence.term);
     Fence { cluster_id: fence.cluster_id, term, removed: Vec::from_iter(removed) }
 }
 
@@ -82,51 +82,51 @@ fn list_ids(data: &StoredData) -> impl Iterator<Item = MemberId> {
 }
 
 /// Returns the ids that this node's cluster has or had.
-fn list_own_ids(survey: &Survey) -> BTreeSet<MemberId> {
-    let listed = survey.list_all().filter(|survivor| survivor.is_listed).map(|survivor| survivor.member.id);
-    list_ids(&survey.own_data).chain(listed).chain(survey.identity.map(|own| own.member_id)).collect()
+fn list_own_ids(situation: &Situation) -> BTreeSet<MemberId> {
+    let listed = situation.list_all().filter(|survivor| survivor.is_listed).map(|survivor| survivor.member.id);
+    list_ids(&situation.own_data).chain(listed).chain(situation.identity.map(|own| own.member_id)).collect()
 }
 
-fn count_common_members(survey: &Survey) -> usize {
-    let own = list_own_ids(survey);
-    survey.source.members.iter().filter(|member| own.contains(&member.id)).count()
+fn count_common_members(situation: &Situation) -> usize {
+    let own = list_own_ids(situation);
+    situation.source.members.iter().filter(|member| own.contains(&member.id)).count()
 }
 
 /// Returns the id of the cluster that the new data comes from. A snapshot does not have it.
-fn find_source_id(survey: &Survey, past: &Past) -> Option<u64> {
-    let (source, own_id) = (&survey.source, survey.identity.map(|own| own.cluster_id));
-    if !survey.is_from_file {
+fn find_source_id(situation: &Situation, past: &Past) -> Option<u64> {
+    let (source, own_id) = (&situation.source, situation.identity.map(|own| own.cluster_id));
+    if !situation.is_from_file {
         return own_id;
     }
     let lists_source = |other: &&Survivor| source.members.iter().any(|member| other.reported_members.contains(&member.id));
-    let answered = survey.others.iter().filter(lists_source).find_map(|other| other.reported_cluster);
+    let answered = situation.others.iter().filter(lists_source).find_map(|other| other.reported_cluster);
     // Any later restore without a fence has changed the id, and has forgotten the removed members.
     let mut fences = past.of_snapshot.iter().filter_map(|origin| origin.separation.fence.as_ref());
     let recorded = fences.next_back().filter(|fence| fence.removed.iter().all(|id| source.removed.contains(id)));
     // A cluster that was founded again can have its founder's member id, and yet another cluster id.
-    let is_own = count_common_members(survey) >= source.members.len().clamp(1, 2);
+    let is_own = count_common_members(situation) >= source.members.len().clamp(1, 2);
     source.cluster_id.or(answered).or(recorded.map(|fence| fence.cluster_id)).or(own_id.filter(|_| is_own))
 }
 
 /// Returns the members whose nodes may have old data, without those that a record in the new data lists already.
-fn list_left_behind(survey: &Survey, request: &Request, past: &Past) -> Option<LeftBehind> {
+fn list_left_behind(situation: &Situation, request: &Request, past: &Past) -> Option<LeftBehind> {
     let earlier = past.own.iter().filter_map(|origin| origin.separation.left_behind.as_ref()).flat_map(|left| &left.members);
     let was_removed = |id: MemberId| {
-        survey.source.removed.contains(&id)
-            || (survey.own_data.removed.contains(&id) && earlier.clone().all(|member| member.id != id))
+        situation.source.removed.contains(&id)
+            || (situation.own_data.removed.contains(&id) && earlier.clone().all(|member| member.id != id))
     };
     let may_have_data = |other: &&Survivor| match other.is_listed {
         true => true,
         false if other.is_named_in(&request.ignored_members) => false,
-        false => other.is_alive() || (survey.is_from_file && !was_removed(other.member.id)),
+        false => other.is_alive() || (situation.is_from_file && !was_removed(other.member.id)),
     };
-    let members: Vec<_> = survey.list_left_behind().filter(may_have_data).map(|other| other.member.clone()).collect();
+    let members: Vec<_> = situation.list_left_behind().filter(may_have_data).map(|other| other.member.clone()).collect();
 
     let count_voters = |members: &mut dyn Iterator<Item = &Member>| members.filter(|member| member.voter()).count();
-    let listed = count_voters(&mut survey.list_all().filter(|it| it.is_listed).map(|it| &it.member));
-    let voters = match survey.is_from_file {
-        true if listed > 1 => count_voters(&mut merge(&survey.source.members, &[], &[]).iter()).min(listed),
-        true => count_voters(&mut merge(&survey.source.members, &[], &[]).iter()),
+    let listed = count_voters(&mut situation.list_all().filter(|it| it.is_listed).map(|it| &it.member));
+    let voters = match situation.is_from_file {
+        true if listed > 1 => count_voters(&mut merge(&situation.source.members, &[], &[]).iter()).min(listed),
+        true => count_voters(&mut merge(&situation.source.members, &[], &[]).iter()),
         false => listed,
     };
     (!members.is_empty()).then(|| LeftBehind { members, quorum: quorum(voters) })

@@ -12,7 +12,7 @@ use runner_launch::recovery::format_archive_time;
 
 use crate::decision::Case;
 use crate::preparation::{Preparation, is_recovering};
-use crate::survey::{Inquiry, Survey, Survivor};
+use crate::situation::{Inquiry, Situation, Survivor};
 use crate::{Clues, LocalMember, Phase, Recovery, RecoveryJournal, Request, settle};
 
 /// What a recovery needs of the command that runs it.
@@ -200,15 +200,17 @@ async fn find_second_cluster(local: &LocalMember, recovery: &Recovery) -> Option
     let clues = Clues { remembered: recovery.former_members.clone(), ..Clues::default() };
     // The snapshot has been used, and may be gone.
     let request = Request { snapshot: None, ..recovery.request.clone() };
-    let survey =
-        Survey::take(Inquiry { local, request: &request, clues: &clues, origin: None, is_suspended: true }).await.ok()?;
-    if let Some(working) = (Case { survey: &survey, request: &request }).find_working_other() {
+    let situation =
+        Situation::collect(Inquiry { local, request: &request, clues: &clues, origin: None, is_suspended: true })
+            .await
+            .ok()?;
+    if let Some(working) = (Case { situation: &situation, request: &request }).find_working_other() {
         // Clients' usual address may lead to this node.
         let is_this =
             working.presence.status().map(|status| status.member_id) == recovery.new_identity.map(|own| own.member_id);
         return (!is_this).then(|| working.clone());
     }
-    for rival in survey.others.into_iter().filter(|other| other.presence == Presence::Recovering) {
+    for rival in situation.others.into_iter().filter(|other| other.presence == Presence::Recovering) {
         if is_recovering(local, &rival.member, true).await && !local.node.is_running().await {
             return Some(rival);
         }

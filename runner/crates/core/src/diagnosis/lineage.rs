@@ -1,9 +1,11 @@
-//! Tells how two clusters are related. Each command that meets another cluster goes by this one answer.
+//! Tells how two clusters are related. [`decide`](super::decide) says what follows for each command.
 //!
 //! What was read can prove a relation. Only a part that was read whole can rule one out.
 
+use std::collections::BTreeSet;
+
 use super::{Origin, OriginsError, RecoveryClient};
-use crate::cluster::{Member, MemberId, MemberList};
+use crate::cluster::{Member, MemberId, MemberList, quorum};
 
 /// What is known about a cluster, from its answers, a member's data or a snapshot. A part that was not read is `None`.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +22,12 @@ pub struct Lineage {
     pub error: Option<OriginsError>,
     /// Those of the recoveries that this node has made, the oldest first. The cluster may lack their records.
     pub journaled: Vec<Origin>,
+    /// The member whose answer or data this is.
+    pub member: Option<MemberId>,
+    /// The members that a restore by hand on this node has left behind. Such a restore leaves no record.
+    pub left_behind: Vec<Member>,
+    /// The voters that do not follow the cluster, if it works.
+    pub missing: Vec<MemberId>,
 }
 
 /// What the other cluster is to this one.
@@ -38,7 +46,9 @@ pub enum Relation<'a> {
     Ancestor(&'a Origin),
     /// Both were recovered from one cluster, the other one by this recovery.
     Sibling(&'a Origin),
-    /// No record connects them, but they list a common node, as after a restore by hand or a second founding.
+    /// No record connects them, but the other cluster has only nodes whose voters this one is missing.
+    Split,
+    /// No record connects them, but they have had a common node, as after a restore by hand or a second bootstrap.
     SharesNode,
     /// Nothing connects them.
     Unrelated,
@@ -50,7 +60,9 @@ pub enum Relation<'a> {
 pub fn relate<'a>(ours: &'a Lineage, theirs: &'a Lineage) -> Relation<'a> {
     let has_same_id = ours.id.is_some() && ours.id == theirs.id;
     let is_our_voter = |voter: &&Member| voter.voter() && ours.list_members().any(|own| own.id == voter.id && own.voter());
-    if has_same_id && theirs.list_members().filter(is_our_voter).count() > 1 {
+    // A restore by hand can repeat the ids, so the ids do not tell.
+    let has_old_node = ours.find_left_behind_in(theirs).is_some();
+    if has_same_id && !has_old_node && theirs.list_members().filter(is_our_voter).count() > 1 {
         return Relation::Same;
     }
     if let Some(origin) = theirs.find_recovery_of(ours) {
@@ -70,13 +82,17 @@ pub fn relate<'a>(ours: &'a Lineage, theirs: &'a Lineage) -> Relation<'a> {
             (Some(origin), None) => Relation::Descendant(origin),
             (None, Some(origin)) => Relation::Ancestor(origin),
             (Some(origin), Some(_)) => Relation::Sibling(origin),
+            (None, None) if ours.is_missing_by_id(theirs) => Relation::Split,
+            (None, None) if has_old_node => Relation::SharesNode,
             (None, None) => Relation::SameId {
                 has_no_record: theirs.origins.is_some() && theirs.list_origins_apart(ours).next().is_none(),
             },
         };
     }
     let is_read = |side: &Lineage| side.members.is_some() && side.origins.is_some();
-    if ours.shares_address(theirs) || ours.shares_member(theirs) {
+    if ours.is_missing_by_id(theirs) || ours.is_missing_by_address(theirs) {
+        Relation::Split
+    } else if has_old_node || ours.shares_address(theirs) || ours.shares_member(theirs) {
         Relation::SharesNode
     } else if is_read(ours) && is_read(theirs) {
         Relation::Unrelated
@@ -95,7 +111,7 @@ impl From<&MemberList> for Lineage {
 
 impl Lineage {
     /// Adds the records of the cluster, which must have a quorum at this endpoint.
-    pub async fn with_records(self, cluster: &dyn RecoveryClient, endpoint: &str) -> Self {
+    pub(super) async fn with_records(self, cluster: &dyn RecoveryClient, endpoint: &str) -> Self {
         match cluster.read_origins(endpoint).await {
             Ok(origins) => Self { origins: Some(origins), ..self },
             Err(error) => Self { error: Some(error), ..self },
@@ -125,12 +141,11 @@ impl Lineage {
 
     /// Whether both are known to list a member at one peer URL.
     pub fn shares_address(&self, other: &Self) -> bool {
-        let list = MemberList { cluster_id: 0, members: other.list_members().cloned().collect() };
-        self.list_members().any(|member| list.using_peer_url(&member.peer_urls).is_some())
+        self.list_members().any(|member| other.find_at(member).is_some())
     }
 
     /// Whether both are known to list one member.
-    pub fn shares_member(&self, other: &Self) -> bool {
+    pub(super) fn shares_member(&self, other: &Self) -> bool {
         self.list_members().any(|member| member.id != MemberId(0) && other.has_member(member.id))
     }
 
@@ -141,8 +156,46 @@ impl Lineage {
         self.has_member(id) || (is_removed && !self.list_origins().any(|origin| origin.has_fenced(id)))
     }
 
-    fn has_member(&self, id: MemberId) -> bool {
+    pub(super) fn has_member(&self, id: MemberId) -> bool {
         self.list_members().any(|member| member.id == id)
+    }
+
+    /// Returns the member that has one of that member's peer URLs.
+    pub(super) fn find_at(&self, other: &Member) -> Option<Member> {
+        let list = MemberList { cluster_id: 0, members: self.list_members().cloned().collect() };
+        list.using_peer_url(&other.peer_urls).cloned()
+    }
+
+    /// If several sources list a member, the first entry counts.
+    pub(super) fn list_voter_ids(&self) -> BTreeSet<MemberId> {
+        let is_voter = |id: &MemberId| self.list_members().find(|member| member.id == *id).is_some_and(Member::voter);
+        self.list_members().map(|member| member.id).filter(is_voter).collect()
+    }
+
+    /// Returns a member that a restore by hand has left behind, and that the other cluster still has.
+    fn find_left_behind_in(&self, other: &Self) -> Option<&Member> {
+        // Such a cluster cannot have gained a voter while this node's member was stopped.
+        let voters = self.list_voter_ids().len();
+        let needs_every_voter = quorum(voters) >= voters;
+        self.left_behind.iter().filter(|old| self.find_at(old).is_none()).find(|old| match other.find_at(old) {
+            Some(present) if self.id == other.id => present.id == old.id || (needs_every_voter && present.voter()),
+            // Nodes that were each restored by hand have only their names left.
+            Some(present) => present.name == old.name,
+            None => false,
+        })
+    }
+
+    /// Whether the only common member is a missing voter that speaks for the other cluster, as after `--force-new-cluster`.
+    fn is_missing_by_id(&self, other: &Self) -> bool {
+        let common: Vec<_> = other.list_members().map(|member| member.id).filter(|id| self.has_member(*id)).collect();
+        let [only] = common[..] else { return false };
+        self.missing.contains(&only) && (other.member == Some(only) || other.list_members().count() == 1)
+    }
+
+    /// Whether each member of the other cluster has the address of a missing voter, as after a restore by hand.
+    fn is_missing_by_address(&self, other: &Self) -> bool {
+        let is_missing = |member: &Member| self.find_at(member).is_some_and(|own| self.missing.contains(&own.id));
+        other.members.is_some() && other.list_members().all(is_missing)
     }
 
     fn list_origins_apart<'a>(&'a self, other: &Self) -> impl Iterator<Item = &'a Origin> {
@@ -182,7 +235,7 @@ pub(super) mod tests {
         Lineage { id, members: Some(members.iter().map(make_member).collect()), origins, ..Lineage::default() }
     }
 
-    fn record(run: &str, members: &[u64], fenced: &[u64]) -> Origin {
+    pub(in crate::diagnosis) fn record(run: &str, members: &[u64], fenced: &[u64]) -> Origin {
         let list_ids = |ids: &[u64]| ids.iter().copied().map(MemberId).collect::<Vec<_>>();
         let fence = (!fenced.is_empty()).then(|| Fence { cluster_id: 7, term: 1, removed: list_ids(fenced) });
         let separation = Separation { fence, ..Separation::default() };

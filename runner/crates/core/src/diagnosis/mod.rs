@@ -1,7 +1,8 @@
 //! Finds out what is wrong with a cluster, and what to do about it. Needs no quorum, and writes nothing.
 //!
 //! A survey asks every known address what its etcd knows by itself. The other modules each draw one kind of
-//! conclusion from that, and from the [`View`] if the cluster works. A recovery decides from the same survey.
+//! conclusion from that, and from the [`View`] if the cluster works. Every command that meets another cluster takes such a survey,
+//! and asks [`decide`] about that cluster.
 
 use futures::future::{join, join5};
 use serde::Serialize;
@@ -14,6 +15,8 @@ use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
 pub use client::{OriginsError, RecoveryClient};
+pub use decision::{Command, Verdict, decide};
+pub use encounter::{Encounter, Strength};
 pub use fact::Fact;
 pub use history::{Comparison, Holdings, Origin, Position};
 pub use lineage::{Lineage, Relation, relate};
@@ -23,12 +26,14 @@ pub use old_members::{OldMembers, Returnee, describe_old};
 pub use presence::Presence;
 pub use separation::{Fence, LeftBehind, Separation, USUAL_BUMP, choose_bump_above, suggest_recovery_above};
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
-pub use survey::{MAX_ROUNDS, Survey, Witness};
+pub use survey::{Survey, Witness, make_entry};
 pub(crate) use urls::{find_local_peer_url, is_local};
 
 mod certificates;
 mod client;
+mod decision;
 mod disagreement;
+mod encounter;
 mod fact;
 mod history;
 mod lineage;
@@ -38,6 +43,7 @@ mod old_members;
 mod outsiders;
 mod presence;
 mod quorum;
+mod second_cluster;
 mod separation;
 mod snapshot;
 mod survey;

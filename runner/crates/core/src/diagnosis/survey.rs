@@ -12,9 +12,10 @@ use super::{Known, Lineage, Relation, is_local, relate};
 use crate::cluster::{AlarmKind, Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Reason, Result};
 
 /// How often the addresses in the answers are followed: a stale list leads to a current one, and that to the rest.
-pub const MAX_ROUNDS: usize = 3;
+const MAX_ROUNDS: usize = 3;
 
 /// The answer of one etcd at one of its ports.
+#[derive(Clone)]
 pub struct Witness {
     /// The URL that was asked.
     pub url: String,
@@ -40,19 +41,35 @@ pub struct Survey {
 }
 
 impl Survey {
-    pub(super) async fn take(cluster: &dyn Cluster, known: &Known) -> Self {
+    /// Asks these URLs.
+    pub async fn of(cluster: &dyn Cluster, client_urls: Vec<&String>, peer_urls: Vec<&String>) -> Self {
         let mut survey = Self::default();
-        for round in 0..MAX_ROUNDS {
-            // A learner has no vote, and its port may hang for long. But without a quorum, its data may be the newest.
-            let asks_learners = round > 0 && survey.find_working(known).is_none();
-            let mut members = survey.collect_members(known);
-            members.retain(|member| asks_learners || member.voter() || Some(member.id) == known.own);
-            let client_urls = members.iter().flat_map(|member| &member.client_urls);
-            let client_urls = known.endpoints.iter().chain(client_urls).chain(&known.former_client_urls).collect();
-            let peer_urls = members.iter().flat_map(|member| &member.peer_urls).chain(&known.former_peer_urls).collect();
-            survey.ask(cluster, client_urls, peer_urls).await;
+        survey.ask(cluster, client_urls, peer_urls).await;
+        survey
+    }
+
+    /// Asks the members that `list_members` names, in several rounds. The function gets the answers so far.
+    pub async fn follow(cluster: &dyn Cluster, list_members: impl Fn(&Self) -> Vec<Member>) -> Self {
+        let mut survey = Self::default();
+        for _ in 0..MAX_ROUNDS {
+            let members = list_members(&survey);
+            let client_urls = members.iter().flat_map(|member| &member.client_urls).collect();
+            survey.ask(cluster, client_urls, members.iter().flat_map(|member| &member.peer_urls).collect()).await;
         }
         survey
+    }
+
+    pub(super) async fn take(cluster: &dyn Cluster, known: &Known) -> Self {
+        Self::follow(cluster, |survey| {
+            // A learner has no vote, and its port may hang for long. But without a quorum, its data may be the newest.
+            let asks_learners = !survey.asked.is_empty() && survey.find_working(known).is_none();
+            let mut members = survey.collect_members(known);
+            members.retain(|member| asks_learners || member.voter() || Some(member.id) == known.own);
+            members.insert(0, make_entry("", &[], &known.endpoints));
+            members.push(make_entry("", &known.former_peer_urls, &known.former_client_urls));
+            members
+        })
+        .await
     }
 
     /// Asks these members, and then the client URLs that their peer ports name.
@@ -118,6 +135,19 @@ impl Survey {
         self.witnesses.iter().find(|witness| witness.url == url)
     }
 
+    /// Returns the answer at this client URL, which was asked. Fails unless a quorum has confirmed that answer.
+    pub fn get_confirmed(&self, url: &str) -> Result<&Witness> {
+        let (reason, text) = match (self.get(url), self.errors.get(url)) {
+            (Some(witness), _) if witness.has_quorum => return Ok(witness),
+            (_, Some(error)) => return Err(error.clone()),
+            (Some(Witness { status: Some(MemberStatus { learner: true, .. }), .. }), _) => {
+                (Reason::NotSupportedForLearner, "the member is a learner, which serves no reads")
+            }
+            _ => (Reason::NoLeader, "the member has no quorum"),
+        };
+        Err(ClusterError::new(reason, text, url))
+    }
+
     /// Returns why this URL has not answered.
     pub fn find_error(&self, url: &str) -> Option<&ClusterError> {
         self.errors.get(url).or_else(|| self.peer_errors.get(url))
@@ -138,7 +168,7 @@ impl Survey {
 impl Witness {
     /// Returns what its answer tells of its cluster.
     pub fn describe(&self) -> Lineage {
-        let mut lineage = Lineage::from(&self.list);
+        let mut lineage = Lineage { member: self.id, ..Lineage::from(&self.list) };
         // Unrelated members on other machines may all have etcd's default, localhost.
         for member in lineage.members.iter_mut().flatten() {
             member.peer_urls.retain(|url| !is_local(url) || is_local(&self.url));
@@ -154,6 +184,17 @@ impl Witness {
     /// Returns its name, or its URL if it does not tell.
     pub(super) fn label(&self) -> String {
         self.id.and_then(|id| self.list.get(id)).map_or_else(|| self.url.clone(), Member::label)
+    }
+}
+
+/// Returns the entry of a member whose id is not known.
+pub fn make_entry(name: &str, peer_urls: &[String], client_urls: &[String]) -> Member {
+    Member {
+        id: MemberId(0),
+        name: name.to_owned(),
+        peer_urls: peer_urls.to_vec(),
+        client_urls: client_urls.to_vec(),
+        learner: false,
     }
 }
 

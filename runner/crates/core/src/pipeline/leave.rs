@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
+use crate::diagnosis::Survey;
 use crate::refusal::Code;
 use crate::runner;
 use crate::terms::Outcome;
@@ -50,11 +50,11 @@ pub async fn check_membership(
     let endpoints: Vec<&String> = given.iter().chain(known.iter().filter(|url| !given.contains(url))).collect();
     let is_sufficient = |url: &String| given.is_empty() || given.contains(url);
     loop {
-        let answers = join_all(endpoints.iter().map(|url| cluster.member_list(url))).await;
+        let survey = Survey::of(cluster, endpoints.clone(), Vec::new()).await;
         let mut lists = Vec::new();
         let mut errors = Vec::new();
-        for (&url, answer) in endpoints.iter().zip(answers) {
-            match answer {
+        for &url in &endpoints {
+            match survey.get_confirmed(url).map(|witness| witness.list.clone()) {
                 Ok(list) if list.cluster_id == member.cluster_id => lists.push((url.clone(), list)),
                 Ok(list) if given.contains(url) => return Err(refuse_other_cluster(url, list.cluster_id, member)),
                 Err(error) if is_sufficient(url) => errors.push(error),

@@ -1,10 +1,9 @@
 //! Starts a member from its existing data, before any request that needs a quorum: the quorum may depend on this
 //! member's vote. After a power cut of all nodes, nothing else brings the cluster back.
 
-use futures::future::join_all;
-
 use super::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Running};
 use crate::cluster::{Cluster, Member, MemberList};
+use crate::diagnosis::Survey;
 use crate::terms::Outcome;
 
 /// The result of [`start_from_data`].
@@ -64,8 +63,8 @@ pub async fn start_from_data(
 async fn replaced(cluster: &dyn Cluster, plan: &JoinPlan, state: &JournalState, ours: Identity) -> Option<Member> {
     let others = state.members.iter().flat_map(|list| &list.members).filter(|m| m.id != ours.member_id);
     let urls = others.flat_map(|m| &m.peer_urls).filter(|url| !plan.peer_urls.contains(url));
-    let lists = join_all(urls.map(|url| cluster.peer_members(url))).await;
-    let same: Vec<MemberList> = lists.into_iter().flatten().filter(|list| list.cluster_id == ours.cluster_id).collect();
+    let lists = Survey::of(cluster, Vec::new(), urls.collect()).await.witnesses.into_iter().map(|witness| witness.list);
+    let same: Vec<MemberList> = lists.filter(|list| list.cluster_id == ours.cluster_id).collect();
     // A member that was down for a long time may still list a removed member with our URLs. So if any list contains our
     // member, it was not replaced.
     if same.iter().any(|list| list.get(ours.member_id).is_some()) {

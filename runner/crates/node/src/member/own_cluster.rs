@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
-use runner_core::diagnosis::{Fact, Known, Lineage, MemberLog, RecoveryClient, Relation, relate};
+use runner_core::diagnosis::{Command, Encounter, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
 use runner_kubernetes::KubernetesSettings;
@@ -164,21 +164,15 @@ impl OwnCluster {
         self.current.contains(url) || self.earlier.contains(url)
     }
 
-    /// Whether a recovery lies between this node's data and the member that answers under the cluster's id.
-    async fn has_parted_from(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> Fact {
+    /// Judges the member that answers under the cluster's id. A recovery keeps that id.
+    async fn judge(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> Verdict {
         // Without data, the node has no side.
-        let Some(ours) = self.known.holdings.as_ref().map(|holdings| &holdings.lineage) else { return Fact::No };
+        let Some(holdings) = &self.known.holdings else { return Verdict::Own };
+        let ours = Lineage { member: self.known.own, ..holdings.lineage.clone() };
         if ours.list_members().any(|member| member.id == answering) {
-            return Fact::No;
+            return Verdict::Own;
         }
-        let Ok(list) = client.member_list(url).await else { return Fact::Unknown };
-        let theirs = Lineage::from(&list).with_records(client, url).await;
-        match relate(ours, &theirs) {
-            Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_) => Fact::Yes,
-            Relation::Same => Fact::No,
-            _ if theirs.origins.is_some() || self.known.own.is_some_and(|own| list.get(own).is_some()) => Fact::No,
-            _ => Fact::Unknown,
-        }
+        Encounter::read(client, &ours, url).await.map_or(Verdict::Unknown, |encounter| decide(Command::Connect, &encounter))
     }
 
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
@@ -190,10 +184,10 @@ impl OwnCluster {
             for (url, answer) in urls.iter().zip(join_all(urls.iter().map(|url| client.status(url))).await) {
                 match answer {
                     Ok(status) if status.cluster_id != self.id => {}
-                    Ok(status) => match self.has_parted_from(&*client, url, status.member_id).await {
-                        Fact::No => found.push(url.clone()),
-                        Fact::Yes => parted = Some(("has parted", url)),
-                        Fact::Unknown => parted = parted.or(Some(("may have parted", url))),
+                    Ok(status) => match self.judge(&*client, url, status.member_id).await {
+                        Verdict::Own => found.push(url.clone()),
+                        Verdict::Second => parted = Some(("has parted", url)),
+                        _ => parted = parted.or(Some(("may have parted", url))),
                     },
                     Err(error) => errors.push(error),
                 }

@@ -6,7 +6,7 @@ use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
-use runner_recovery::{Neighbourhood, Recovery};
+use runner_recovery::{Recovery, StoredMember};
 
 use super::lost_starter::{Caller, refuse_other_data_dir};
 use super::node_member::{read_members_in, read_removed_in};
@@ -120,13 +120,13 @@ impl Restart<'_> {
         let left_behind = RunConfig::of_state(state).map(|(_, config)| config.left_behind).unwrap_or_default();
         let removed = read_removed_in(&launcher.data_dir_path());
 
-        let neighbourhood = Neighbourhood { identity, plan, members, removed, recoveries, left_behind };
+        let stored = StoredMember { identity, plan, members, removed, recoveries, left_behind, holdings: None };
         let is_unused = || self.installation.is_some_and(|installation| Staging::of(installation).is_unused_restore());
         // The log is read again, because a member that runs may have found its quorum in the meantime.
-        if is_unused() && neighbourhood.is_remembered(cluster, ignored).await && is_unused() {
+        if is_unused() && stored.is_remembered(cluster, ignored).await && is_unused() {
             return Err(refuse_repeated_ids(&plan.name, identity.cluster_id));
         }
-        warnings.extend(neighbourhood.check(cluster, ignored).await?);
+        warnings.extend(stored.check_start(cluster, ignored).await?);
         Ok(warnings)
     }
 }

@@ -1,17 +1,16 @@
 //! Takes this node out of its cluster.
 
 use async_trait::async_trait;
-use futures::future::join_all;
 use runner_core::Problem;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
-use runner_core::diagnosis::OldMembers;
+use runner_core::diagnosis::{OldMembers, Survey};
 use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::workflow::check_membership;
 use runner_launch::foreign::{find_founders, retire};
 use runner_launch::{Installation, PodRestart, describe_seal, is_sealed};
-use runner_recovery::{FormerMember, Recovery, read_holdings};
+use runner_recovery::{Recovery, StoredMember, read_holdings};
 
 use crate::host::Host;
 use crate::member::elsewhere::{check_data_not_moved, check_has_address, find_original, refuse_copy, refuse_unproved_copy};
@@ -213,12 +212,12 @@ impl Leaving {
         !self.member.is_recorded() || (is_founder && Recovery::list_files(self.member.state.folder()).is_empty())
     }
 
-    fn describe_as_former(&self, journal: &Journal) -> FormerMember<'_> {
+    fn describe_as_former(&self, journal: &Journal) -> StoredMember<'_> {
         let mut members = self.installation.as_ref().map(|_| self.member.read_stored_members()).unwrap_or_default();
         members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
         let recoveries = Recovery::list_recovered(self.member.state.folder());
         let holdings = self.installation.as_ref().and_then(|installation| read_holdings(installation, &recoveries, true));
-        FormerMember { identity: self.identity, plan: &self.member.plan, members, holdings }
+        StoredMember { holdings, ..StoredMember::new(self.identity, &self.member.plan, members) }
     }
 
     /// Checks that the cluster at the given endpoints was recovered without this member.
@@ -303,7 +302,7 @@ impl Leaving {
             let member = self.describe_as_former(journal);
             let client = cluster.trust().cluster()?;
             if let Some(warning) =
-                runner_recovery::check_not_dropped(&*client, endpoint, &list, &member, self.ignores_newer).await?
+                runner_recovery::check_not_dropped(&*client, endpoint, &member, self.ignores_newer).await?
             {
                 host.warn(&warning);
             }
@@ -358,8 +357,8 @@ impl Leaving {
         let stored = self.member.read_stored_members();
         let mut urls = self.member.guess_client_urls(&stored);
         let first = self.member.first_members.iter().filter(|_| stored.is_empty()).flat_map(|member| &member.peer_urls);
-        let lists = join_all(first.map(|url| cluster.peer_members(url))).await;
-        urls.extend(lists.into_iter().flatten().flat_map(|list| list.members).flat_map(|member| member.client_urls));
+        let answers = Survey::of(cluster, Vec::new(), first.collect()).await.witnesses;
+        urls.extend(answers.into_iter().flat_map(|witness| witness.list.members).flat_map(|member| member.client_urls));
         urls.extend(stored.into_iter().flat_map(|member| member.client_urls));
         urls.extend(self.member.state.last_endpoints().unwrap_or_default());
         urls.extend(

@@ -44,11 +44,11 @@ fn wake(survivor: &mut Survivor, has_quorum: Fact, revision: u64) {
 }
 
 /// Returns the refusal for m2, of five voters that are all silent before `change`.
-fn refuse_after(change: impl FnOnce(&mut Survey, &mut Request)) -> String {
+fn refuse_after(change: impl FnOnce(&mut Situation, &mut Request)) -> String {
     let own = Survivor { position: make_position(20), ..make_survivor(2) };
     let others = Vec::from([1, 3, 4, 5].map(make_survivor));
     let members = [&own].into_iter().chain(&others).map(|survivor| survivor.member.clone()).collect();
-    let mut survey = Survey {
+    let mut situation = Situation {
         source: StoredData { position: own.position, members, ..StoredData::default() },
         own,
         others,
@@ -62,54 +62,54 @@ fn refuse_after(change: impl FnOnce(&mut Survey, &mut Request)) -> String {
         own_database_hint: "HINT FOR THE OWN DATABASE".to_owned(),
     };
     let mut request = Request::default();
-    change(&mut survey, &mut request);
-    let case = Case { survey: &survey, request: &request };
+    change(&mut situation, &mut request);
+    let case = Case { situation: &situation, request: &request };
     case.check_is_possible().err().or_else(|| case.find_risks(true)).expect("a refusal").to_string()
 }
 
-fn use_snapshot(survey: &mut Survey, request: &mut Request) {
-    (survey.is_from_file, request.snapshot) = (true, Some(Snapshot::describe("/backup.db".into(), 1)));
+fn use_snapshot(situation: &mut Situation, request: &mut Request) {
+    (situation.is_from_file, request.snapshot) = (true, Some(Snapshot::describe("/backup.db".into(), 1)));
 }
 
 /// Restores the snapshot of another cluster, whose only member is m9.
-fn add_stranger(survey: &mut Survey, request: &mut Request, change: impl FnOnce(&mut Survivor)) {
-    use_snapshot(survey, request);
+fn add_stranger(situation: &mut Situation, request: &mut Request, change: impl FnOnce(&mut Survivor)) {
+    use_snapshot(situation, request);
     let mut stranger = Survivor { is_listed: false, ..make_survivor(9) };
     change(&mut stranger);
     stranger.shares_log = Fact::No;
-    survey.source.members = vec![stranger.member.clone()];
-    survey.others.push(stranger);
+    situation.source.members = vec![stranger.member.clone()];
+    situation.others.push(stranger);
 }
 
 #[test]
 fn the_words_for_a_cluster_that_works_are_pinned() {
     let refusals = [
-        refuse_after(|survey, _| wake(&mut survey.own, Fact::Yes, 20)),
-        refuse_after(|survey, request| {
-            use_snapshot(survey, request);
-            wake(&mut survey.own, Fact::Yes, 20);
+        refuse_after(|situation, _| wake(&mut situation.own, Fact::Yes, 20)),
+        refuse_after(|situation, request| {
+            use_snapshot(situation, request);
+            wake(&mut situation.own, Fact::Yes, 20);
         }),
-        refuse_after(|survey, _| {
-            wake(&mut survey.others[0], Fact::Yes, 30);
-            (survey.others[0].shares_log, survey.others[0].is_listed) = (Fact::No, false);
+        refuse_after(|situation, _| {
+            wake(&mut situation.others[0], Fact::Yes, 30);
+            (situation.others[0].shares_log, situation.others[0].is_listed) = (Fact::No, false);
         }),
-        refuse_after(|survey, request| {
-            add_stranger(survey, request, |source| {
+        refuse_after(|situation, request| {
+            add_stranger(situation, request, |source| {
                 wake(source, Fact::Yes, 30);
                 source.reported_members.push(source.member.id);
             });
         }),
-        refuse_after(|survey, request| add_stranger(survey, request, |stranger| wake(stranger, Fact::Yes, 30))),
-        refuse_after(|survey, request| {
-            add_stranger(survey, request, |stranger| stranger.presence = Presence::Unaskable("REASON".to_owned()));
+        refuse_after(|situation, request| add_stranger(situation, request, |stranger| wake(stranger, Fact::Yes, 30))),
+        refuse_after(|situation, request| {
+            add_stranger(situation, request, |stranger| stranger.presence = Presence::Unaskable("REASON".to_owned()));
         }),
-        refuse_after(|survey, _| wake(&mut survey.own, Fact::Unknown, 20)),
-        refuse_after(|survey, _| survey.others[..2].iter_mut().for_each(|other| wake(other, Fact::No, 20))),
-        refuse_after(|survey, _| {
-            survey.is_running = true;
-            survey.others[..2].iter_mut().for_each(|other| wake(other, Fact::Unknown, 20));
+        refuse_after(|situation, _| wake(&mut situation.own, Fact::Unknown, 20)),
+        refuse_after(|situation, _| situation.others[..2].iter_mut().for_each(|other| wake(other, Fact::No, 20))),
+        refuse_after(|situation, _| {
+            situation.is_running = true;
+            situation.others[..2].iter_mut().for_each(|other| wake(other, Fact::Unknown, 20));
         }),
-        refuse_after(|survey, _| survey.others[0].presence = Presence::Recovering),
+        refuse_after(|situation, _| situation.others[0].presence = Presence::Recovering),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
@@ -163,13 +163,13 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
 fn the_words_for_the_wrong_survivor_are_pinned() {
     let refusals = [
         refuse_after(|_, request| request.survivor = Some("m1".to_owned())),
-        refuse_after(|survey, _| survey.alarms.push(Alarm { member: MemberId(2), kind: AlarmKind::Corrupt })),
-        refuse_after(|survey, _| survey.own.member.learner = true),
-        refuse_after(|survey, _| {
-            wake(&mut survey.own, Fact::No, 20);
-            wake(&mut survey.others[0], Fact::No, 20);
+        refuse_after(|situation, _| situation.alarms.push(Alarm { member: MemberId(2), kind: AlarmKind::Corrupt })),
+        refuse_after(|situation, _| situation.own.member.learner = true),
+        refuse_after(|situation, _| {
+            wake(&mut situation.own, Fact::No, 20);
+            wake(&mut situation.others[0], Fact::No, 20);
         }),
-        refuse_after(|survey, _| survey.others[0].presence = Presence::Waiting),
+        refuse_after(|situation, _| situation.others[0].presence = Presence::Waiting),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     --survivor names m1, but this node's member is m2 [survivor-is-elsewhere]
@@ -195,17 +195,17 @@ fn the_words_for_the_wrong_survivor_are_pinned() {
 #[test]
 fn the_words_for_writes_at_risk_are_pinned() {
     let refusals = [
-        refuse_after(|survey, _| wake(&mut survey.others[0], Fact::No, 30)),
-        refuse_after(|survey, request| {
-            use_snapshot(survey, request);
-            survey.source.position = make_position(10);
-            survey.others[0].presence = Presence::Unaskable("REASON".to_owned());
+        refuse_after(|situation, _| wake(&mut situation.others[0], Fact::No, 30)),
+        refuse_after(|situation, request| {
+            use_snapshot(situation, request);
+            situation.source.position = make_position(10);
+            situation.others[0].presence = Presence::Unaskable("REASON".to_owned());
         }),
-        refuse_after(|survey, request| {
-            use_snapshot(survey, request);
-            survey.source.members.retain(|member| member.id == MemberId(1));
+        refuse_after(|situation, request| {
+            use_snapshot(situation, request);
+            situation.source.members.retain(|member| member.id == MemberId(1));
             let members = vec![MemberId(2)];
-            survey.source_origins.push(Origin {
+            situation.source_origins.push(Origin {
                 members,
                 index: 20,
                 revision: 10,

@@ -13,17 +13,17 @@ use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
 use super::founders::is_cofounder;
-use super::{Neighbourhood, format_ignored, is_among};
+use super::{format_ignored, is_among};
+use crate::StoredMember;
 
 #[cfg(test)]
 mod tests;
 
-impl Neighbourhood<'_> {
+impl StoredMember<'_> {
     /// Whether a member with the same cluster id has seen this member run. The members in `ignored` do not count.
     pub async fn is_remembered(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> bool {
         let others = self.members.iter().filter(|other| other.id != self.identity.member_id && !is_among(other, ignored));
-        let mut survey = Survey::default();
-        survey.ask(cluster, Vec::new(), others.flat_map(|other| &other.peer_urls).collect()).await;
+        let survey = Survey::of(cluster, Vec::new(), others.flat_map(|other| &other.peer_urls).collect()).await;
         let mut answers = self.list_answers(&survey.witnesses, ignored);
         answers.any(|witness| witness.list.get(self.identity.member_id).is_some_and(has_published))
     }

@@ -1,7 +1,8 @@
 //! Pins the words of each refusal.
 
 use runner_core::cluster::MemberId;
-use runner_core::diagnosis::Origin;
+use runner_core::diagnosis::{Lineage, Origin, Strength};
+use runner_core::pipeline::Identity;
 use runner_core::stored_key::{self, KeyError};
 use serde_json::json;
 
@@ -11,43 +12,33 @@ use crate::simulation::{make_member, make_plan};
 const CLUSTER_ID: u64 = 7;
 
 /// Returns the refusal of m0, a voter beside m1 and m2, after a look at the node of m1.
-fn refuse_after(change: impl FnOnce(&mut Neighbourhood<'_>, &mut Sighting)) -> String {
+fn refuse_after(change: impl FnOnce(&mut StoredMember<'_>, &mut Encounter)) -> String {
     let (plan, members) = (make_plan(0, 1), Vec::from_iter((0..3).map(|host| make_member(host, host as u64 + 1, false))));
     let other = members[1].clone();
     let identity = Identity { cluster_id: CLUSTER_ID, member_id: members[0].id };
-    let mut neighbourhood = Neighbourhood {
-        identity,
-        plan: &plan,
-        members,
-        removed: Vec::new(),
-        recoveries: Vec::new(),
-        left_behind: Vec::new(),
-    };
-    let mut sighting = Sighting {
+    let mut member = StoredMember::new(identity, &plan, members);
+    let mut encounter = Encounter {
+        ours: Lineage::default(),
+        theirs: Lineage::default(),
         list: MemberList { cluster_id: 8, members: vec![Member { id: MemberId(9), ..other.clone() }] },
-        endpoint: other.client_urls.first().cloned(),
-        lineage: Lineage::default(),
-        confirmed: None,
-        has_majority: true,
+        strength: Strength::Quorum,
     };
-    change(&mut neighbourhood, &mut sighting);
-    let Lineage { id, members, .. } = Lineage::from(&sighting.list);
-    sighting.lineage = Lineage { id, members, ..sighting.lineage };
-    neighbourhood.judge(&other, &other.peer_urls[0], &sighting, &[]).unwrap_err().to_string()
+    change(&mut member, &mut encounter);
+    let Lineage { id, members, .. } = Lineage::from(&encounter.list);
+    (encounter.ours, encounter.theirs) = (member.describe(), Lineage { id, members, ..encounter.theirs });
+    member.explain(&other, &other.peer_urls[0], &encounter, &[]).unwrap_err().to_string()
 }
 
 #[test]
 fn the_words_are_pinned() {
     let refusals = [
-        refuse_after(|_, sighting| {
-            sighting.lineage.origins = Some(vec![Origin { members: vec![MemberId(1)], ..Origin::default() }])
+        refuse_after(|_, encounter| {
+            encounter.theirs.origins = Some(vec![Origin { members: vec![MemberId(1)], ..Origin::default() }])
         }),
-        refuse_after(|_, sighting| {
-            (sighting.confirmed, sighting.list.cluster_id) = (Some(sighting.list.clone()), CLUSTER_ID)
-        }),
-        refuse_after(|_, sighting| sighting.list.members[0].name = "stranger".to_owned()),
-        refuse_after(|own, sighting| {
-            sighting.list.members.clone_from(&own.members);
+        refuse_after(|_, encounter| encounter.list.cluster_id = CLUSTER_ID),
+        refuse_after(|_, encounter| encounter.list.members[0].name = "stranger".to_owned()),
+        refuse_after(|own, encounter| {
+            encounter.list.members.clone_from(&own.members);
             let former_members = own.members.split_off(1);
             own.members.push(make_member(3, 4, false));
             let recovery = json!({
@@ -58,9 +49,9 @@ fn the_words_are_pinned() {
             });
             own.recoveries.push(serde_json::from_value(recovery).unwrap());
         }),
-        refuse_after(|_, sighting| {
+        refuse_after(|_, encounter| {
             let Err(KeyError::Later(key)) = stored_key::decode::<()>(b"/key", br#"{"version":2}"#) else { panic!() };
-            sighting.lineage.error = Some(OriginsError::Later(key));
+            encounter.theirs.error = Some(OriginsError::Later(key));
         }),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"

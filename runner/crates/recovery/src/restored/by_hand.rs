@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
-use runner_core::cluster::{Cluster, Member, MemberList, quorum};
-use runner_core::diagnosis::{Survey, Witness};
+use runner_core::cluster::{Member, MemberList};
+use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, decide, make_entry};
 use runner_core::pipeline::{Failure, JoinPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
@@ -16,7 +16,7 @@ use runner_seed::stored;
 /// What this node knows of its cluster before the restore.
 pub struct EarlierCluster<'a> {
     /// A client of that cluster.
-    pub client: &'a dyn Cluster,
+    pub client: &'a dyn RecoveryClient,
     /// The members in this node's journal, with those that an earlier restore has left behind.
     pub members: Vec<Member>,
     /// The names or ids of members whose addresses belong to an unrelated cluster now.
@@ -38,26 +38,19 @@ impl EarlierCluster<'_> {
         let others = remembered.iter().chain(&self.members).chain(&restored.members);
         let others = Vec::from_iter(others.filter(|other| !other.has_peer_urls(&plan.peer_urls) && !is_ignored(other)));
 
-        let mut survey = Survey::default();
-        let client_urls = others.iter().flat_map(|other| &other.client_urls).collect();
-        survey.ask(self.client, client_urls, others.iter().flat_map(|other| &other.peer_urls).collect()).await;
-        // The answers may name voters that have joined since.
-        let named = survey.witnesses.iter().flat_map(|witness| witness.list.voters()).filter(|voter| !is_ignored(voter));
-        let named = Vec::from_iter(named.flat_map(|voter| voter.peer_urls.clone()));
-        survey.ask(self.client, Vec::new(), named.iter().collect()).await;
-
-        // A restored founder can have its old ids again, so the cluster's id alone does not tell.
-        let is_restored = |witness: &Witness| {
-            let is_other_restored = |it: &Member| !it.has_peer_urls(&plan.peer_urls) && restored.get(it.id).is_some();
-            witness.list.cluster_id == restored.cluster_id && witness.list.members.iter().any(is_other_restored)
-        };
-        let answering: BTreeSet<_> = survey.witnesses.iter().filter_map(|it| Some((it.list.cluster_id, it.id?))).collect();
-        let has_majority = |Witness { list, has_quorum, .. }: &Witness| {
-            let running = list.voters().filter(|voter| answering.contains(&(list.cluster_id, voter.id))).count();
-            *has_quorum || running >= quorum(list.voters().count())
-        };
-        if let Some(rival) = survey.witnesses.iter().find(|witness| !is_restored(witness) && has_majority(witness)) {
-            return Err(refuse_beside_quorum(&plan.name, &rival.url));
+        let survey = Survey::follow(self.client, |survey| {
+            // The answers may name voters that have joined since.
+            let named = survey.witnesses.iter().flat_map(|witness| witness.list.voters()).filter(|voter| !is_ignored(voter));
+            others.iter().copied().cloned().chain(named.map(|voter| make_entry("", &voter.peer_urls, &[]))).collect()
+        })
+        .await;
+        let own = restored.using_peer_url(&plan.peer_urls).map(|own| own.id);
+        let ours = Lineage { member: own, ..Lineage::from(restored) };
+        for witness in &survey.witnesses {
+            let encounter = survey.meet(self.client, Command::StartRestored, &ours, witness).await;
+            if let Verdict::Refuse(_) = decide(Command::StartRestored, &encounter) {
+                return Err(refuse_beside_quorum(&plan.name, &witness.url));
+            }
         }
 
         let mut left_behind: Vec<Member> = Vec::new();

@@ -11,7 +11,7 @@ use super::client::Client;
 use super::operator::{Operator, Source, make_plan};
 use super::world::{Data, Other, Own, Process, State, World, make_member};
 use super::{make_case, run_virtually};
-use crate::{FormerMember, Neighbourhood, Recovery, check_superseded};
+use crate::{Recovery, StoredMember, check_superseded};
 
 /// A prime, so that the sample does not follow the period of the loops that make the stories.
 const DEFAULT_TIER_STEP: usize = 211;
@@ -132,15 +132,9 @@ async fn start(world: &World, host: usize) -> Result<(), String> {
     let mut recoveries = Recovery::list_recovered(&world.make_state_folder(host));
     recoveries.retain(|recovery| recovery.new_identity == Some(identify(&data)));
     let has_recovered = !recoveries.is_empty();
-    let neighbourhood = Neighbourhood {
-        identity: identify(&data),
-        plan: &make_plan(host, 0),
-        members: data.members,
-        removed: Vec::new(),
-        recoveries,
-        left_behind: Vec::new(),
-    };
-    if neighbourhood.check(&Client { world: world.clone(), host }, &[]).await.is_ok() {
+    let plan = make_plan(host, 0);
+    let member = StoredMember { recoveries, ..StoredMember::new(identify(&data), &plan, data.members) };
+    if member.check_start(&Client { world: world.clone(), host }, &[]).await.is_ok() {
         let mut state = world.lock();
         let serves_first_members = |old: usize| {
             let is_first = state.get_running(old).is_some_and(|data| data.generation == 0);
@@ -161,8 +155,8 @@ async fn leave(world: &World, host: usize) -> Result<(), String> {
     world.lock().hosts[host].is_cut_off = false;
     world.lock().converge();
     let holdings = Some(data.describe(true));
-    let member =
-        FormerMember { identity: identify(&data), plan: &make_plan(host, 0), members: data.members.clone(), holdings };
+    let plan = make_plan(host, 0);
+    let member = StoredMember { holdings, ..StoredMember::new(identify(&data), &plan, data.members.clone()) };
     let (client, endpoints) = (Client { world: world.clone(), host }, [ENDPOINT.to_owned()]);
     match check_superseded(&client, &endpoints, &member, false).await {
         Ok(_) if data.writes > get_data(world, RECOVERED).unwrap().writes => {

@@ -1,6 +1,6 @@
 //! Runs recoveries in virtual time, on simulated nodes, for operators who follow only what runner prints.
 //!
-//! The survey, the decision, the steps, the journal and `status` are the real ones. Only etcd and the node are not.
+//! The situation, the decision, the steps, the journal and `status` are the real ones. Only etcd and the node are not.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

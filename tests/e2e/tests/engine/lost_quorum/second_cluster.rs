@@ -7,6 +7,7 @@ use runner_harness::running::{end, running_on};
 use runner_harness::{Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
 use rustix::process::Signal;
 
+use super::fence::Off;
 use super::survivors::{found, kill, recover_without_fence, restore, save_snapshot, wait_for_advice, write_keys};
 use super::{expect_writes_kept, find_printed, recover, run};
 
@@ -241,4 +242,33 @@ async fn a_repeated_init_sees_a_recovered_cluster_whose_peers_have_their_own_ca(
     recover_with_new_ids(&b).await;
 
     run(a.init(), &[&flags[..], &["--start-timeout=1s"]].concat()).await.expect_refusal(Code::RecoveredWithoutMember);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_record_says_which_cluster_is_the_recovered_one_while_its_first_node_is_down() {
+    let scratch = Scratch::new();
+    let [a, b, c] = found(&scratch, ["a", "b", "c"]).await;
+    let pair = [Off::switch(&a).await, Off::switch(&b).await];
+    recover_with_new_ids(&c).await;
+    let [d, e] = ["d", "e"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+    for node in [&d, &e] {
+        run(node.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    }
+    kill(&c).await;
+    let _booted = pair.each_ref().map(Off::boot);
+    write_keys(&a, "split", 1).await;
+    write_keys(&d, "real", 1).await;
+
+    let status = run(d.command("status"), &["--output=json"]).await.stdout;
+
+    let status: serde_json::Value = serde_json::from_str(&status).unwrap();
+    let causes = status["findings"].as_array().unwrap();
+    let split = causes.iter().find(|cause| cause["code"] == "second-cluster").unwrap_or_else(|| panic!("{status:#}"));
+    // The recovered cluster comes first, and has the node that is down.
+    let message = split["message"].as_str().unwrap();
+    assert!(message.find("c, d, e").is_some_and(|at| Some(at) < message.find("a, b (")), "{split:#}");
+    let cleaning = |node: &Node| format!("leave --after-recovery --endpoints={}", node.client_url());
+    assert!([&d, &e].iter().any(|node| split["nextSteps"].to_string().contains(&cleaning(node))), "{split:#}");
+    assert!(causes.iter().any(|cause| cause["code"] == "member-down"), "{status:#}");
 }

@@ -55,8 +55,7 @@ fn judge_after_removals(
 ) -> Result<Option<String>, Failure> {
     let (plan, identity) = (&make_plan(0, 1), Identity { cluster_id: witnesses[0].list.cluster_id, member_id: MemberId(1) });
     let members = make_members("p--");
-    Neighbourhood { identity, plan, members, removed, recoveries: Vec::new(), left_behind: Vec::new() }
-        .judge_answers(witnesses, ignored)
+    StoredMember { removed, ..StoredMember::new(identity, plan, members) }.judge_answers(witnesses, ignored)
 }
 
 #[test]

@@ -1,11 +1,12 @@
-//! Asks the members that are left. This only collects facts: `decision` says what follows from them.
+//! Puts together what a survey and this node's files say about the members that are left. This only collects facts:
+//! `decision` says what follows from them.
 
 use std::time::Duration;
 
 use futures::future::{join, join_all};
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
-use runner_core::diagnosis::{self, Fact, Lineage, MAX_ROUNDS, Origin, Position, Presence, Relation, relate};
+use runner_core::diagnosis::{Fact, Lineage, Origin, Position, Presence, Relation, Survey, make_entry, relate};
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::refusal::Code;
 use runner_core::runner;
@@ -14,7 +15,7 @@ use runner_seed::stored::Recoveries;
 use tokio::time::{Instant, sleep};
 
 use crate::advice::suggest_own_database;
-use crate::members::{Candidates, Clues, make_entry, merge};
+use crate::members::{Candidates, Clues, merge};
 use crate::node::StoredData;
 use crate::{LocalMember, Request};
 
@@ -26,7 +27,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// What is left of a cluster, as this node sees it.
 #[derive(Clone, Debug)]
-pub(crate) struct Survey {
+pub(crate) struct Situation {
     /// This node's member. Its id is zero if its data is lost.
     pub(crate) own: Survivor,
     /// The members at all other addresses that any source names.
@@ -71,7 +72,7 @@ pub(crate) struct Survivor {
     pub(crate) revision_before_bump: Option<u64>,
 }
 
-/// What a survey goes by.
+/// Where the facts come from.
 #[derive(Clone, Copy)]
 pub(crate) struct Inquiry<'a> {
     pub(crate) local: &'a LocalMember,
@@ -83,9 +84,9 @@ pub(crate) struct Inquiry<'a> {
     pub(crate) is_suspended: bool,
 }
 
-impl Survey {
+impl Situation {
     /// Asks this node's member and the others. Fails only if the data or the snapshot cannot be used.
-    pub(crate) async fn take(inquiry: Inquiry<'_>) -> Result<Self, Failure> {
+    pub(crate) async fn collect(inquiry: Inquiry<'_>) -> Result<Self, Failure> {
         let Inquiry { local, request, origin, .. } = inquiry;
         let stored = local.node.read_data();
         let (own, identity) = match (&request.snapshot, find_own_entry(local, stored.clone())) {
@@ -135,7 +136,7 @@ impl Survey {
         for alarm in of_this_cluster.filter_map(|survivor| survivor.presence.status()).flat_map(MemberStatus::alarms) {
             alarms.extend(Some(alarm).filter(|alarm| !alarms.contains(alarm)));
         }
-        let mut survey = Self {
+        let mut situation = Self {
             identity: local.node.read_identity().ok().flatten().or(inquiry.clues.identity),
             own_data: stored.clone(),
             is_copy: request.is_copy,
@@ -148,8 +149,8 @@ impl Survey {
             is_running: local.node.is_running().await,
             own_database_hint: suggest_own_database(local),
         };
-        survey.clear_reused_names();
-        Ok(survey)
+        situation.clear_reused_names();
+        Ok(situation)
     }
 
     pub(crate) fn list_all(&self) -> impl Iterator<Item = &Survivor> + Clone {
@@ -185,15 +186,8 @@ impl Survey {
 
     /// Whether the snapshot is of another cluster, which was not recovered from this node's either.
     pub(crate) fn is_unrelated_snapshot(&self) -> bool {
-        match relate(&self.describe_own(), &self.describe_source()) {
-            Relation::Unrelated | Relation::Unknown => self.is_from_file,
-            Relation::Same
-            | Relation::SameId { .. }
-            | Relation::Descendant(_)
-            | Relation::Ancestor(_)
-            | Relation::Sibling(_)
-            | Relation::SharesNode => false,
-        }
+        self.is_from_file
+            && matches!(relate(&self.describe_own(), &self.describe_source()), Relation::Unrelated | Relation::Unknown)
     }
 
     fn describe_own(&self) -> Lineage {
@@ -266,23 +260,15 @@ impl Inquiry<'_> {
         mentioned: &[Member],
     ) -> (Survivor, Vec<Survivor>) {
         let local = self.local;
-        let sort =
-            |answers: &diagnosis::Survey| Candidates::sort(&local.plan, stored, &self.clues.remembered, mentioned, answers);
-        let mut answers = diagnosis::Survey::default();
-        for _ in 0..MAX_ROUNDS {
-            let candidates = sort(&answers);
-            let others = candidates.list_all().filter(|member| !local.is_at(member));
-            let (mut client_urls, mut peer_urls): (Vec<_>, Vec<_>) = Default::default();
-            for member in others {
-                client_urls.extend(&member.client_urls);
-                peer_urls.extend(&member.peer_urls);
-            }
+        let sort = |answers: &Survey| Candidates::sort(&local.plan, stored, &self.clues.remembered, mentioned, answers);
+        let answers = Survey::follow(&*local.cluster, |answers| {
+            let mut members: Vec<_> = sort(answers).list_all().filter(|member| !local.is_at(member)).cloned().collect();
             if !self.is_suspended {
-                client_urls.extend(&local.plan.client_urls);
-                peer_urls.extend(&local.plan.peer_urls);
+                members.push(make_entry("", &local.plan.peer_urls, &local.plan.client_urls));
             }
-            answers.ask(&*local.cluster, client_urls, peer_urls).await;
-        }
+            members
+        })
+        .await;
 
         let Candidates { listed, mut unlisted } = sort(&answers);
         // An address that answers just as this node's own does is another way to this node, such as a virtual address.
@@ -306,13 +292,7 @@ impl Inquiry<'_> {
         join(look_at_own, join_all(others)).await
     }
 
-    async fn look_at(
-        &self,
-        answers: &diagnosis::Survey,
-        member: &Member,
-        is_listed: bool,
-        own: Option<Identity>,
-    ) -> Survivor {
+    async fn look_at(&self, answers: &Survey, member: &Member, is_listed: bool, own: Option<Identity>) -> Survivor {
         let cluster = &*self.local.cluster;
         let mut survivor = Survivor::make_silent(member, is_listed);
         survivor.presence = answers.find_presence(cluster, member).await;
