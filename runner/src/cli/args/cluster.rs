@@ -11,7 +11,7 @@ use runner_kubernetes::KubernetesSettings;
 use runner_node::defaults::Defaults;
 use runner_node::discovery::{Found, answers, discovered};
 use runner_node::member::NodeMember;
-use runner_node::member::own_cluster::{Local, OwnCluster};
+use runner_node::member::own_cluster::Local;
 use runner_node::paths::absolute;
 use runner_node::setup::etcd_user::User;
 use runner_node::setup::issuer::connect_reader;
@@ -39,7 +39,7 @@ pub(crate) struct ClusterArgs {
     #[command(flatten)]
     pub(crate) kubernetes: KubernetesArgs,
     #[arg(skip)]
-    pub(crate) own: Option<Box<OwnCluster>>,
+    pub(crate) own: Option<Box<NodeMember>>,
 }
 
 /// Arguments about certificates.
@@ -171,14 +171,14 @@ impl ClusterArgs {
         let Some(folder) = state.resolve(defaults).ok().filter(|_| !self.has_endpoints()) else { return Ok(Vec::new()) };
         let (settings, connection) =
             (self.kubernetes.settings(defaults, "", false)?, |stored: Option<&_>| self.trust.merge(stored, defaults));
-        let Local { members, cluster } =
+        let Local { members, own } =
             Local::find(&folder, settings.as_ref(), self.trust.plain().clients, &connection, context).await?;
         if let [only] = members.as_slice() {
             only.supervisor().into_iter().for_each(|supervisor| context.commands.defer_to(supervisor));
         }
-        if let Some(mut own) = cluster {
-            self.trust.fall_back_to(&own.trust);
-            own.trust = self.trust.trust(defaults);
+        if let Some(mut own) = own {
+            self.trust.fall_back_to(&own.config.trust);
+            own.config.trust = self.trust.trust(defaults);
             self.own = Some(Box::new(own));
         }
         Ok(members)

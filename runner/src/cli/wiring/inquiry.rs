@@ -57,7 +57,7 @@ impl Inquiry {
             files.extend([(Some(certificate.path), false), (Some(certificate.ca), true)]);
         }
         let (client, known) = match args.own {
-            Some(own) => (Arc::new(own.trust.client()?.with_peer_tls(own.peer_tls)), own.known),
+            Some(own) => (own.config.cluster()?, own.describe_cluster()),
             None => (args.trust.reader(defaults)?, Known::default()),
         };
         let mut faults = Vec::new();

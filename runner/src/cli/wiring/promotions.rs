@@ -87,7 +87,7 @@ impl PromotionArgs {
     /// Checks the arguments and the files that they name. Sends no request.
     pub(crate) fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
         let promotions = self.prepare_cluster(None, context.defaults.clone())?;
-        if self.cluster.own.as_ref().is_some_and(|own| own.has_policy) && !promotions.has_policy() {
+        if self.cluster.own.as_ref().is_some_and(|own| own.config.has_policy()) && !promotions.has_policy() {
             context.print_warning("this node's member joined under a policy, which applies here only with --policy");
         }
         Ok(promotions)

@@ -1,15 +1,14 @@
 //! The units, manifests and processes that runs have left on this node.
 
 use runner_core::Problem;
-use runner_core::pipeline::JoinPlan;
 use runner_core::runner;
 use runner_launch::{Installation, PodRestart};
 
+use super::NodeMember;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::state::MemberRun;
-use crate::state::MemberState;
 
 /// Returns the launcher with which runner starts the member of these runs, or `None` if something else does.
 pub(crate) fn choose_launcher(runs: &[MemberRun]) -> Option<ChosenLauncher> {
@@ -24,34 +23,31 @@ pub(crate) fn choose_launcher(runs: &[MemberRun]) -> Option<ChosenLauncher> {
     candidates.min_by_key(|(_, rank)| *rank).map(|(launcher, _)| launcher)
 }
 
-/// Corrects the units and manifests that could found a cluster again: those of the members in the
-/// state folder, and the one of the `current` command, whose journal may be missing. What cannot be
-/// corrected now is a warning, because the command itself may be urgent.
-pub(crate) async fn forbid_bootstraps(
-    state: &MemberState,
-    current: (&JoinPlan, &RunConfig),
-    restart: PodRestart,
-    host: &dyn Host,
-) {
-    let members = std::iter::once(state.clone()).chain(state.others());
-    let runs = members.flat_map(|member| member.member_runs().unwrap_or_default());
-    let stored: Vec<_> = runs.filter_map(|run| RunConfig::of_state(&run.state).ok()).collect();
+impl NodeMember {
+    /// Corrects the units and manifests that could bootstrap a cluster again: those of all journals in the state folder, and this
+    /// member's, whose journal may be missing. What cannot be corrected now is a warning, because the command itself may be urgent.
+    pub(crate) async fn disable_bootstraps(&self, restart: PodRestart, host: &dyn Host) {
+        let members = std::iter::once(self.state.clone()).chain(self.state.others());
+        let runs = members.flat_map(|member| member.member_runs().unwrap_or_default());
+        let stored: Vec<_> = runs.filter_map(|run| RunConfig::of_state(&run.state).ok()).collect();
 
-    let mut seen = Vec::new();
-    for (plan, config) in stored.iter().map(|(plan, config)| (plan, config)).chain([current]) {
-        let Some(installation) = config.launcher.installation() else { continue };
-        let Some(path) = installation.own_path().filter(|path| installation.can_bootstrap() && !seen.contains(path)) else {
-            continue;
-        };
-        let corrected = match config.cluster_without_quorum().or_else(|_| current.1.cluster_without_quorum()) {
-            Ok(cluster) => installation.disable_bootstrap(&*cluster, &plan.client_urls, restart).await,
-            Err(failure) => Err(failure.problem),
-        };
-        match corrected {
-            Ok(_) => host.say(&format!("corrected {}: it can no longer found a cluster", path.display())),
-            Err(problem) => warn_uncorrected(&installation, problem, host),
+        let mut seen = Vec::new();
+        for (plan, config) in stored.iter().map(|(plan, config)| (plan, config)).chain([(&self.plan, &self.config)]) {
+            let Some(installation) = config.launcher.installation() else { continue };
+            let Some(path) = installation.own_path().filter(|path| installation.can_bootstrap() && !seen.contains(path))
+            else {
+                continue;
+            };
+            let corrected = match config.cluster_without_quorum().or_else(|_| self.config.cluster_without_quorum()) {
+                Ok(cluster) => installation.disable_bootstrap(&*cluster, &plan.client_urls, restart).await,
+                Err(failure) => Err(failure.problem),
+            };
+            match corrected {
+                Ok(_) => host.say(&format!("corrected {}: it can no longer found a cluster", path.display())),
+                Err(problem) => warn_uncorrected(&installation, problem, host),
+            }
+            seen.push(path);
         }
-        seen.push(path);
     }
 }
 

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use runner_core::cluster::Version;
-use runner_core::pipeline::{Failure, Identity};
+use runner_core::cluster::{Cluster as _, Version};
+use runner_core::pipeline::{Failure, Identity, Launcher};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
@@ -17,14 +17,19 @@ use runner_seed::Contents;
 
 use super::NodeMember;
 use super::node_member::read_members_in;
-use super::restart::Restart;
 use crate::host::Host;
 
 /// The command that starts the member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Caller {
-    Start,
-    Init,
+    /// `names_data` says that the operator has named the data directory as the current one.
+    Start {
+        names_data: bool,
+    },
+    Init {
+        names_data: bool,
+    },
+    /// A join needs a quorum anyway.
     Join,
     Resume,
     Recover,
@@ -52,36 +57,44 @@ struct NewStarter {
     has_untried_flags: bool,
 }
 
-impl Restart<'_> {
+impl NodeMember {
     /// Refuses to write a lost unit or manifest that may be outdated. Returns a warning if the start will write one.
-    pub(super) async fn check_lost_starter(&self, identity: Identity) -> Result<Option<String>, Failure> {
-        let Some(installation) = self.installation else { return Ok(None) };
+    pub(super) async fn check_lost_starter(
+        &self,
+        launcher: &dyn Launcher,
+        caller: Caller,
+        identity: Identity,
+    ) -> Result<Option<String>, Failure> {
+        let Some(installation) = self.installation() else { return Ok(None) };
         let Some(path) = installation.find_missing_starter() else { return Ok(None) };
-        let witness = if self.launcher.is_orphaned().await {
+        let is_confirmed =
+            matches!(caller, Caller::Start { names_data: true } | Caller::Init { names_data: true } | Caller::Join);
+        let witness = if launcher.is_orphaned().await {
             Witness::OldPod
-        } else if self.is_data_confirmed || self.has_quorum(identity).await {
+        } else if is_confirmed || self.has_quorum(launcher, identity).await {
             Witness::Other
         } else {
             Witness::Nobody
         };
-        let image = matches!(installation, Installation::StaticPod(_)).then(|| self.launcher.version()).flatten();
-        let database = File::open(self.launcher.data_dir_path().join("member/snap/db"));
+        let image = matches!(installation, Installation::StaticPod(_)).then(|| launcher.version()).flatten();
+        let database = File::open(launcher.data_dir_path().join("member/snap/db"));
         let starter = NewStarter {
             path,
-            data_dir: self.launcher.data_dir_name(),
+            data_dir: launcher.data_dir_name(),
             image: image.and_then(|text| Version::parse(&text)),
             data_version: database.ok().and_then(|file| Contents::read_cluster_version(&file).ok()?),
             witness,
             // The flags in a journal have started this member before.
-            has_untried_flags: matches!(self.caller, Caller::Init | Caller::Join)
+            has_untried_flags: matches!(caller, Caller::Init { .. } | Caller::Join)
                 && installation.find_unapplied_flags().is_some(),
         };
-        starter.judge(self.caller).map(Some)
+        starter.judge(caller).map(Some)
     }
 
-    async fn has_quorum(&self, identity: Identity) -> bool {
-        let endpoints = list_endpoints(&self.launcher.data_dir_path(), &self.plan.endpoints);
-        let lists: FuturesUnordered<_> = endpoints.iter().map(|url| self.cluster.member_list(url)).collect();
+    async fn has_quorum(&self, launcher: &dyn Launcher, identity: Identity) -> bool {
+        let Ok(cluster) = self.config.cluster_without_quorum() else { return false };
+        let endpoints = list_endpoints(&launcher.data_dir_path(), &self.plan.endpoints);
+        let lists: FuturesUnordered<_> = endpoints.iter().map(|url| cluster.member_list(url)).collect();
         lists.any(|list| std::future::ready(list.is_ok_and(|list| list.cluster_id == identity.cluster_id))).await
     }
 }
@@ -111,7 +124,7 @@ impl NewStarter {
         };
         let add = |flag: &str| match caller {
             Caller::Resume | Caller::Recover => format!("run {} first", runner!("start {flag}")),
-            Caller::Start | Caller::Init | Caller::Join => format!("run the same command with {flag}"),
+            Caller::Start { .. } | Caller::Init { .. } | Caller::Join => format!("run the same command with {flag}"),
         };
         if self.witness == Witness::Nobody {
             let reason =
@@ -193,9 +206,10 @@ mod tests {
             has_untried_flags: false,
         };
         let verdicts = [
-            sound.judge(Caller::Start),
-            NewStarter { witness: Witness::OldPod, data_version: None, ..sound.clone() }.judge(Caller::Start),
-            NewStarter { witness: Witness::Nobody, ..sound.clone() }.judge(Caller::Init),
+            sound.judge(Caller::Start { names_data: false }),
+            NewStarter { witness: Witness::OldPod, data_version: None, ..sound.clone() }
+                .judge(Caller::Start { names_data: false }),
+            NewStarter { witness: Witness::Nobody, ..sound.clone() }.judge(Caller::Init { names_data: false }),
             NewStarter { data_version: Version::parse("3.7.0"), ..sound.clone() }.judge(Caller::Resume),
             NewStarter { has_untried_flags: true, ..sound.clone() }.judge(Caller::Join),
             Err(refuse_other_data_dir(&sound.path, "/data".as_ref())),

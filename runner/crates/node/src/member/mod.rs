@@ -3,6 +3,7 @@
 pub use node_member::NodeMember;
 
 pub mod certificates;
+mod choice;
 pub(crate) mod elsewhere;
 pub(crate) mod evidence;
 pub mod faults;

@@ -26,6 +26,7 @@ pub(super) async fn follow_unit(member: &mut NodeMember, host: &dyn Host) -> Res
     if is_copy {
         check_copy_is_current(&member.plan.name, &known, &named, host)?;
     }
+    member.has_own_file = followed.own_path().is_some();
     member.config.launcher = followed;
     Ok(())
 }

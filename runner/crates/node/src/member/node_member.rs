@@ -2,16 +2,15 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use runner_core::close::record_founding;
 use runner_core::cluster::{Member, MemberId, MemberList};
-use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, Journal, JournalState};
+use runner_core::diagnosis::make_entry;
+use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;
-use runner_launch::{Installation, resolved};
+use runner_launch::{Installation, PodRestart, resolved};
 use runner_seed::Contents;
 
 use super::MANUAL_STEPS;
@@ -19,6 +18,7 @@ use super::certificates::derive_trust;
 use super::installed::choose_launcher;
 use super::supervisor::{Action, Supervisor};
 use crate::defaults::Defaults;
+use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::planned::{self, Planned, RunLimits};
 use crate::setup::run_config::RunConfig;
@@ -47,7 +47,7 @@ pub struct NodeMember {
     /// Has its name and its URLs.
     pub plan: JoinPlan,
     /// Has the connection, and the launcher, which says where its files are.
-    pub(crate) config: RunConfig,
+    pub config: RunConfig,
     pub(crate) started_by: StartedBy,
     /// `None` if neither its data nor a journal names it.
     pub(crate) identity: Option<Identity>,
@@ -57,9 +57,22 @@ pub struct NodeMember {
     pub(crate) runs: Vec<JournalState>,
     /// The members in its `--initial-cluster`, without ids.
     pub(crate) first_members: Vec<Member>,
+    /// Whether runner has written the unit or manifest that its launcher names.
+    pub(super) has_own_file: bool,
 }
 
 impl NodeMember {
+    pub(super) fn new(
+        plan: JoinPlan,
+        config: RunConfig,
+        started_by: StartedBy,
+        identity: Option<Identity>,
+        state: MemberState,
+    ) -> Self {
+        let has_own_file = config.launcher.own_path().is_some();
+        Self { plan, config, started_by, identity, state, runs: Vec::new(), first_members: Vec::new(), has_own_file }
+    }
+
     /// Returns the member as the journals in this folder describe it, or `None` if they have none.
     pub(super) fn from_journal(state: MemberState) -> Result<Option<Self>, Failure> {
         let runs = state.member_runs()?;
@@ -80,7 +93,24 @@ impl NodeMember {
         };
         config.launcher = launcher.unwrap_or(config.launcher).follow_own_manifest();
         let (identity, runs) = (newest.state.identity(), runs.into_iter().map(|run| run.state).collect());
-        Ok(Some(Self { plan, config, started_by, identity, state, runs, first_members: Vec::new() }))
+        Ok(Some(Self { runs, ..Self::new(plan, config, started_by, identity, state) }))
+    }
+
+    /// Returns the member that a command is about to start or to change. `run` is what its journal says, and is empty for a member
+    /// that runner has not worked on.
+    ///
+    /// First makes sure that no unit or manifest of runner's on this node can bootstrap a cluster.
+    pub(crate) async fn open(
+        plan: JoinPlan,
+        config: RunConfig,
+        state: MemberState,
+        run: JournalState,
+        host: &dyn Host,
+    ) -> Self {
+        let (started_by, identity) = (StartedBy::Runner, run.identity());
+        let member = Self { runs: vec![run], ..Self::new(plan, config, started_by, identity, state) };
+        member.disable_bootstraps(PodRestart::IfSafe, host).await;
+        member
     }
 
     /// Returns the member with these options. Its database supplies the name and the URLs that the options leave open.
@@ -114,43 +144,9 @@ impl NodeMember {
 
         let trust = derive_trust(&spec, launcher.tls(), described.client_files, connection);
         let config = RunConfig { is_adopted: true, ..RunConfig::of(trust, launcher) };
-        let first_members = spec.initial_cluster.into_iter().map(|(name, url)| Member {
-            id: MemberId(0),
-            name,
-            peer_urls: vec![url],
-            client_urls: Vec::new(),
-            learner: false,
-        });
+        let first_members = spec.initial_cluster.into_iter().map(|(name, url)| make_entry(&name, &[url], &[]));
         let (state, plan) = (folder.member(&spec.name), make_plan(spec.name, spec.peer_urls, spec.client_urls, defaults));
-        Self { plan, config, started_by, identity, state, runs: Vec::new(), first_members: first_members.collect() }
-    }
-
-    /// Whether this is the member of that journal, or its successor. Names do not tell: two clusters on a node may share them.
-    pub(super) fn continues(&self, recorded: &Self) -> bool {
-        let has_same_starter = match (&self.config.launcher, &recorded.config.launcher) {
-            (ChosenLauncher::ForeignUnit(now), ChosenLauncher::ForeignUnit(then)) => now.unit == then.unit,
-            (ChosenLauncher::StaticPod(_), ChosenLauncher::StaticPod(_)) => self.plan.peer_urls == recorded.plan.peer_urls,
-            _ => false,
-        };
-        has_same_starter || self.identity == recorded.identity || self.data_dir() == recorded.data_dir()
-    }
-
-    /// Adds what only a journal knows: the connection, the policy, and the members of the past.
-    pub(super) fn learn_from(&mut self, recorded: Self) {
-        let (mut trust, launcher) = (self.config.trust.clone(), self.config.launcher.clone());
-        match recorded.config.trust {
-            stored if stored.insecure == trust.insecure && stored.lost().is_none() => trust = stored,
-            stored => trust.user = trust.user.or(stored.user),
-        }
-        self.config.trust = trust.clone();
-        if recorded.plan.name == self.plan.name {
-            self.identity = self.identity.or(recorded.identity);
-            self.runs = recorded.runs;
-        }
-        if self.is_recorded() {
-            self.config = RunConfig { trust, launcher, is_adopted: true, ..recorded.config };
-            self.plan.endpoints.extend(recorded.plan.endpoints);
-        }
+        Self { first_members: first_members.collect(), ..Self::new(plan, config, started_by, identity, state) }
     }
 
     /// Whether its newest journal is about the data that it has now.
@@ -215,18 +211,12 @@ impl NodeMember {
         serde_json::to_value(&self.config).map_err(|error| Failure::bad_input(error.to_string()))
     }
 
-    /// Returns a journal in memory with these ids and with the members that it knows, for the checks that go by a journal.
-    pub(crate) fn sketch_journal(&self, identity: Identity) -> Result<Journal, Failure> {
-        let remembered = self.runs.first().filter(|_| self.is_recorded()).and_then(|run| run.members.clone());
-        let list = remembered
-            .unwrap_or_else(|| MemberList { cluster_id: identity.cluster_id, members: self.read_stored_members() });
-        self.sketch_journal_with(identity, list)
-    }
-
-    /// Like [`Self::sketch_journal`], for the cluster that has this list of members.
-    pub(crate) fn sketch_journal_with(&self, identity: Identity, list: MemberList) -> Result<Journal, Failure> {
-        let mut journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
-        record_founding(&mut journal, self.plan.clone(), self.serialize_config()?, list, identity).map(|()| journal)
+    /// Returns the members that its journal has seen last, or else those in its database.
+    pub(crate) fn read_last_members(&self, cluster_id: u64) -> MemberList {
+        match self.runs.first() {
+            Some(JournalState { members: Some(list), .. }) if self.is_recorded() => list.clone(),
+            _ => MemberList { cluster_id, members: self.read_stored_members() },
+        }
     }
 
     /// Fails, with the way on, if runner cannot do this to the member.
@@ -315,7 +305,7 @@ pub(crate) fn read_removed_in(data_dir: &Path) -> Vec<MemberId> {
     Vec::from_iter(database.ok().and_then(|file| Contents::read_removed(&file).ok()).unwrap_or_default())
 }
 
-fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {
+pub(super) fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {
     let endpoints = client_urls.clone();
     planned::plan(Planned { name, peer_urls, client_urls, sans: Default::default() }, endpoints, RunLimits::of(defaults))
 }

@@ -4,45 +4,27 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
-use runner_core::diagnosis::{Command, Encounter, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
+use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
 use runner_kubernetes::KubernetesSettings;
 use runner_recovery::{Recovery, read_holdings};
-use runner_tls::ClientTls;
 
 use super::evidence::Evidence;
-use super::node_member::{NodeMember, StartedBy, list_labels, read_identity};
+use super::node_member::{NodeMember, list_labels, read_identity};
 use crate::discovery::discovered;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::trust::{Connection, Trust};
+use crate::setup::trust::Connection;
 use crate::state::StateDir;
-
-/// What a node knows about its member's cluster.
-#[derive(Clone, Debug)]
-pub struct OwnCluster {
-    pub id: u64,
-    pub trust: Trust,
-    /// Whether the member joined under a policy.
-    pub has_policy: bool,
-    /// The files with which the member connects to the others, if known.
-    pub peer_tls: Option<ClientTls>,
-    /// The members in its database, and all addresses in its journals.
-    pub known: Known,
-    /// The voters' client URLs in the member's database, which has those that joined later, too.
-    current: Vec<String>,
-    /// The URLs in the journal, whose members may have left long ago, and guessed ones.
-    earlier: Vec<String>,
-}
 
 /// What a command without endpoints finds on this node.
 #[derive(Default)]
 pub struct Local {
     /// The members that the command may be about.
     pub members: Vec<NodeMember>,
-    /// The cluster to ask, or `None` if Kubernetes has to say where etcd is.
-    pub cluster: Option<OwnCluster>,
+    /// The member whose cluster is asked, or `None` if Kubernetes has to say where etcd is.
+    pub own: Option<NodeMember>,
 }
 
 #[derive(Debug)]
@@ -68,7 +50,11 @@ impl Local {
         host: &dyn Host,
     ) -> Result<Self, Failure> {
         let mut evidence = Evidence::collect(folder, None, connection, host).await;
-        let members = std::mem::take(&mut evidence.members);
+        let mut members = std::mem::take(&mut evidence.members);
+        // The data says which cluster a member belongs to. It differs from the journal after a restore by hand.
+        for member in &mut members {
+            member.identity = member.config.launcher.installation().as_ref().and_then(read_identity).or(member.identity);
+        }
         // Any other kubeconfig may be that of another cluster, with members of the same names.
         let is_local = kubernetes.map(|settings| settings.kubeconfig.clone().unwrap_or_default()).is_none_or(|path| {
             path == host.defaults().kubeconfig
@@ -77,14 +63,15 @@ impl Local {
         let has_journal = members.iter().any(|member| !member.runs.is_empty());
         let has_nothing = members.is_empty() && evidence.stranger.is_none() && !evidence.has_doubts();
         if !has_journal && (!is_local || has_nothing || kubernetes.is_some_and(|settings| settings.required)) {
-            return Ok(Self { members: if is_local { members } else { Vec::new() }, cluster: None });
+            return Ok(Self { members: if is_local { members } else { Vec::new() }, own: None });
         }
 
-        let mut clusters: Vec<_> = members.iter().map(|member| (member.clone(), OwnCluster::of(member))).collect();
+        let mut candidates = members.clone();
         match discovered(kubernetes, is_plain).await {
-            Ok(_) if !has_journal => return Ok(Self { members, cluster: None }),
-            Ok(found) => clusters
-                .retain(|(_, own)| found.endpoints.iter().any(|url| own.as_ref().is_some_and(|own| own.has_endpoint(url)))),
+            Ok(_) if !has_journal => return Ok(Self { members, own: None }),
+            Ok(found) => candidates.retain(|member| {
+                member.identity.is_some() && member.list_endpoints().concat().iter().any(|url| found.endpoints.contains(url))
+            }),
             Err(_) if !is_local => return Ok(Self::default()),
             Err(failure) if members.is_empty() => {
                 return Err(evidence
@@ -94,81 +81,86 @@ impl Local {
             }
             Err(_) => {}
         }
-        clusters.dedup_by(|(_, one), (_, other)| {
-            one.as_ref().zip(other.as_ref()).is_some_and(|(one, other)| one.id == other.id)
-        });
-        if clusters.len() > 1 {
+        let get_cluster_id = |member: &NodeMember| member.identity.map(|identity| identity.cluster_id);
+        candidates.dedup_by(|one, other| one.identity.is_some() && get_cluster_id(one) == get_cluster_id(other));
+        if candidates.len() > 1 {
             let text = match members.iter().all(|member| !member.runs.is_empty()) {
                 true => format!("{} has members of several clusters", folder.path.display()),
                 false => format!("this node has several members: {}", list_labels(&members)),
             };
             return Err(Failure::bad_input(text).hint("choose a cluster with --endpoints"));
         }
-        let Some((member, cluster)) = clusters.pop() else { return Ok(Self::default()) };
+        let Some(member) = candidates.pop() else { return Ok(Self::default()) };
         evidence.warnings.iter().for_each(|warning| host.warn(warning));
-        match cluster {
+        match member.identity {
             _ if has_journal => {}
             Some(_) => host.say_cleaned(&format!("asking the cluster of this node's member {}", member.label())),
             None => host.say_cleaned(&format!("this node's member {} has no data that names its cluster", member.label())),
         }
-        Ok(Self { members: vec![member], cluster })
+        Ok(Self { members: vec![member.clone()], own: Some(member).filter(|member| member.identity.is_some()) })
     }
 }
 
-impl OwnCluster {
-    /// Returns `None` if nothing names the member's cluster.
-    fn of(member: &NodeMember) -> Option<Self> {
-        let NodeMember { config, runs, .. } = member;
-        let installation = config.launcher.installation();
-        // The kubelet starts whatever data is there, also a snapshot that was restored by hand.
-        let follows_data = matches!(config.launcher, ChosenLauncher::StaticPod(_))
-            && member.started_by == StartedBy::Runner
-            && !runs.first().is_some_and(JournalState::unfinished);
-        let identity = installation.as_ref().filter(|_| follows_data).and_then(read_identity).or(member.identity)?;
-
-        let recoveries = if runs.is_empty() { Vec::new() } else { Recovery::list_recovered(member.state.folder()) };
-        let former_members = recoveries.iter().flat_map(|recovery| &recovery.former_members);
-        let left_behind: Vec<Member> = former_members.chain(&config.left_behind).cloned().collect();
-        let members = member.read_stored_members();
-        let current: Vec<String> =
-            members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();
-        let mut earlier = member.plan.client_urls.clone();
-        if let Some(state) = runs.first() {
-            earlier.extend(state.endpoints().chain(&member.plan.endpoints).cloned());
+impl NodeMember {
+    /// Returns what this node knows of the member's cluster: the members in its database, and all addresses in its journals.
+    pub fn describe_cluster(&self) -> Known {
+        let Self { config, runs, .. } = self;
+        let members = self.read_stored_members();
+        let (mut former_client_urls, mut former_peer_urls) = collect_former_urls(runs, &self.list_left_behind());
+        let [_, earlier] = self.list_endpoints();
+        former_client_urls.extend(earlier);
+        if members.is_empty() {
+            former_peer_urls.extend(self.first_members.iter().flat_map(|member| member.peer_urls.clone()));
         }
-        // They may have come back as a second cluster with the same id.
-        earlier.retain(|url| left_behind.iter().all(|member| !member.client_urls.contains(url)));
-        earlier.extend(member.guess_client_urls(&members));
-        earlier.retain(|url| !current.contains(url));
-        earlier.sort();
-        earlier.dedup();
-        let (mut former_client_urls, mut former_peer_urls) = collect_former_urls(runs, &left_behind);
-        former_client_urls.extend(earlier.iter().cloned());
-        former_peer_urls
-            .extend(member.first_members.iter().filter(|_| members.is_empty()).flat_map(|it| it.peer_urls.clone()));
-        let known = Known {
-            list: Some(MemberList { cluster_id: identity.cluster_id, members }),
-            own: Some(identity.member_id),
+        Known {
+            list: self.identity.map(|identity| MemberList { cluster_id: identity.cluster_id, members }),
+            own: self.identity.map(|identity| identity.member_id),
             log: Some(Arc::new(OwnLog(config.launcher.clone()))),
-            holdings: installation.and_then(|installation| read_holdings(&installation, &recoveries, false)),
+            holdings: self.read_holdings(),
             former_client_urls,
             former_peer_urls,
             left_behind: config.left_behind.clone(),
             ..Known::default()
-        };
-        let (has_policy, peer_tls, trust) = (config.has_policy(), config.launcher.as_peer(), config.trust.clone());
-        Some(Self { id: identity.cluster_id, trust, has_policy, peer_tls, known, current, earlier })
+        }
     }
 
-    fn has_endpoint(&self, url: &String) -> bool {
-        self.current.contains(url) || self.earlier.contains(url)
+    fn list_recoveries(&self) -> Vec<Recovery> {
+        if self.runs.is_empty() { Vec::new() } else { Recovery::list_recovered(self.state.folder()) }
+    }
+
+    fn list_left_behind(&self) -> Vec<Member> {
+        let former_members = self.list_recoveries().into_iter().flat_map(|recovery| recovery.former_members);
+        former_members.chain(self.config.left_behind.clone()).collect()
+    }
+
+    fn read_holdings(&self) -> Option<Holdings> {
+        read_holdings(&self.config.launcher.installation()?, &self.list_recoveries(), false)
+    }
+
+    /// Returns the voters' client URLs in the database, and then the other known ones, whose members may have left long ago.
+    fn list_endpoints(&self) -> [Vec<String>; 2] {
+        let members = self.read_stored_members();
+        let current: Vec<String> =
+            members.iter().filter(|member| member.voter()).flat_map(|voter| voter.client_urls.clone()).collect();
+        let mut earlier = self.plan.client_urls.clone();
+        if let Some(state) = self.runs.first() {
+            earlier.extend(state.endpoints().chain(&self.plan.endpoints).cloned());
+        }
+        // The old members may have come back as a second cluster with the same id.
+        let left_behind = self.list_left_behind();
+        earlier.retain(|url| left_behind.iter().all(|member| !member.client_urls.contains(url)));
+        earlier.extend(self.guess_client_urls(&members));
+        earlier.retain(|url| !current.contains(url));
+        earlier.sort();
+        earlier.dedup();
+        [current, earlier]
     }
 
     /// Judges the member that answers under the cluster's id. A recovery keeps that id.
     async fn judge(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> Verdict {
         // Without data, the node has no side.
-        let Some(holdings) = &self.known.holdings else { return Verdict::Own };
-        let ours = Lineage { member: self.known.own, ..holdings.lineage.clone() };
+        let Some(holdings) = self.read_holdings() else { return Verdict::Own };
+        let ours = Lineage { member: self.identity.map(|own| own.member_id), ..holdings.lineage };
         if ours.list_members().any(|member| member.id == answering) {
             return Verdict::Own;
         }
@@ -177,17 +169,17 @@ impl OwnCluster {
 
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
     pub async fn find_endpoints(&self) -> Result<Vec<String>, Failure> {
-        let client = self.trust.cluster()?;
+        let (client, id) = (self.config.trust.cluster()?, self.identity.map_or(0, |own| own.cluster_id));
         let (mut errors, mut parted) = (Vec::new(), None);
-        for urls in [&self.current, &self.earlier] {
+        for urls in &self.list_endpoints() {
             let mut found = Vec::new();
             for (url, answer) in urls.iter().zip(join_all(urls.iter().map(|url| client.status(url))).await) {
                 match answer {
-                    Ok(status) if status.cluster_id != self.id => {}
+                    Ok(status) if status.cluster_id != id => {}
                     Ok(status) => match self.judge(&*client, url, status.member_id).await {
                         Verdict::Own => found.push(url.clone()),
-                        Verdict::Second => parted = Some(("has parted", url)),
-                        _ => parted = parted.or(Some(("may have parted", url))),
+                        Verdict::Second => parted = Some(("has parted", url.clone())),
+                        _ => parted = parted.or(Some(("may have parted", url.clone()))),
                     },
                     Err(error) => errors.push(error),
                 }
@@ -197,7 +189,7 @@ impl OwnCluster {
             }
         }
 
-        let doing = format!("cannot reach the cluster of this node's member ({:x})", self.id);
+        let doing = format!("cannot reach the cluster of this node's member ({id:x})");
         if let Some((verb, url)) = parted {
             let text = format!("{doing}: a recovery {verb} it from the cluster at {url}");
             return Err(Failure::new(Outcome::Unreachable, text)

@@ -1,51 +1,41 @@
 //! The check before every start from a member's data: the start must make no second cluster, and bring no outdated data back.
 
-use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, Running};
+use runner_core::pipeline::{DataDir, Failure, Identity, JournalState, Launcher, Running};
 use runner_core::refusal::Code;
 use runner_core::runner;
-use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 use runner_recovery::{Recovery, StoredMember};
 
+use super::NodeMember;
 use super::lost_starter::{Caller, refuse_other_data_dir};
 use super::node_member::{read_members_in, read_removed_in};
-use crate::setup::run_config::RunConfig;
-use crate::state::{ClusterSearch, MemberState};
+use crate::state::ClusterSearch;
 
-/// This node's member, which a command is about to start from its data.
-pub(crate) struct Restart<'a> {
-    pub(crate) launcher: &'a dyn Launcher,
-    pub(crate) cluster: &'a dyn RecoveryClient,
-    pub(crate) plan: &'a JoinPlan,
-    pub(crate) state: &'a JournalState,
-    pub(crate) folder: &'a MemberState,
-    pub(crate) installation: Option<&'a Installation>,
-    pub(crate) caller: Caller,
-    /// Whether the operator has named the data directory as the current one, or the command needs a quorum anyway.
-    pub(crate) is_data_confirmed: bool,
-}
-
-impl Restart<'_> {
+impl NodeMember {
     /// Refuses the start, or returns warnings. The members in `ignored` are not asked.
-    pub(crate) async fn check(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
-        if !self.is_needed().await {
+    pub(crate) async fn check_start(
+        &self,
+        launcher: &dyn Launcher,
+        caller: Caller,
+        ignored: &[String],
+    ) -> Result<Vec<String>, Failure> {
+        if !needs_start(launcher).await {
             return Ok(Vec::new());
         }
         // A join may not have written the file of its own learner yet.
-        if self.state.unfinished() && self.state.adopted.is_none() && !self.state.promoted {
-            return self.check_neighbours(ignored).await;
+        if self.find_unfinished_join().is_some_and(|run| run.adopted.is_none() && !run.promoted) {
+            return self.check_neighbours(launcher, ignored).await;
         }
-        if let Some(installation) = self.installation
+        if let Some(installation) = self.installation()
             && let Some(starter) = installation.find_starter_of_other_data().await
         {
-            return Err(refuse_other_data_dir(&starter, &self.launcher.data_dir_path()));
+            return Err(refuse_other_data_dir(&starter, &launcher.data_dir_path()));
         }
         let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?);
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
-        warnings.extend(self.check_neighbours(ignored).await?);
-        if let Some(identity) = self.read_own_identity().await {
-            warnings.extend(self.check_lost_starter(identity).await?);
+        warnings.extend(self.check_neighbours(launcher, ignored).await?);
+        if let Some(identity) = self.read_own_identity(launcher).await {
+            warnings.extend(self.check_lost_starter(launcher, caller, identity).await?);
         }
         Ok(warnings)
     }
@@ -53,55 +43,49 @@ impl Restart<'_> {
     /// Refuses a new restore with an earlier cluster's id, or returns what was not checked. etcd keeps two clusters apart only by
     /// their ids, and etcdutl derives those from its flags alone.
     fn check_restore_has_new_ids(&self) -> Result<Option<String>, Failure> {
-        let restore = self.installation.map(Staging::of).filter(Staging::is_new_restore);
+        let installation = self.installation();
+        let restore = installation.as_ref().map(Staging::of).filter(Staging::is_new_restore);
         // The start itself refuses data whose ids cannot be read.
         let Some(Ok(DataDir::Member { cluster_id, .. })) = restore.map(|staging| staging.inspect_live()) else {
             return Ok(None);
         };
-        match self.folder.find_cluster(cluster_id) {
+        match self.state.find_cluster(cluster_id) {
             ClusterSearch::Found => Err(refuse_repeated_ids(&self.plan.name, cluster_id)),
             search => Ok(describe_unchecked_ids(search)),
         }
     }
 
-    /// Whether the member is stopped, or is about to be.
-    pub(crate) async fn is_needed(&self) -> bool {
-        self.launcher.is_orphaned().await || self.launcher.running().await != Running::Yes
+    pub(crate) fn find_unfinished_join(&self) -> Option<&JournalState> {
+        self.runs.first().filter(|run| run.unfinished())
     }
 
     /// Returns `None` for data that is unreadable, missing or another member's. The start itself refuses such data.
-    pub(crate) async fn read_own_identity(&self) -> Option<Identity> {
-        let Ok(DataDir::Member { cluster_id, member_id }) = self.launcher.data_dir().await else { return None };
-        let identity = Identity { cluster_id, member_id };
-        self.state.identity().map_or(!self.state.unfinished(), |own| own == identity).then_some(identity)
+    pub(crate) async fn read_own_identity(&self, launcher: &dyn Launcher) -> Option<Identity> {
+        let Ok(DataDir::Member { cluster_id, member_id }) = launcher.data_dir().await else { return None };
+        let found = Identity { cluster_id, member_id };
+        match self.identity {
+            None if self.find_unfinished_join().is_none() => Some(found),
+            expected => expected.filter(|expected| *expected == found),
+        }
     }
 
-    async fn check_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
-        self.ask_neighbours(ignored).await.map_err(|mut refusal| {
-            if self.state.unfinished() {
-                let hint =
-                    format!("before you clean this node, close its unfinished join with {}", runner!("rollback --abandon"));
-                refusal.hints.insert(0, hint);
-            }
-            refusal
-        })
-    }
-
-    /// Whether the member, which runs, would be refused now. Members that start together do not see each other before.
-    pub(crate) async fn has_rival(&self, ignored: &[String]) -> bool {
-        self.ask_neighbours(ignored).await.is_err()
-    }
-
-    async fn ask_neighbours(&self, ignored: &[String]) -> Result<Vec<String>, Failure> {
-        let Self { launcher, cluster, plan, state, folder, .. } = *self;
-        let Some(identity) = self.read_own_identity().await else { return Ok(Vec::new()) };
+    /// Refuses if another cluster runs on the nodes that the member knows, or returns warnings.
+    pub(crate) async fn check_neighbours(
+        &self,
+        launcher: &dyn Launcher,
+        ignored: &[String],
+    ) -> Result<Vec<String>, Failure> {
+        let Some(identity) = self.read_own_identity(launcher).await else { return Ok(Vec::new()) };
+        let (plan, installation) = (&self.plan, self.installation());
+        let staging = installation.as_ref().map(Staging::of);
+        let is_joining = self.find_unfinished_join().is_some();
 
         let mut warnings = Vec::new();
         let mut members = read_members_in(&launcher.data_dir_path());
         if members.iter().all(|member| member.id != identity.member_id) {
-            members = state.members.clone().unwrap_or_default().members;
+            members = self.runs.first().and_then(|run| run.members.clone()).unwrap_or_default().members;
             // The database of a joining member does not list it until it has caught up.
-            if !state.unfinished() {
+            if !is_joining {
                 warnings.push(format!(
                     "not checked whether the cluster was recovered without {}: cannot read its members from {}",
                     plan.name,
@@ -109,26 +93,39 @@ impl Restart<'_> {
                 ));
             }
         } else if members.iter().all(|member| member.client_urls.is_empty())
-            && self.installation.is_some_and(|installation| Staging::of(installation).may_have_served(members.len()))
+            && staging.as_ref().is_some_and(|staging| staging.may_have_served(members.len()))
             && let Some(own) = members.iter_mut().find(|member| member.id == identity.member_id)
         {
             // Early versions of etcd 3.5 do not store the URLs that a member has published.
             own.client_urls.clone_from(&plan.client_urls);
         }
-        let recoveries = Recovery::list_recovered(folder.folder()).into_iter();
-        let recoveries = recoveries.filter(|recovery| recovery.new_identity == Some(identity)).collect();
-        let left_behind = RunConfig::of_state(state).map(|(_, config)| config.left_behind).unwrap_or_default();
-        let removed = read_removed_in(&launcher.data_dir_path());
+        let mut stored = StoredMember::new(identity, plan, members);
+        stored.recoveries = Recovery::list_recovered(self.state.folder());
+        stored.recoveries.retain(|recovery| recovery.new_identity == Some(identity));
+        stored.removed = read_removed_in(&launcher.data_dir_path());
+        stored.left_behind.clone_from(&self.config.left_behind);
 
-        let stored = StoredMember { identity, plan, members, removed, recoveries, left_behind, holdings: None };
-        let is_unused = || self.installation.is_some_and(|installation| Staging::of(installation).is_unused_restore());
+        let cluster = self.config.cluster_without_quorum()?;
+        let is_unused = || staging.as_ref().is_some_and(Staging::is_unused_restore);
         // The log is read again, because a member that runs may have found its quorum in the meantime.
-        if is_unused() && stored.is_remembered(cluster, ignored).await && is_unused() {
+        if is_unused() && stored.is_remembered(&*cluster, ignored).await && is_unused() {
             return Err(refuse_repeated_ids(&plan.name, identity.cluster_id));
         }
-        warnings.extend(stored.check_start(cluster, ignored).await?);
+        warnings.extend(stored.check_start(&*cluster, ignored).await.map_err(|mut refusal| {
+            if is_joining {
+                let hint =
+                    format!("before you clean this node, close its unfinished join with {}", runner!("rollback --abandon"));
+                refusal.hints.insert(0, hint);
+            }
+            refusal
+        })?);
         Ok(warnings)
     }
+}
+
+/// Whether the member is stopped, or is about to be.
+pub(crate) async fn needs_start(launcher: &dyn Launcher) -> bool {
+    launcher.is_orphaned().await || launcher.running().await != Running::Yes
 }
 
 /// Returns a warning if the journals cannot tell whether a restore repeats an id.

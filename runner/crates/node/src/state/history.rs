@@ -51,6 +51,25 @@ impl StateDir {
         names
     }
 
+    /// Returns each name that has a journal and no member, with its last run. Its member has left, or its join was refused or undone.
+    pub(crate) fn list_gone_members(&self) -> Vec<(String, JournalState)> {
+        let (installed, mut gone) = (self.installed_members(), Vec::new());
+        for name in list_names(&self.path) {
+            let state = self.member(&name);
+            if self.former_members().contains(&name) {
+                gone.push((name.clone(), state.read_last_left().unwrap_or_default()));
+            }
+            // A command that was only refused the member leaves an empty journal.
+            if !installed.contains(&name)
+                && let Ok(Some(seen)) = state.peek()
+                && seen.state.begun.is_some()
+            {
+                gone.push((name, seen.state));
+            }
+        }
+        gone
+    }
+
     /// Returns the names under which a member has left.
     pub(crate) fn former_members(&self) -> Vec<String> {
         let mut names = list_names(&self.path);

@@ -22,11 +22,11 @@ use runner_tls::pki::Pki;
 
 use super::start;
 use crate::host::Host;
+use crate::member::NodeMember;
 use crate::member::evidence::Evidence;
-use crate::member::installed::{forbid_bootstraps, warn_uncorrected};
+use crate::member::installed::warn_uncorrected;
 use crate::member::lost_starter::Caller;
 use crate::member::node_member::{StartedBy, list_labels};
-use crate::member::restart::Restart;
 use crate::paths::absolute;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::planned::{self, Planned, RunLimits};
@@ -85,8 +85,12 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         host.warn(&finding.message);
     }
     let known = state.member_runs()?.into_iter().next().map(|run| run.state);
-    if let Some((plan, config)) = known.as_ref().and_then(|known| RunConfig::of_state(known).ok()) {
-        forbid_bootstraps(&state, (&plan, &config), PodRestart::IfSafe, host).await;
+    let mut earlier = None;
+    if has_data || known.is_some() {
+        let run = known.clone().or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
+        let left_behind = RunConfig::of_state(&run).map(|(_, config)| config.left_behind).unwrap_or_default();
+        let config = RunConfig { left_behind, ..RunConfig::of(trust(), chosen.clone()) };
+        earlier = Some(NodeMember::open(plan.clone(), config, state.clone(), run, host).await);
     }
     let data_dir = launcher.data_dir_path();
     if runner_launch::is_sealed(&data_dir) {
@@ -162,35 +166,24 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         let interrupt = host.listen();
         let began = tokio::time::Instant::now();
         milestones.start_step("start-member", &format!("starting {}", planned.name));
-        let started = match has_data {
-            false => launcher.start(&spec).await.map_err(Failure::launch)?,
+        let started = match &mut earlier {
             // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
             // one.
-            true => {
-                let known = known.or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-                let restart = Restart {
-                    launcher,
-                    cluster: &cluster,
-                    plan: &plan,
-                    state: &known,
-                    folder: &state,
-                    installation: installation.as_ref(),
-                    caller: Caller::Init,
-                    is_data_confirmed: current_data.is_some(),
-                };
-                match start::from_data(&restart, &[], host).await? {
+            Some(member) if has_data => {
+                // The certificates may be new.
+                member.config.trust = trust();
+                let caller = Caller::Init { names_data: current_data.is_some() };
+                match start::from_data(member, launcher, caller, &[], host).await? {
                     true => Started::Now,
                     false => Started::Already,
                 }
             }
+            _ => launcher.start(&spec).await.map_err(Failure::launch)?,
         };
         let client = planned.client_urls.first().cloned().unwrap_or_default();
         let run_config = RunConfig::of(trust(), chosen.clone());
         if let Err(failure) = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt).await {
             return Err(if has_data || started == Started::Already {
-                if has_data {
-                    forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
-                }
                 runs_on(&planned.name, failure)
             } else {
                 undo(launcher, &before, failure).await
@@ -280,7 +273,7 @@ async fn refuse_other_tools_member(
     let folder = StateDir { path: state.folder().parent().unwrap_or(state.folder()).to_owned() };
     let unused = |_: Option<&Trust>| Trust { insecure: true, ca: None, cert: None, key: None, user: None };
     let mut evidence = Evidence::default();
-    let mut found = evidence.look(&folder, &unused, host.defaults()).await;
+    let mut found = evidence.find_unrecorded(&folder, &mut [], &unused, host.defaults()).await;
     evidence.warnings.iter().for_each(|warning| host.warn(warning));
     let address = |url: &String| url.split_once("://").map(|(_, address)| address.trim_end_matches('/').to_owned());
     found.retain(|member| {

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
 use runner_core::diagnosis::{OldMembers, Survey};
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Journal, Membership, Outcome, Record};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Membership, Outcome, Record};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::workflow::check_membership;
@@ -15,7 +15,6 @@ use runner_recovery::{Recovery, StoredMember, read_holdings};
 use crate::host::Host;
 use crate::member::elsewhere::{check_data_not_moved, check_has_address, find_original, refuse_copy, refuse_unproved_copy};
 use crate::member::evidence::Evidence;
-use crate::member::installed::forbid_bootstraps;
 use crate::member::node_member::StartedBy;
 use crate::member::record::record_member;
 use crate::member::seal::check_stays_stopped;
@@ -71,7 +70,9 @@ pub struct Leaving {
     installation: Option<Installation>,
     /// Whether the operator gives up writes that only this member has.
     ignores_newer: bool,
-    held: Option<MemberJournal>,
+    /// The members of its cluster, as they were last seen.
+    members: MemberList,
+    held: MemberJournal,
 }
 
 impl Leaving {
@@ -93,8 +94,10 @@ impl Leaving {
             if let Some(other) = evidence.stranger.take_if(|_| parting == Parting::AfterRemoval) {
                 return Err(other);
             }
+            if let Err(failure) = check_has_left(folder, name) {
+                return Err(evidence.stranger.take().unwrap_or_else(|| evidence.explain(failure)));
+            }
             evidence.stranger.iter().for_each(|other| host.warn(&format!("{}; {}", other.message, other.hints.join("; "))));
-            check_has_left(folder, name).map_err(|failure| evidence.explain(failure))?;
             evidence.list_doubts().for_each(|doubt| host.warn(doubt));
             return Ok(None);
         };
@@ -108,7 +111,8 @@ impl Leaving {
                 Failure::bad_input("another runner process has just changed this member").hint("run the same command again")
             );
         }
-        Ok(Some(Self { installation: member.installation(), member, identity, ignores_newer, held: Some(held) }))
+        let (installation, members) = (member.installation(), member.read_last_members(identity.cluster_id));
+        Ok(Some(Self { member, identity, installation, ignores_newer, members, held }))
     }
 
     /// Returns the connection that the member was set up with.
@@ -123,46 +127,47 @@ impl Leaving {
         parting: Parting<'_>,
         host: &dyn Host,
     ) -> Result<Outcome, Failure> {
-        let mut held = self.held.take().map_or_else(|| self.member.state.member_journal(), Ok)?;
-        let NodeMember { plan, config, state, started_by, .. } = &self.member;
         check_stays_stopped(&self.member, host.defaults()).await?;
-        if config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
+        if self.member.config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );
         }
-        let is_described = self.member.is_recorded() && !matches!(started_by, StartedBy::Tool(_));
-        let mut sketch = (!is_described).then(|| self.member.sketch_journal(self.identity)).transpose()?;
-        let journal = sketch.as_mut().unwrap_or(&mut held.journal);
         // The cluster that does not list the member may have it among its old members.
         let mut successor = None;
         let removed = match parting {
-            Parting::AfterRecovery => self.check_superseded(cluster, journal, &mut successor, host).await,
-            Parting::GiveUp(run) => self.check_is_given_up(cluster, journal, run, host).await,
-            Parting::OnlyHere => self.check_runs_elsewhere(cluster, journal).await,
-            Parting::Removal | Parting::AfterRemoval => self.remove(cluster, journal, parting, &mut successor, host).await,
+            Parting::AfterRecovery => self.check_superseded(cluster, &mut successor, host).await,
+            Parting::GiveUp(run) => self.check_is_given_up(cluster, run, host).await,
+            Parting::OnlyHere => self.check_runs_elsewhere(cluster).await,
+            Parting::Removal | Parting::AfterRemoval => self.remove(cluster, parting, &mut successor, host).await,
         };
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
-        if let Some(journal) = sketch.filter(|_| removed == Ok(Outcome::Removed)) {
-            drop(held);
-            let members = journal.state().members.clone().unwrap_or_default();
-            record_member(state, plan, &self.member.serialize_config()?, self.identity, members)?;
-            held = state.member_journal()?;
+        let NodeMember { plan, state, .. } = &self.member;
+        if removed == Ok(Outcome::Removed) && !self.is_journal_current() {
+            drop(self.held);
+            record_member(state, plan, &self.member.serialize_config()?, self.identity, self.members.clone())?;
+            self.held = state.member_journal()?;
         }
         let left = match removed {
             Ok(Outcome::Removed) => self.uninstall(parting, host).await.map(|()| Outcome::Removed),
             other => other,
         };
         if left != Ok(Outcome::Removed) {
-            forbid_bootstraps(state, (plan, config), PodRestart::Never, host).await;
+            // The member stays, and may be needed for the quorum.
+            self.member.disable_bootstraps(PodRestart::Never, host).await;
             return left;
         }
 
         if let Some(endpoint) = successor.filter(|_| self.installation.is_some()) {
             self.take_off_list(cluster.trust(), &endpoint, parting, host).await;
         }
-        state.mark_left(held)?;
+        state.mark_left(self.held)?;
         left
+    }
+
+    /// Whether the journal describes the member as it is now. Another tool may have changed its member since.
+    fn is_journal_current(&self) -> bool {
+        self.member.is_recorded() && !matches!(self.member.started_by, StartedBy::Tool(_))
     }
 
     /// Tells the recovered cluster that this node has no old member any more.
@@ -183,18 +188,11 @@ impl Leaving {
         ));
     }
 
-    async fn check_is_given_up(
-        &self,
-        cluster: &dyn Departure,
-        journal: &Journal,
-        run: &str,
-        host: &dyn Host,
-    ) -> Result<Outcome, Failure> {
+    async fn check_is_given_up(&self, cluster: &dyn Departure, run: &str, host: &dyn Host) -> Result<Outcome, Failure> {
         let name = &self.member.plan.name;
         let client = cluster.trust().cluster()?;
         let next =
-            runner_recovery::check_is_given_up(&*client, &self.describe_as_former(journal), run, |text| host.warn(text))
-                .await?;
+            runner_recovery::check_is_given_up(&*client, &self.describe_as_former(), run, |text| host.warn(text)).await?;
         let question = format!(
             "Stop {name} for good, without asking its cluster? That cluster stops when half of its voters have left, and all its \
              writes since the recovery are given up."
@@ -212,9 +210,9 @@ impl Leaving {
         !self.member.is_recorded() || (is_founder && Recovery::list_files(self.member.state.folder()).is_empty())
     }
 
-    fn describe_as_former(&self, journal: &Journal) -> StoredMember<'_> {
+    fn describe_as_former(&self) -> StoredMember<'_> {
         let mut members = self.installation.as_ref().map(|_| self.member.read_stored_members()).unwrap_or_default();
-        members.extend(journal.state().members.iter().flat_map(|list| list.members.clone()));
+        members.extend(self.members.members.clone());
         let recoveries = Recovery::list_recovered(self.member.state.folder());
         let holdings = self.installation.as_ref().and_then(|installation| read_holdings(installation, &recoveries, true));
         StoredMember { holdings, ..StoredMember::new(self.identity, &self.member.plan, members) }
@@ -224,12 +222,11 @@ impl Leaving {
     async fn check_superseded(
         &self,
         cluster: &mut dyn Departure,
-        journal: &Journal,
         successor: &mut Option<String>,
         host: &dyn Host,
     ) -> Result<Outcome, Failure> {
         let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
-        let member = self.describe_as_former(journal);
+        let member = self.describe_as_former();
         let client = cluster.trust().cluster()?;
         if let Some(sides) = runner_recovery::check_superseded(&*client, &endpoints, &member, self.ignores_newer).await? {
             host.say_cleaned(&sides);
@@ -252,14 +249,14 @@ impl Leaving {
         Ok(url)
     }
 
-    async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Outcome, Failure> {
+    async fn check_runs_elsewhere(&self, cluster: &mut dyn Departure) -> Result<Outcome, Failure> {
         let name = &self.member.plan.name;
         if let Some(installation) = &self.installation
             && installation.is_data_in_use().await
         {
             return Err(refuse_unproved_copy(name));
         }
-        let list = self.find_cluster(cluster, journal).await?.list;
+        let list = self.find_cluster(cluster).await?.list;
         let url = self.find_elsewhere(cluster, &list).await?.ok_or_else(|| refuse_unproved_copy(name))?;
         cluster.report_gone(format!("{name} runs on another machine, at {url}, and stays in its cluster"));
         Ok(Outcome::Removed)
@@ -267,9 +264,8 @@ impl Leaving {
 
     /// Removes the member if it is listed. Returns [`Outcome::Removed`] if it is known to be gone.
     async fn remove(
-        &self,
+        &mut self,
         cluster: &mut dyn Departure,
-        journal: &mut Journal,
         parting: Parting<'_>,
         successor: &mut Option<String>,
         host: &dyn Host,
@@ -279,7 +275,7 @@ impl Leaving {
             Some(installation) => installation.check_owner(&self.identity).await.map_err(refuse_other_member)?,
             None => false,
         };
-        let Membership { list, endpoints, .. } = self.find_cluster(cluster, journal).await?;
+        let Membership { list, endpoints, .. } = self.find_cluster(cluster).await?;
         if let Some(url) = self.find_elsewhere(cluster, &list).await? {
             return Err(refuse_copy(&self.member.plan.name, &url));
         }
@@ -299,7 +295,7 @@ impl Leaving {
 
         let is_listed = list.get(id).is_some();
         if let Some(endpoint) = endpoints.first().filter(|_| !is_listed) {
-            let member = self.describe_as_former(journal);
+            let member = self.describe_as_former();
             let client = cluster.trust().cluster()?;
             if let Some(warning) =
                 runner_recovery::check_not_dropped(&*client, endpoint, &member, self.ignores_newer).await?
@@ -309,11 +305,13 @@ impl Leaving {
         }
         // A repeated command can ask neither this member nor its database for the other members.
         // A full disk must not keep the member from leaving.
-        if journal.state().members.as_ref() != Some(&list)
-            && let Err(error) = journal.write(Record::Seen { list })
+        if self.members != list
+            && self.is_journal_current()
+            && let Err(error) = self.held.journal.write(Record::Seen { list: list.clone() })
         {
             host.warn(&error.to_string());
         }
+        self.members = list;
         if !is_listed {
             *successor = endpoints.into_iter().next();
             cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.member.plan.name));
@@ -323,11 +321,11 @@ impl Leaving {
     }
 
     /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.
-    async fn find_cluster(&self, cluster: &mut dyn Departure, journal: &Journal) -> Result<Membership, Failure> {
+    async fn find_cluster(&self, cluster: &mut dyn Departure) -> Result<Membership, Failure> {
         let given =
             if cluster.has_endpoints() || cluster.requires_kubernetes() { cluster.find().await? } else { Vec::new() };
         let client = cluster.trust().cluster()?;
-        let known = self.find_known_endpoints(&*client, journal).await;
+        let known = self.find_known_endpoints(&*client).await;
         let read =
             async |given: &[String]| check_membership(&*client, self.identity, self.may_have_founded(), given, &known).await;
 
@@ -353,7 +351,7 @@ impl Leaving {
 
     /// Returns the client URLs in the journal and in the member's database. Only the database has
     /// the members that joined later. If it cannot be read, the peer ports of the first members tell.
-    async fn find_known_endpoints(&self, cluster: &dyn Cluster, journal: &Journal) -> Vec<String> {
+    async fn find_known_endpoints(&self, cluster: &dyn Cluster) -> Vec<String> {
         let stored = self.member.read_stored_members();
         let mut urls = self.member.guess_client_urls(&stored);
         let first = self.member.first_members.iter().filter(|_| stored.is_empty()).flat_map(|member| &member.peer_urls);
@@ -361,9 +359,8 @@ impl Leaving {
         urls.extend(answers.into_iter().flat_map(|witness| witness.list.members).flat_map(|member| member.client_urls));
         urls.extend(stored.into_iter().flat_map(|member| member.client_urls));
         urls.extend(self.member.state.last_endpoints().unwrap_or_default());
-        urls.extend(
-            journal.state().endpoints().chain(&self.member.plan.endpoints).chain(&self.member.plan.client_urls).cloned(),
-        );
+        urls.extend(self.members.voters().flat_map(|voter| voter.client_urls.clone()));
+        urls.extend(self.member.plan.endpoints.iter().chain(&self.member.plan.client_urls).cloned());
         urls.sort();
         urls.dedup();
         urls

@@ -4,27 +4,27 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use runner_core::cluster::{Class, Cluster as _, Member, MemberId};
-use runner_core::pipeline::{DataDir, Failure, FromData, Journal, Outcome, Running, start_from_data};
+use runner_core::pipeline::{
+    DataDir, Failure, FromData, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data,
+};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::serving::wait_until_serving_this_client;
+use runner_launch::Installation;
 use runner_launch::recovery::find_hold;
-use runner_launch::{Installation, PodRestart};
 
 use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::faults::find_damage;
-use crate::member::installed::forbid_bootstraps;
 use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::node_member::{StartedBy, read_identity};
-use crate::member::restart::Restart;
 use crate::member::supervisor::Action;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
-use crate::state::StateDir;
+use crate::state::{MemberState, StateDir};
 
 mod restored;
 mod settings;
@@ -74,18 +74,18 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
             restored::warn_of_gaps(member, host);
         }
         if is_adopted {
-            return Ok((name, start_adopted(member, folder, &order, host).await?));
+            return Ok((name, start_adopted(member, &order, host).await?));
         }
     }
     let held = state.member_journal()?;
-    let (plan, run_config) = RunConfig::of_journal(&held.journal)?;
-    forbid_bootstraps(&state, (&plan, &run_config), PodRestart::IfSafe, host).await;
+    let (plan, mut config) = RunConfig::of_journal(&held.journal)?;
     // The newest journal may be that of a repeated join, whose settings have never started the member.
-    let chosen = match member.map(|member| member.config.launcher) {
-        Some(installed @ (ChosenLauncher::StaticPod(_) | ChosenLauncher::Systemd(_))) => installed,
-        _ => run_config.launcher,
-    };
-    Ok((name, start(&held.journal, chosen, folder, &order, host).await?))
+    if let Some(installed @ (ChosenLauncher::StaticPod(_) | ChosenLauncher::Systemd(_))) =
+        member.map(|member| member.config.launcher)
+    {
+        config.launcher = installed;
+    }
+    Ok((name, start(plan, config, state, held.journal.state().clone(), &order, host).await?))
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
@@ -102,12 +102,7 @@ async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
 }
 
 /// Starts a member that another tool's file starts, from whatever data it has.
-async fn start_adopted(
-    member: &NodeMember,
-    folder: &StateDir,
-    order: &StartOrder<'_>,
-    host: &dyn Host,
-) -> Result<bool, Failure> {
+async fn start_adopted(member: &NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let _no_other_command = member.is_recorded().then(|| member.state.member_journal()).transpose()?;
     let Some(identity) = member.installation().as_ref().and_then(read_identity) else {
         let text = format!("{} has no whole data, and might found a second cluster without it", member.label());
@@ -119,41 +114,34 @@ async fn start_adopted(
             ))
             .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
     };
-    start(&member.sketch_journal(identity)?, member.config.launcher.clone(), folder, order, host).await
+    let run = JournalState { members: Some(member.read_last_members(identity.cluster_id)), ..JournalState::default() };
+    start(member.plan.clone(), member.config.clone(), member.state.clone(), run, order, host).await
 }
 
 async fn start(
-    journal: &Journal,
-    chosen: ChosenLauncher,
-    folder: &StateDir,
+    plan: JoinPlan,
+    mut config: RunConfig,
+    state: MemberState,
+    run: JournalState,
     order: &StartOrder<'_>,
     host: &dyn Host,
 ) -> Result<bool, Failure> {
-    let (plan, run_config) = RunConfig::of_journal(journal)?;
-    let (name, cluster) = (&plan.name, run_config.cluster_without_quorum()?);
-    let chosen = chosen.follow_own_manifest();
-    let (launcher, installation) = (chosen.build(None, host.announcer()), chosen.installation());
-    let folder = &folder.member(name);
-    let restart = Restart {
-        launcher: &*launcher,
-        cluster: &*cluster,
-        plan: &plan,
-        state: journal.state(),
-        folder,
-        installation: installation.as_ref(),
-        caller: Caller::Start,
-        is_data_confirmed: order.current_data.is_some(),
-    };
+    config.launcher = config.launcher.follow_own_manifest();
+    let member = NodeMember::open(plan, config, state, run, host).await;
+    let NodeMember { plan, config, .. } = &member;
+    let (name, cluster) = (&plan.name, config.cluster_without_quorum()?);
+    let (launcher, installation) = (config.launcher.build(None, host.announcer()), member.installation());
+    let (caller, ignored) = (Caller::Start { names_data: order.current_data.is_some() }, &order.ignored_members);
     // Only the kubelet can start another tool's pod, and it does so by itself.
-    let pod = installation.as_ref().filter(|it| run_config.is_adopted && matches!(it, Installation::StaticPod(_)));
+    let pod = installation.as_ref().filter(|it| config.is_adopted && matches!(it, Installation::StaticPod(_)));
     let is_waiting = pod.is_some() && launcher.running().await != Running::Yes;
     if let Some(pod) = pod {
         let hint = format!("the kubelet starts this member by itself: to prevent that, {}", pod.manual_stop());
-        let warnings = restart.check(&order.ignored_members).await.map_err(|refusal| refusal.hint(hint))?;
+        let warnings = member.check_start(&*launcher, caller, ignored).await.map_err(|refusal| refusal.hint(hint))?;
         warnings.iter().for_each(|warning| host.warn(warning));
     }
     let lost_starter = installation.as_ref().and_then(Installation::find_missing_starter);
-    let is_started = pod.is_none() && from_data(&restart, &order.ignored_members, host).await?;
+    let is_started = pod.is_none() && from_data(&member, &*launcher, caller, ignored, host).await?;
     match is_started {
         false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
@@ -200,7 +188,8 @@ async fn start(
             return Err(failure);
         }
     }
-    if restart.has_rival(&order.ignored_members).await {
+    // Members that start together do not see each other before.
+    if member.check_neighbours(&*launcher, ignored).await.is_err() {
         host.warn(&format!(
             "another cluster seems to run on the nodes that {name} knows, so clients may see different data; run {} now",
             runner!("status")
@@ -210,12 +199,18 @@ async fn start(
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
-pub(crate) async fn from_data(restart: &Restart<'_>, ignored_members: &[String], host: &dyn Host) -> Result<bool, Failure> {
-    let Restart { launcher, cluster, plan, state, installation, .. } = *restart;
-    let (path, name) = (launcher.data_dir_name(), &plan.name);
-    let warnings = restart.check(ignored_members).await?;
+pub(crate) async fn from_data(
+    member: &NodeMember,
+    launcher: &dyn Launcher,
+    caller: Caller,
+    ignored_members: &[String],
+    host: &dyn Host,
+) -> Result<bool, Failure> {
+    let (state, installation) = (&member.runs.first().cloned().unwrap_or_default(), member.installation());
+    let (path, name, installation) = (launcher.data_dir_name(), &member.plan.name, installation.as_ref());
+    let warnings = member.check_start(launcher, caller, ignored_members).await?;
 
-    match start_from_data(launcher, cluster, plan, state).await? {
+    match start_from_data(launcher, &*member.config.cluster_without_quorum()?, &member.plan, state).await? {
         FromData::Started => {
             for warning in warnings {
                 host.warn(&warning);

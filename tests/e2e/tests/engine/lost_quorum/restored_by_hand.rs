@@ -7,10 +7,13 @@ use runner::cluster::etcd::EtcdCluster;
 use runner_core::cluster::Cluster as _;
 use runner_core::refusal::Code;
 use runner_harness::running::{end, running_on};
-use runner_harness::{EtcdBinary, Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest};
+use runner_harness::{
+    EtcdBinary, Node, SOON, Scratch, Spawned, Tls, etcd_versions, eventually, find_etcdutl, free_port, newest,
+};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::fence::Off;
+use super::old_members::await_gauge;
 use super::run;
 use super::survivors::{found, found_with, kill, save_snapshot, wait_for_advice, write_keys};
 
@@ -46,6 +49,28 @@ async fn a_member_that_was_restored_by_hand_does_not_start_beside_its_cluster() 
         fs::remove_dir_all(&node.data_dir).and_then(|()| fs::rename(&kept, &node.data_dir)).unwrap();
         run(node.command("start"), &[]).await.expect_code(0);
     }
+}
+
+#[tokio::test]
+async fn backups_and_the_watcher_go_on_after_a_restore_that_runner_has_not_started() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    let off = Off::switch(&a).await;
+    restore_by_hand(&a, &snapshot).await;
+    let booted = off.boot();
+    write_keys(&a, "restored", 1).await;
+
+    run(a.command("status"), &["--check"]).await.expect_code(0);
+    run(a.command("snapshot"), &["--require-quorum", scratch.join("next.db").to_str().unwrap()]).await.expect_code(0);
+    let (address, mut watch) = (format!("127.0.0.1:{}", free_port()), a.command("watch"));
+    watch.args(["--all", "--health-address", &address]);
+    let _watcher = Spawned::start(watch);
+    await_gauge(&address, "has_quorum", 1).await;
+
+    // A command that changes this node still compares the data with the journal.
+    drop(booted);
+    run(a.command("start"), &[]).await.expect_refusal(Code::DataOfAnotherMember);
 }
 
 /// Stops all nodes, and restores the first one alone. Leaves that node stopped, too.

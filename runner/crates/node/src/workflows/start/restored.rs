@@ -11,7 +11,7 @@ use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::lost_starter::Caller;
 use crate::member::record::record_member;
-use crate::member::restart::{Restart, describe_unchecked_ids};
+use crate::member::restart::describe_unchecked_ids;
 use crate::state::ClusterSearch;
 
 const SAME_FLAGS_HINT: &str = "if you have just restored that node, too, restore this node again with the same snapshot file, \
@@ -46,18 +46,11 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
 
     let RestoredData { identity, members, left_behind, warning, .. } =
         check_restored(&installation, &plan, &earlier).await?;
-    let sketch = member.sketch_journal_with(identity, members.clone())?;
-    let restart = Restart {
-        launcher: installation.get_launcher(),
-        cluster: &*client,
-        plan: &plan,
-        state: sketch.state(),
-        folder: &member.state,
-        installation: Some(&installation),
-        caller: Caller::Start,
-        is_data_confirmed: order.current_data.is_some(),
-    };
-    restart.check(&order.ignored_members).await.map_err(|mut refusal| {
+    // The journal is about the earlier data, so the check goes by the restored data alone.
+    let restored =
+        NodeMember::open(plan.clone(), member.config.clone(), member.state.clone(), Default::default(), host).await;
+    let caller = Caller::Start { names_data: order.current_data.is_some() };
+    restored.check_start(installation.get_launcher(), caller, &order.ignored_members).await.map_err(|mut refusal| {
         let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
         if refusal.code() == Some(Code::OtherClusterRuns) && members.members.len() > 1 && is_unused {
             refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());

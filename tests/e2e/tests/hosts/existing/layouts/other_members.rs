@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use runner_core::refusal::Code;
-use runner_harness::{Node, SOON, Scratch, Spawned, Tls, newest};
+use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, newest};
 
 use super::{Layout, Server, start_servers};
 
@@ -81,4 +81,26 @@ async fn a_repeated_leave_spares_the_member_of_another_cluster() {
         assert!(fs::metadata(second.node.data_dir.join("member")).unwrap().is_dir());
         assert_eq!(count_members(&first).await, 2);
     }
+}
+
+#[tokio::test]
+async fn a_leave_after_an_undone_join_spares_the_member_of_another_cluster() {
+    let scratch = Scratch::new();
+    let [first, second] = start_servers(&scratch, Layout::Kubespray, ["etcd1", "etcd2"]).await;
+    let events = Scratch::new();
+    let [founder, node] = ["founder", "events"].map(|name| Node::plan(&events, name, &newest(), Tls::Off));
+    Spawned::start(founder.init()).finish(SOON).await.expect_code(0);
+    let mut join = node.join(&[founder.client_url()]);
+    join.args(["--seed=never", "--stability=5m"]);
+    let joining = Spawned::start(join);
+    eventually("the learner", SOON, async || node.client().await.status().await).await;
+    drop(joining);
+    node.rollback().finish(SOON).await.expect_code(0);
+
+    let mut leave = node.command("leave");
+    second.systemd.serve(leave.arg("--yes"));
+    let left = Spawned::start(leave).finish(SOON).await;
+
+    assert_eq!(count_members(&first).await, 2);
+    left.expect_code(2);
 }
