@@ -17,6 +17,15 @@ pub(crate) fn choose_retry_delay(began: Instant) -> Duration {
     (began.elapsed() / 20).clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY)
 }
 
+/// What to do if the member refuses this client.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum AtRefusal {
+    /// Fail at once.
+    Fail,
+    /// Go on waiting.
+    Wait,
+}
+
 /// Waits until the member serves a linearizable read.
 ///
 /// # Errors
@@ -28,33 +37,12 @@ pub async fn wait_until_serving(
     endpoint: &str,
     limit: Duration,
     interrupt: &Interrupt,
-) -> Result<(), Failure> {
-    wait(launcher, cluster, endpoint, limit, interrupt, false).await
-}
-
-/// Like [`wait_until_serving`], but also fails as soon as the member refuses this client.
-pub async fn wait_until_serving_this_client(
-    launcher: &dyn Launcher,
-    cluster: &dyn Cluster,
-    endpoint: &str,
-    limit: Duration,
-    interrupt: &Interrupt,
-) -> Result<(), Failure> {
-    wait(launcher, cluster, endpoint, limit, interrupt, true).await
-}
-
-async fn wait(
-    launcher: &dyn Launcher,
-    cluster: &dyn Cluster,
-    endpoint: &str,
-    limit: Duration,
-    interrupt: &Interrupt,
-    ends_at_refusal: bool,
+    at_refusal: AtRefusal,
 ) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
         let Err(error) = cluster.linearizable_read(endpoint).await else { return Ok(()) };
-        if ends_at_refusal && error.class() == Class::Fatal {
+        if at_refusal == AtRefusal::Fail && error.class() == Class::Fatal {
             return Err(Failure::cluster("the member runs, but refuses this client", &error));
         }
         if let Running::No { log } = launcher.running().await {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::data_dir::{Claim, Directories};
+use super::data_dir::Directories;
 use super::flags::{self, Flag, FlagInput};
 use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
 use runner_core::Problem;
@@ -68,10 +68,7 @@ impl ExternalLauncher {
         if !self.sees_owner().await? {
             return Ok(None);
         }
-        Ok(match data_dir::claimed(self.directories(), whose).await? {
-            Claim::Others(what) => Some(what),
-            Claim::Its | Claim::Nobodys => None,
-        })
+        Ok(data_dir::claimed(self.directories(), whose).await?.into_evidence())
     }
 
     /// Whether runner can see whose data is in the directory. The operator's etcd may keep its log elsewhere.

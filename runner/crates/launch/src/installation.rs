@@ -86,9 +86,8 @@ impl Installation {
         }
 
         let owner = match launcher.data_dir().await? {
-            DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
             DataDir::Incomplete { owner, .. } => owner,
-            _ => None,
+            found => found.identify(),
         };
         match owner {
             Some(other) if other != *whose => Err(Problem::new(format!(

@@ -9,9 +9,9 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
 use runner_core::diagnosis::{Fence, Position};
-use runner_core::pipeline::{DataDir, Failure, Identity, Interrupt, MemberSpec, Running};
+use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
-use runner_core::serving::wait_until_serving_this_client;
+use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
@@ -20,7 +20,7 @@ use runner_launch::recovery::{
 };
 use runner_launch::wal::read_header;
 use runner_seed::stored::Recoveries;
-use runner_seed::{Contents, stored};
+use runner_seed::{Contents, ContentsError, stored};
 use tokio::sync::Mutex;
 
 use crate::node::{GivenPrograms, Node, StoredData};
@@ -50,30 +50,29 @@ impl InstalledNode {
 
 /// Reads a database or a snapshot.
 pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
+    read_file(path, |file| {
+        let index = Contents::read_index(file)?;
+        let log = path.ancestors().nth(2).filter(|_| is_member_database(path)).map(|member| member.join("wal"));
+        Ok(StoredData {
+            term: stored::read_term(file)?,
+            cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
+            removed: stored::read_removed(file)?,
+            position: Position { index: Some(index), ..stored::read_position(file).unwrap_or_default() },
+            members: Contents::read_members(file)?,
+            alarms: stored::read_alarms(file)?,
+            users: stored::read_users(file)?,
+        })
+    })
+}
+
+/// Reads something from a database or a snapshot. An error names the file.
+pub(crate) fn read_file<T>(path: &Path, read: impl Fn(&File) -> Result<T, ContentsError>) -> Result<T, Problem> {
     let unusable = |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", path.display()));
     // Opening a pipe would wait for a writer.
     if path.exists() && !path.is_file() {
         return Err(unusable(&"it is not a file"));
     }
-    let file = File::open(path).map_err(|error| unusable(&error))?;
-    let index = Contents::read_index(&file).map_err(|error| unusable(&error))?;
-    let log = path.ancestors().nth(2).filter(|_| is_member_database(path)).map(|member| member.join("wal"));
-    Ok(StoredData {
-        term: stored::read_term(&file).map_err(|error| unusable(&error))?,
-        cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
-        removed: stored::read_removed(&file).map_err(|error| unusable(&error))?,
-        position: Position { index: Some(index), ..stored::read_position(&file).unwrap_or_default() },
-        members: Contents::read_members(&file).map_err(|error| unusable(&error))?,
-        alarms: stored::read_alarms(&file).map_err(|error| unusable(&error))?,
-        users: stored::read_users(&file).map_err(|error| unusable(&error))?,
-    })
-}
-
-pub(crate) fn identify(dir: &DataDir) -> Option<Identity> {
-    match *dir {
-        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
-        _ => None,
-    }
+    read(&File::open(path).map_err(|error| unusable(&error))?).map_err(|error| unusable(&error))
 }
 
 #[async_trait]
@@ -99,7 +98,7 @@ impl Node for InstalledNode {
     }
 
     fn read_identity(&self) -> Result<Option<Identity>, Problem> {
-        Ok(identify(&self.staging.inspect_live()?))
+        Ok(self.staging.inspect_live()?.identify())
     }
 
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem> {
@@ -112,10 +111,7 @@ impl Node for InstalledNode {
     }
 
     fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem> {
-        let unusable =
-            |reason: &dyn std::fmt::Display| Problem::new(format!("cannot use {}: {reason}", snapshot.path.display()));
-        stored::read_origins(&File::open(&snapshot.path).map_err(|error| unusable(&error))?)
-            .map_err(|error| unusable(&error))
+        read_file(&snapshot.path, stored::read_origins)
     }
 
     fn find_last_write(&self) -> u64 {
@@ -213,7 +209,7 @@ impl Node for InstalledNode {
     }
 
     async fn read_staged(&self) -> Result<(Identity, StoredData), Problem> {
-        let identity = identify(&self.staging.inspect().await?).ok_or("the prepared data is not a member's")?;
+        let identity = self.staging.inspect().await?.identify().ok_or("the prepared data is not a member's")?;
         Ok((identity, read_database(&self.staging.staged_database())?))
     }
 
@@ -238,7 +234,8 @@ impl Node for InstalledNode {
     }
 
     async fn wait_until_serving(&self, endpoint: &str, limit: Duration, interrupt: &Interrupt) -> Result<(), Failure> {
-        wait_until_serving_this_client(self.installation.get_launcher(), &*self.cluster, endpoint, limit, interrupt).await?;
+        wait_until_serving(self.installation.get_launcher(), &*self.cluster, endpoint, limit, interrupt, AtRefusal::Fail)
+            .await?;
         let status =
             self.cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read its status", &error))?;
         let answering = Identity { cluster_id: status.cluster_id, member_id: status.member_id };

@@ -1,6 +1,5 @@
 //! This node's member, and what its files say while no etcd answers.
 
-use std::fs::File;
 use std::sync::Arc;
 
 use runner_core::cluster::Member;
@@ -12,7 +11,7 @@ use runner_launch::recovery::Staging;
 use runner_seed::stored;
 
 use crate::Recovery;
-use crate::installed::{InstalledNode, identify, read_database};
+use crate::installed::{InstalledNode, read_database, read_file};
 use crate::node::Node;
 
 /// The member of this node.
@@ -59,7 +58,7 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
     if matches!(path.try_exists(), Ok(false)) && !may_have_log {
         return None;
     }
-    let identity = data_dir.as_ref().ok().and_then(identify);
+    let identity = data_dir.as_ref().ok().and_then(DataDir::identify);
     let mut holdings = Holdings { ids: Vec::from_iter(identity.map(|own| own.member_id)), ..Holdings::default() };
     if let Ok(data) = read_database(&path) {
         holdings.position = data.position;
@@ -78,12 +77,11 @@ pub fn read_holdings(installation: &Installation, recoveries: &[Recovery], reads
     }
     if reads_all {
         holdings.last_write = staging.find_last_write();
-        let file = path.is_file().then(|| File::open(&path).ok()).flatten();
-        match file.and_then(|file| stored::read_origins(&file).ok()) {
-            Some(stored::Recoveries::Known(origins)) => holdings.lineage.origins = Some(origins),
-            Some(stored::Recoveries::Later(_)) => holdings.lineage.origins = None,
+        match read_file(&path, stored::read_origins) {
+            Ok(stored::Recoveries::Known(origins)) => holdings.lineage.origins = Some(origins),
+            Ok(stored::Recoveries::Later(_)) => holdings.lineage.origins = None,
             // The pages that cannot be read may have anything.
-            None => holdings.position = Position::default(),
+            Err(_) => holdings.position = Position::default(),
         }
     }
     Some(holdings)

@@ -211,7 +211,7 @@ fn format_ignored(ignored: &[String]) -> String {
     Vec::from_iter(ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)))).concat()
 }
 
-fn is_among(member: &Member, names_or_ids: &[String]) -> bool {
+pub(crate) fn is_among(member: &Member, names_or_ids: &[String]) -> bool {
     names_or_ids.contains(&member.label()) || names_or_ids.contains(&member.id.to_string())
 }
 

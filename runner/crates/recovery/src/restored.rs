@@ -13,7 +13,7 @@ use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 
 use crate::StoredMember;
-use crate::installed::{identify, read_database};
+use crate::installed::read_database;
 
 mod by_hand;
 mod refusals;
@@ -44,7 +44,7 @@ pub async fn check_restored(
     earlier: &EarlierCluster<'_>,
 ) -> Result<RestoredData, Failure> {
     let (path, staging) = (installation.get_launcher().data_dir_name(), Staging::of(installation));
-    let identity = identify(&staging.inspect_live().map_err(Failure::bad_input)?).ok_or_else(|| {
+    let identity = staging.inspect_live().map_err(Failure::bad_input)?.identify().ok_or_else(|| {
         Failure::bad_input(format!("{path} holds no member's data"))
             .hint(format!("restore the snapshot into that directory, or let {} do it", runner!("recover --snapshot FILE")))
     })?;

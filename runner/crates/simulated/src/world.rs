@@ -266,7 +266,16 @@ impl World {
         let journal = Journal::in_memory(&self.journal).unwrap();
         let (lock, outer) = self.lock(operation != Operation::Join);
         let services = self.services(lock);
-        let conclusion = execute(operation, self.plan.clone(), serde_json::Value::Null, services, journal, interrupt).await;
+        let conclusion = execute(
+            tokio::time::Instant::now(),
+            operation,
+            self.plan.clone(),
+            serde_json::Value::Null,
+            services,
+            journal,
+            interrupt,
+        )
+        .await;
         // The command does this at its end, however the run ended.
         if let Some(outer) = outer {
             outer.end().await;

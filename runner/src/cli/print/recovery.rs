@@ -4,7 +4,6 @@ use std::path::Path;
 
 use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_node::member::record::read_config;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::run_config::RunConfig;
 use runner_node::workflows::recover::Ending;
@@ -27,7 +26,7 @@ pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, conte
     if recovery.phase == Phase::Recovered {
         print_outcome(&recovery, is_changed, context)?;
     }
-    let commands = context.commands.for_run(&recovery.plan.client_urls, &read_config(&recovery.setup)?.trust);
+    let commands = context.commands.for_run(&recovery.plan.client_urls, &RunConfig::read(&recovery.setup)?.trust);
     ended.map(|()| ExitStatus::Success).map_err(|mut error| {
         commands.bind(&mut error);
         error
@@ -44,7 +43,7 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
         let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
         say(&format!("undone: {name} has its old data, and {state}"));
     } else {
-        let config = read_config(&recovery.setup)?;
+        let config = RunConfig::read(&recovery.setup)?;
         let flags = list_join_flags(&config, recovery);
         let is_kubeadm = matches!(config.launcher, ChosenLauncher::StaticPod(_)) && Path::new(KUBEADM_ADMIN_CONFIG).exists();
         let method = match config.launcher {

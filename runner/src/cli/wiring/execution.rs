@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use runner_core::event::EventSink;
-use runner_core::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute_since};
+use runner_core::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute};
 use runner_core::workflow::Workflow;
 use runner_devkit::recording::FileRecorder;
 use runner_host::{CallRecord, Recorder};
@@ -63,7 +63,7 @@ pub(crate) async fn execute_until(
     }
     let mut kept = serde_json::to_value(kept).unwrap_or_default();
     commands.store(&mut kept);
-    let conclusion = execute_since(stopwatch::take_start(), operation, plan, kept, services, journal, interrupt).await;
+    let conclusion = execute(stopwatch::take_start(), operation, plan, kept, services, journal, interrupt).await;
     if let Some(session) = session {
         // A journal that cannot be read counts as unfinished, as the operator has to look at it.
         session.close(state.may_have_unfinished_run()).await;

@@ -105,7 +105,7 @@ pub async fn execute(
     journal: Journal,
     interrupt: Interrupt,
 ) -> Conclusion {
-    pipeline::execute(operation, plan, setup, services.into(), journal, interrupt).await
+    pipeline::execute(tokio::time::Instant::now(), operation, plan, setup, services.into(), journal, interrupt).await
 }
 
 /// Checks whether a join would be accepted now. Runs only the steps discover and check, changes nothing, and calls no

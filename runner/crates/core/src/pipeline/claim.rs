@@ -98,12 +98,11 @@ fn judge(run: &Run, list: &MemberList, dir: &DataDir, path: &str) -> Claim {
         None if state.add_intents > 0 => "its member was never added".to_owned(),
         None => return Claim::Open,
     };
-    if let DataDir::Member { cluster_id, member_id } = dir {
-        let theirs = Identity { cluster_id: *cluster_id, member_id: *member_id };
+    if let Some(theirs) = dir.identify() {
         // Data from before this run does not count. Any other data is not ours if our member was never added.
         let before = run.data_dir_before() == Some(dir);
         if run.identity() != Some(theirs) && !before {
-            return Claim::Overtaken(format!("{gone}, and {path} holds the data of member {member_id}"));
+            return Claim::Overtaken(format!("{gone}, and {path} holds the data of member {}", theirs.member_id));
         }
     }
     match at_our_url {

@@ -26,23 +26,12 @@ pub enum Operation {
     Rollback,
 }
 
-/// Executes a run and returns how it ended. `setup` is kept in the journal for the command's own use.
+/// Executes a run and returns how it ended. `setup` is kept in the journal for the command's own use. `started` is when the command
+/// began to prepare the run.
 ///
 /// The journal must be empty for [`Operation::Join`], and hold an unfinished run for the others. A
 /// promotion or a removal has nothing to undo: resuming repeats it, and a rollback only closes it.
 pub async fn execute(
-    operation: Operation,
-    plan: JoinPlan,
-    setup: serde_json::Value,
-    services: Services,
-    journal: Journal,
-    interrupt: Interrupt,
-) -> Conclusion {
-    execute_since(Instant::now(), operation, plan, setup, services, journal, interrupt).await
-}
-
-/// Does the same as [`execute`], and reports the time since `started`, when the command began to prepare the run.
-pub async fn execute_since(
     started: Instant,
     operation: Operation,
     plan: JoinPlan,

@@ -7,7 +7,7 @@
 
 pub use absent::Absent;
 pub use backup::backup_source;
-pub use execute::{Operation, execute, execute_since};
+pub use execute::{Operation, execute};
 pub use failure::Failure;
 pub use gate::{GateDecision, Window};
 pub use journal::{Journal, JournalError, JournalState, Peeked, Record};

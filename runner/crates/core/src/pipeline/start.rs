@@ -37,10 +37,8 @@ pub async fn start_from_data(
     plan: &JoinPlan,
     state: &JournalState,
 ) -> Result<FromData, Failure> {
-    let identity = match launcher.data_dir().await.map_err(Failure::launch)? {
-        DataDir::Member { cluster_id, member_id } => Identity { cluster_id, member_id },
-        other => return Ok(FromData::NoData(other)),
-    };
+    let found = launcher.data_dir().await.map_err(Failure::launch)?;
+    let Some(identity) = found.identify() else { return Ok(FromData::NoData(found)) };
     let its = match state.identity() {
         Some(ours) => ours == identity,
         // A run that has added no member has no data of its own: this data came from elsewhere.

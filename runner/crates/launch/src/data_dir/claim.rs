@@ -16,6 +16,16 @@ pub(crate) enum Claim {
     Others(String),
 }
 
+impl Claim {
+    /// Returns what shows that the data is another member's, or `None` if nothing does.
+    pub(crate) fn into_evidence(self) -> Option<String> {
+        match self {
+            Self::Others(what) => Some(what),
+            Self::Its | Self::Nobodys => None,
+        }
+    }
+}
+
 /// Runs [`claim`] outside the async runtime's threads.
 pub(crate) async fn claimed(dirs: Directories, whose: &Identity) -> Result<Claim, Problem> {
     let whose = *whose;

@@ -230,10 +230,7 @@ impl StaticPodLauncher {
                 return Ok(Some(what));
             }
         }
-        Ok(match data_dir::claimed(directories, whose).await? {
-            Claim::Others(what) => Some(what),
-            Claim::Its | Claim::Nobodys => None,
-        })
+        Ok(data_dir::claimed(directories, whose).await?.into_evidence())
     }
 
     async fn holds_a_member(&self) -> Result<bool, Problem> {

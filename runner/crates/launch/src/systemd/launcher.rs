@@ -9,7 +9,6 @@ use async_trait::async_trait;
 use super::files::Paths;
 use super::systemctl::{self, Exit};
 use super::{drop_ins, package, unit};
-use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
 use crate::program::EtcdProgram;
@@ -116,10 +115,7 @@ impl SystemdLauncher {
         if let Some(theirs) = paths.identity().filter(|theirs| theirs != whose) {
             return Ok(Some(format!("{} was written for member {}", paths.unit.display(), theirs.member_id)));
         }
-        Ok(match data_dir::claimed(self.config.member.directories(), whose).await? {
-            Claim::Others(what) => Some(what),
-            Claim::Its | Claim::Nobodys => None,
-        })
+        Ok(data_dir::claimed(self.config.member.directories(), whose).await?.into_evidence())
     }
 
     /// Returns the last log lines since the unit was written, and whether their meaning is known. If it is, the last

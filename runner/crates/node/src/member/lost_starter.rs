@@ -3,7 +3,6 @@
 //! Operators upgrade etcd, move its data and restore snapshots by editing that file. The journal knows none of those edits, and neither
 //! does a playbook that repeats its command.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use futures::StreamExt as _;
@@ -16,7 +15,7 @@ use runner_launch::Installation;
 use runner_seed::Contents;
 
 use super::NodeMember;
-use super::node_member::read_members_in;
+use super::node_member::open_database;
 use crate::host::Host;
 
 /// The command that starts the member.
@@ -71,18 +70,18 @@ impl NodeMember {
             matches!(caller, Caller::Start { names_data: true } | Caller::Init { names_data: true } | Caller::Join);
         let witness = if launcher.is_orphaned().await {
             Witness::OldPod
-        } else if is_confirmed || self.has_quorum(launcher, identity).await {
+        } else if is_confirmed || self.has_quorum(identity).await {
             Witness::Other
         } else {
             Witness::Nobody
         };
         let image = matches!(installation, Installation::StaticPod(_)).then(|| launcher.version()).flatten();
-        let database = File::open(launcher.data_dir_path().join("member/snap/db"));
         let starter = NewStarter {
             path,
             data_dir: launcher.data_dir_name(),
             image: image.and_then(|text| Version::parse(&text)),
-            data_version: database.ok().and_then(|file| Contents::read_cluster_version(&file).ok()?),
+            data_version: open_database(&launcher.data_dir_path())
+                .and_then(|file| Contents::read_cluster_version(&file).ok()?),
             witness,
             // The flags in a journal have started this member before.
             has_untried_flags: matches!(caller, Caller::Init { .. } | Caller::Join)
@@ -91,9 +90,9 @@ impl NodeMember {
         starter.judge(caller).map(Some)
     }
 
-    async fn has_quorum(&self, launcher: &dyn Launcher, identity: Identity) -> bool {
+    async fn has_quorum(&self, identity: Identity) -> bool {
         let Ok(cluster) = self.config.cluster_without_quorum() else { return false };
-        let endpoints = list_endpoints(&launcher.data_dir_path(), &self.plan.endpoints);
+        let endpoints = self.list_all_endpoints();
         let lists: FuturesUnordered<_> = endpoints.iter().map(|url| cluster.member_list(url)).collect();
         lists.any(|list| std::future::ready(list.is_ok_and(|list| list.cluster_id == identity.cluster_id))).await
     }
@@ -162,12 +161,6 @@ impl NewStarter {
         }
         Ok(warning)
     }
-}
-
-/// Returns the `known` client URLs with those in the member's database.
-pub(crate) fn list_endpoints(data_dir: &Path, known: &[String]) -> Vec<String> {
-    let stored = read_members_in(data_dir).into_iter().flat_map(|member| member.client_urls);
-    stored.filter(|url| !known.contains(url)).chain(known.iter().cloned()).collect()
 }
 
 /// Refuses to start etcd from another data directory than the one in its unit or manifest.

@@ -1,6 +1,5 @@
 //! Follows runner's own unit to a data directory that the operator has given it.
 
-use std::fs::File;
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
@@ -8,7 +7,7 @@ use runner_launch::recovery::follow_own_unit;
 use runner_seed::Contents;
 
 use super::NodeMember;
-use super::node_member::read_identity;
+use super::node_member::{open_database, read_identity};
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 
@@ -58,7 +57,7 @@ fn refuse_copy(name: &str, original: &Path, copy: &Path) -> Failure {
 }
 
 fn read_index(data_dir: &Path) -> Option<u64> {
-    Contents::read_index(&File::open(data_dir.join("member/snap/db")).ok()?).ok()
+    Contents::read_index(&open_database(data_dir)?).ok()
 }
 
 #[cfg(test)]

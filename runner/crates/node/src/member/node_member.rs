@@ -1,11 +1,12 @@
 //! A member on this node: whose data it has, what starts it, and how to reach it.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use runner_core::cluster::{Member, MemberId, MemberList};
+use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::make_entry;
-use runner_core::pipeline::{DataDir, Failure, Identity, JoinPlan, JournalState};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, JournalState};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_launch::foreign::Described;
@@ -185,6 +186,12 @@ impl NodeMember {
         self.config.launcher.member().map(|member| read_members_in(&member.data_dir)).unwrap_or_default()
     }
 
+    /// Returns the client URLs in its database, and those that it was set up with.
+    pub(crate) fn list_all_endpoints(&self) -> Vec<String> {
+        let stored = self.read_stored_members().into_iter().flat_map(|member| member.client_urls);
+        Vec::from_iter(BTreeSet::from_iter(stored.chain(self.plan.endpoints.clone())))
+    }
+
     /// Guesses the client URLs of the members that are known only by their peer URLs: the first ones if the database cannot be read, and
     /// those that joined later, in the database of older 3.5 releases.
     pub(crate) fn guess_client_urls(&self, stored: &[Member]) -> Vec<String> {
@@ -287,22 +294,17 @@ pub(crate) fn list_labels(members: &[NodeMember]) -> String {
 
 /// Returns whose data is there, or `None` if the data directory names nobody.
 pub(crate) fn read_identity(installation: &Installation) -> Option<Identity> {
-    match Staging::of(installation).inspect_live().ok()? {
-        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
-        _ => None,
-    }
+    Staging::of(installation).inspect_live().ok()?.identify()
+}
+
+/// Opens a data directory's database.
+pub(crate) fn open_database(data_dir: &Path) -> Option<File> {
+    File::open(data_dir.join("member/snap/db")).ok()
 }
 
 /// Returns the members in a data directory's database, or none if it cannot be read.
 pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
-    let database = File::open(data_dir.join("member/snap/db"));
-    database.ok().and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
-}
-
-/// Returns the ids of the removed members in a data directory's database, or none if it cannot be read.
-pub(crate) fn read_removed_in(data_dir: &Path) -> Vec<MemberId> {
-    let database = File::open(data_dir.join("member/snap/db"));
-    Vec::from_iter(database.ok().and_then(|file| Contents::read_removed(&file).ok()).unwrap_or_default())
+    open_database(data_dir).and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
 }
 
 pub(super) fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {

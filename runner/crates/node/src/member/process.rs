@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Failure, Identity, Launcher as _, Running};
+use runner_core::pipeline::{Failure, Launcher as _, Running};
 use runner_launch::{MemberExit, ProcessConfig, ProcessLauncher};
 
 /// Returns where this etcd program is, and its version if it works.
@@ -25,8 +25,8 @@ pub async fn supervise(config: ProcessConfig) -> Result<MemberExit, Failure> {
 pub async fn end_demo_member(config: ProcessConfig) -> Result<(), Problem> {
     let launcher = ProcessLauncher::new(config);
     for _ in 0..100 {
-        if let DataDir::Member { cluster_id, member_id } = launcher.data_dir().await? {
-            return launcher.stop(&Identity { cluster_id, member_id }).await.map(drop);
+        if let Some(identity) = launcher.data_dir().await?.identify() {
+            return launcher.stop(&identity).await.map(drop);
         }
         if launcher.running().await != Running::Yes {
             break;

@@ -11,15 +11,9 @@ use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::MemberState;
 
-/// Returns the configuration in a journal's set-up.
-pub fn read_config(setup: &serde_json::Value) -> Result<RunConfig, Failure> {
-    serde_json::from_value(setup.clone())
-        .map_err(|error| Failure::bad_input(format!("the journal was written by another version of runner: {error}")))
-}
-
 /// Creates the launcher and the client of a member.
 pub(crate) fn connect(plan: &JoinPlan, setup: &serde_json::Value) -> Result<LocalMember, Failure> {
-    let config = read_config(setup)?;
+    let config = RunConfig::read(setup)?;
     let trust = &config.trust;
     let user = trust.user.as_ref().filter(|user| user.password().is_ok()).map(|user| user.name().to_owned());
     let client_name = user.or_else(|| pki::read_common_name(trust.cert.as_ref()?));
@@ -32,7 +26,7 @@ fn find_installation(config: &RunConfig) -> Result<Installation, Failure> {
 
 /// Lets the flags for the connection take the place of those in a journal's set-up.
 pub(crate) fn use_connection(setup: &mut serde_json::Value, connection: Connection<'_>) -> Result<(), Failure> {
-    setup["trust"] = serde_json::json!(connection(Some(&read_config(setup)?.trust)));
+    setup["trust"] = serde_json::json!(connection(Some(&RunConfig::read(setup)?.trust)));
     Ok(())
 }
 

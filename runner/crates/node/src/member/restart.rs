@@ -5,10 +5,11 @@ use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::recovery::Staging;
 use runner_recovery::{Recovery, StoredMember};
+use runner_seed::stored::read_removed;
 
 use super::NodeMember;
 use super::lost_starter::{Caller, refuse_other_data_dir};
-use super::node_member::{read_members_in, read_removed_in};
+use super::node_member::{open_database, read_members_in};
 use crate::state::ClusterSearch;
 
 impl NodeMember {
@@ -61,8 +62,7 @@ impl NodeMember {
 
     /// Returns `None` for data that is unreadable, missing or another member's. The start itself refuses such data.
     pub(crate) async fn read_own_identity(&self, launcher: &dyn Launcher) -> Option<Identity> {
-        let Ok(DataDir::Member { cluster_id, member_id }) = launcher.data_dir().await else { return None };
-        let found = Identity { cluster_id, member_id };
+        let found = launcher.data_dir().await.ok()?.identify()?;
         match self.identity {
             None if self.find_unfinished_join().is_none() => Some(found),
             expected => expected.filter(|expected| *expected == found),
@@ -102,7 +102,8 @@ impl NodeMember {
         let mut stored = StoredMember::new(identity, plan, members);
         stored.recoveries = Recovery::list_recovered(self.state.folder());
         stored.recoveries.retain(|recovery| recovery.new_identity == Some(identity));
-        stored.removed = read_removed_in(&launcher.data_dir_path());
+        stored.removed =
+            open_database(&launcher.data_dir_path()).and_then(|file| read_removed(&file).ok()).unwrap_or_default();
         stored.left_behind.clone_from(&self.config.left_behind);
 
         let cluster = self.config.cluster_without_quorum()?;

@@ -149,30 +149,30 @@ impl RunConfig {
         }
     }
 
-    /// Returns the plan and the configuration that the journal's run began with.
-    pub(crate) fn of_journal(journal: &Journal) -> Result<(JoinPlan, Self), Failure> {
-        Self::of_state(journal.state())
-    }
-
-    /// Does the same for a run that goes on: its plugins get the components and the settings that are kept beside the journal.
+    /// Like [`Self::of_state`], for a run that goes on: its plugins get the components and the settings that are kept beside the journal.
     pub(crate) fn of_unfinished(
         journal: &Journal,
         state: &MemberState,
         warn: impl Fn(&str),
     ) -> Result<(JoinPlan, Self), Failure> {
-        let (plan, mut config) = Self::of_journal(journal)?;
+        let (plan, mut config) = Self::of_state(journal.state())?;
         builtins::restore_versions(&mut config.plugins, state.folder(), &warn);
         large_settings::restore(&mut config.plugins, state.folder(), &warn);
         Ok((plan, config))
     }
 
+    /// Returns the configuration in a journal's set-up.
+    pub fn read(setup: &serde_json::Value) -> Result<Self, Failure> {
+        serde_json::from_value(setup.clone())
+            .map_err(|error| Failure::bad_input(format!("the journal was written by another version of runner: {error}")))
+    }
+
+    /// Returns the plan and the configuration that the journal's run began with.
     pub(crate) fn of_state(state: &JournalState) -> Result<(JoinPlan, Self), Failure> {
         let Some((plan, run_config)) = &state.begun else {
             return Err(Failure::bad_input("the journal holds no run"));
         };
-        let run_config = serde_json::from_value(run_config.clone())
-            .map_err(|e| Failure::bad_input(format!("the journal was written by another version of runner: {e}")))?;
-        Ok((plan.clone(), run_config))
+        Ok((plan.clone(), Self::read(run_config)?))
     }
 
     /// Opens a journal for a new run: see [`MemberState::fresh_journal`].

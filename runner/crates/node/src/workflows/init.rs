@@ -15,7 +15,7 @@ use runner_core::pipeline::{
     Started,
 };
 use runner_core::runner;
-use runner_core::serving::wait_until_serving;
+use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_core::text::quote_for_shell;
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
@@ -182,7 +182,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         };
         let client = planned.client_urls.first().cloned().unwrap_or_default();
         let run_config = RunConfig::of(trust(), chosen.clone());
-        if let Err(failure) = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt).await {
+        if let Err(failure) =
+            wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await
+        {
             return Err(if has_data || started == Started::Already {
                 runs_on(&planned.name, failure)
             } else {
@@ -217,7 +219,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 Some(Err(problem)) => warn_uncorrected(installation, problem, host),
                 Some(Ok(_)) => {}
             }
-            let serves = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt).await;
+            let serves = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await;
             serves.map_err(|failure| runs_on(&planned.name, failure))?;
         }
         host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
@@ -331,7 +333,7 @@ fn remember(
     before: MemberList,
     data_dir: DataDir,
 ) -> Result<(), Failure> {
-    let Some(founder) = identity(&data_dir) else {
+    let Some(founder) = data_dir.identify() else {
         return Err(Failure::bad_input("its data directory has no member"));
     };
     let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(founder.member_id)) {
@@ -344,13 +346,6 @@ fn remember(
     };
     let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
     state.replace_journal(state.fresh_journal()?, |journal| record_founding(journal, plan, run_config, before, founder))
-}
-
-fn identity(dir: &DataDir) -> Option<Identity> {
-    match dir {
-        DataDir::Member { cluster_id, member_id } => Some(Identity { cluster_id: *cluster_id, member_id: *member_id }),
-        _ => None,
-    }
 }
 
 /// Completes the failure of a member that had data or ran before. Such a member is never stopped: the others may need
@@ -370,7 +365,7 @@ async fn undo(launcher: &dyn Launcher, before: &DataDir, mut failure: Failure) -
     let nobody = Identity { cluster_id: 0, member_id: MemberId(0) };
     let how = Discard { folder: *before == DataDir::Absent, keep: false };
     let undone = async {
-        let whose = identity(&launcher.data_dir().await?).unwrap_or(nobody);
+        let whose = launcher.data_dir().await?.identify().unwrap_or(nobody);
         match launcher.stop(&whose).await? {
             Guarded::Done(()) => launcher.discard_data(&whose, how).await,
             Guarded::NotOurs(theirs) => Ok(Guarded::NotOurs(theirs)),

@@ -357,10 +357,10 @@ impl Leaving {
         let first = self.member.first_members.iter().filter(|_| stored.is_empty()).flat_map(|member| &member.peer_urls);
         let answers = Survey::of(cluster, Vec::new(), first.collect()).await.witnesses;
         urls.extend(answers.into_iter().flat_map(|witness| witness.list.members).flat_map(|member| member.client_urls));
-        urls.extend(stored.into_iter().flat_map(|member| member.client_urls));
+        urls.extend(self.member.list_all_endpoints());
         urls.extend(self.member.state.last_endpoints().unwrap_or_default());
         urls.extend(self.members.voters().flat_map(|voter| voter.client_urls.clone()));
-        urls.extend(self.member.plan.endpoints.iter().chain(&self.member.plan.client_urls).cloned());
+        urls.extend(self.member.plan.client_urls.clone());
         urls.sort();
         urls.dedup();
         urls

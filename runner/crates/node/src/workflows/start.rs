@@ -9,7 +9,7 @@ use runner_core::pipeline::{
 };
 use runner_core::refusal::Code;
 use runner_core::runner;
-use runner_core::serving::wait_until_serving_this_client;
+use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_launch::Installation;
 use runner_launch::recovery::find_hold;
 
@@ -78,7 +78,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         }
     }
     let held = state.member_journal()?;
-    let (plan, mut config) = RunConfig::of_journal(&held.journal)?;
+    let (plan, mut config) = RunConfig::of_state(held.journal.state())?;
     // The newest journal may be that of a repeated join, whose settings have never started the member.
     if let Some(installed @ (ChosenLauncher::StaticPod(_) | ChosenLauncher::Systemd(_))) =
         member.map(|member| member.config.launcher)
@@ -149,7 +149,7 @@ async fn start(
     }
     let interrupt = host.listen();
     let client = plan.client_urls.first().cloned().unwrap_or_default();
-    let served = wait_until_serving_this_client(&*launcher, &*cluster, &client, order.timeout, &interrupt).await;
+    let served = wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt, AtRefusal::Fail).await;
     // etcd has the last word on its database, so damage only explains a start that has failed.
     if let Some(installation) = installation.as_ref().filter(|_| served.is_err())
         && let Some(damage) = find_damage(installation).await

@@ -3,7 +3,6 @@
 //! etcdutl replaces the members in the database, so the usual check before a start has nobody to ask.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::path::Path;
 
 use runner_core::cluster::{Member, MemberList};
@@ -12,6 +11,9 @@ use runner_core::pipeline::{Failure, JoinPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_seed::stored;
+
+use crate::installed::read_file;
+use crate::neighbours::is_among;
 
 /// What this node knows of its cluster before the restore.
 pub struct EarlierCluster<'a> {
@@ -32,8 +34,7 @@ impl EarlierCluster<'_> {
         restored: &MemberList,
         database: &Path,
     ) -> Result<(Vec<Member>, Option<String>), Failure> {
-        let is_ignored =
-            |member: &Member| [member.label(), member.id.to_string()].iter().any(|it| self.ignored.contains(it));
+        let is_ignored = |member: &Member| is_among(member, self.ignored);
         let remembered = read_last_members(database, plan);
         let others = remembered.iter().chain(&self.members).chain(&restored.members);
         let others = Vec::from_iter(others.filter(|other| !other.has_peer_urls(&plan.peer_urls) && !is_ignored(other)));
@@ -76,7 +77,7 @@ impl EarlierCluster<'_> {
 
 /// Returns the last members in the data's history, if this node is among them. The journal of a founder names nobody else.
 fn read_last_members(database: &Path, plan: &JoinPlan) -> Vec<Member> {
-    let history = File::open(database).ok().and_then(|file| stored::read_history(&file).ok()).unwrap_or_default();
+    let history = read_file(database, stored::read_history).unwrap_or_default();
     let last = history.entries.into_values().next_back().map(|entry| entry.members_after.unwrap_or(entry.members_before));
     let members = Vec::from_iter(last.unwrap_or_default().0.into_iter().map(Member::from));
     if members.iter().any(|member| member.has_peer_urls(&plan.peer_urls)) { members } else { Vec::new() }

@@ -110,6 +110,17 @@ pub enum DataDir {
     Unknown,
 }
 
+impl DataDir {
+    /// Returns whose data this is, or `None` unless it is a member's whole data.
+    #[doc(hidden)]
+    pub fn identify(&self) -> Option<Identity> {
+        match *self {
+            Self::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),
+            _ => None,
+        }
+    }
+}
+
 /// Whether the member's etcd runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Running {

@@ -12,18 +12,19 @@ use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, backup};
 use crate::terms::Step;
 
-/// The backup of a join. It comes before the lock, for which other nodes may be waiting.
-pub(in crate::pipeline) struct BackupBeforeAdd;
-
-/// The backup of a promotion. It comes after the plugins have approved: `runner watch` may try
-/// again for months, and would replace the useful backups.
-pub(in crate::pipeline) struct BackupBeforePromotion;
-
-/// The backup of a removal. Nothing is repeated after it, as the removal looks again by itself.
-pub(in crate::pipeline) struct BackupBeforeRemoval;
+/// The backup before a change.
+pub(in crate::pipeline) enum BackupBefore {
+    /// That of a join comes before the lock, for which other nodes may be waiting.
+    Add,
+    /// That of a promotion comes after the plugins have approved: `runner watch` may try again for months, and would replace the
+    /// useful backups.
+    Promotion,
+    /// Nothing is repeated after that of a removal, as the removal looks again by itself.
+    Removal,
+}
 
 #[async_trait]
-impl Action for BackupBeforeAdd {
+impl Action for BackupBefore {
     fn name(&self) -> Step {
         Step::Backup
     }
@@ -36,43 +37,12 @@ impl Action for BackupBeforeAdd {
         let began = Instant::now();
         let summary = backup::take(run).await?;
         if began.elapsed() > LONG {
-            check::again(run).await?;
+            match self {
+                Self::Add => check::again(run).await?,
+                Self::Promotion => approved_again(run).await?,
+                Self::Removal => {}
+            }
         }
         Ok(summary)
-    }
-}
-
-#[async_trait]
-impl Action for BackupBeforePromotion {
-    fn name(&self) -> Step {
-        Step::Backup
-    }
-
-    fn is_wanted(&self, run: &Run) -> bool {
-        backup::is_due(run)
-    }
-
-    async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        let began = Instant::now();
-        let summary = backup::take(run).await?;
-        if began.elapsed() > LONG {
-            approved_again(run).await?;
-        }
-        Ok(summary)
-    }
-}
-
-#[async_trait]
-impl Action for BackupBeforeRemoval {
-    fn name(&self) -> Step {
-        Step::Backup
-    }
-
-    fn is_wanted(&self, run: &Run) -> bool {
-        backup::is_due(run)
-    }
-
-    async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        backup::take(run).await
     }
 }

@@ -2,7 +2,7 @@
 
 pub(super) use add_learner::{AddLearner, AdoptLearner};
 pub(super) use announce::announce;
-pub(super) use backup::{BackupBeforeAdd, BackupBeforePromotion, BackupBeforeRemoval};
+pub(super) use backup::BackupBefore;
 pub(super) use check::{Check, CheckFor, joined};
 pub(super) use copy::Copy;
 pub(super) use discover::Discover;

@@ -21,7 +21,7 @@ const PREPARATION: [&dyn Action; 6] = [
     &steps::Lock,
     &steps::AdoptLearner,
     &steps::Sync(Role::Voter),
-    &steps::BackupBeforePromotion,
+    &steps::BackupBefore::Promotion,
 ];
 
 /// Promotes the plan's learner.

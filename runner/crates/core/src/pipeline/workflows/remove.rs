@@ -19,7 +19,7 @@ pub(in crate::pipeline) async fn run(
     let steps: [&dyn Action; 4] = [
         &steps::Discover,
         &steps::CheckRemoval(member),
-        &steps::BackupBeforeRemoval,
+        &steps::BackupBefore::Removal,
         &steps::Remove { member, condition, interrupt },
     ];
     let result = run_steps(run, &steps).await;

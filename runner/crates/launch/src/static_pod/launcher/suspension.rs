@@ -13,7 +13,7 @@ use crate::static_pod::image;
 use crate::static_pod::manifest::FILE;
 use crate::{EtcdVersion, mark};
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{DataDir, Identity, Launcher};
+use runner_core::pipeline::{Identity, Launcher};
 use runner_core::{Problem, user_file};
 
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;
@@ -74,10 +74,7 @@ impl StaticPodLauncher {
                 .map_err(|error| format!("cannot write {}: {error}", kept.display()))?;
             self.folder()?.remove_any()?;
         }
-        let whose = match self.data_dir().await? {
-            DataDir::Member { cluster_id, member_id } => Identity { cluster_id, member_id },
-            _ => Identity { cluster_id: 0, member_id: MemberId(0) },
-        };
+        let whose = self.data_dir().await?.identify().unwrap_or(Identity { cluster_id: 0, member_id: MemberId(0) });
         self.let_go(&whose, &self.pods()?).await
     }
 

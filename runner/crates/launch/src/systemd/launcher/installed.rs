@@ -95,11 +95,7 @@ impl SystemdLauncher {
         paths.remove()?;
         systemctl::reload().await?;
         systemctl::forget(&unit).await;
-        if self.runs().await {
-            let text = format!("an etcd that runner did not start uses {}", self.config.member.data_dir.display());
-            return Err(Problem::new(text).hint("stop that process, and disable what starts it"));
-        }
-        Ok(())
+        self.check_data_is_unused().await
     }
 
     /// Returns the unit, its environment file and its drop-ins.
@@ -115,6 +111,10 @@ impl SystemdLauncher {
         if self.paths()?.since().is_some() {
             systemctl::stop(&self.unit()).await?;
         }
+        self.check_data_is_unused().await
+    }
+
+    async fn check_data_is_unused(&self) -> Result<(), Problem> {
         if self.runs().await {
             let text = format!("an etcd that runner did not start uses {}", self.config.member.data_dir.display());
             return Err(Problem::new(text).hint("stop that process, and disable what starts it"));

@@ -13,10 +13,10 @@ use crate::member::NodeMember;
 use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::lost_starter::check_before_recovery;
-use crate::member::record::read_config;
 use crate::member::record::{connect, use_connection};
 use crate::member::seal::check_stays_stopped;
 use crate::member::supervisor::Action;
+use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
@@ -192,7 +192,7 @@ async fn continue_recovery(
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::run(&local, journal, &mut recovery, timeout, &interrupt, &messages).await;
     let record = messages.write_record(&recovery, &ended);
-    if let Ok(config) = read_config(&recovery.setup) {
+    if let Ok(config) = RunConfig::read(&recovery.setup) {
         interrupt.undo.run_until_cancelled(host.notify(&record, config.trust, recovery.plan.client_urls.clone())).await;
     }
     Ok(Ending { recovery, is_changed: true, ended })

@@ -8,7 +8,7 @@ use runner_launch::{ClusterQuota, resolved};
 use super::{StartOrder, refuse_named_folder};
 use crate::host::Host;
 use crate::member::NodeMember;
-use crate::member::lost_starter::{list_endpoints, refuse_other_data_dir};
+use crate::member::lost_starter::refuse_other_data_dir;
 use crate::member::node_member::{StartedBy, read_identity};
 use crate::setup::launcher::ChosenLauncher;
 
@@ -53,7 +53,7 @@ async fn use_data(member: &mut NodeMember, named: &Path) -> Result<(), Failure> 
 
 /// A member with a smaller quota than its database stops the writes of the whole cluster.
 async fn use_voters_quota(member: &mut NodeMember, host: &dyn Host) -> Result<(), Failure> {
-    let endpoints = list_endpoints(&member.data_dir().unwrap_or_default(), &member.plan.endpoints);
+    let endpoints = member.list_all_endpoints();
     let quotas = member.config.cluster_without_quorum()?.voter_quotas(&endpoints).await;
     if !quotas.is_empty()
         && let Some(finding) = member.config.launcher.use_quota(ClusterQuota::of_voters(&quotas))

@@ -63,7 +63,7 @@ impl Unpromoted<'_> {
         let until_synced: [&dyn Action; 9] = [
             &steps::Discover,
             &steps::Check(CheckFor::Member),
-            &steps::BackupBeforeAdd,
+            &steps::BackupBefore::Add,
             &steps::Copy,
             &steps::Lock,
             &steps::ReplaceBeforeAdd,
