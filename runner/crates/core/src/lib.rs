@@ -24,6 +24,7 @@ pub mod owned;
 pub mod pipeline;
 pub mod policy_keys;
 pub mod printed_command;
+pub mod private_folder;
 mod problem;
 pub mod refusal;
 pub mod rehearsal;
@@ -35,6 +36,7 @@ pub mod terms;
 pub mod text;
 mod unchecked;
 pub mod user_file;
+pub mod whole_file;
 
 /// Reads and makes the plans of runs.
 pub mod workflow {

@@ -6,18 +6,15 @@
 //! such an attacker does not need this file. A precompiled file is never accepted from the operator, see
 //! [`super::source`].
 
-use std::fs::File;
 use std::hash::{Hash, Hasher};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::io;
 use std::path::Path;
 
-use rustix::fs::{AtFlags, FileType, Mode, OFlags, open, openat, renameat, unlinkat};
 use sha2::{Digest, Sha256};
 use wasmtime::component::Component;
 
 use super::engine::{Code, Engine};
-use runner_core::owned::ours;
+use runner_core::private_folder::Folder;
 
 /// The first bytes of a cache file. They change with the layout: magic, digest of the rest, the rest.
 const MAGIC: &[u8; 16] = b"runner-cwasm-01\n";
@@ -27,7 +24,7 @@ const MAX_SIZE: u64 = 1 << 30;
 
 /// A private directory of compiled components.
 pub(super) struct Cache {
-    folder: File,
+    folder: Folder,
 }
 
 /// Hashes what a file's key is made of: `precompile_compatibility_hash` is only available as a `Hash`.
@@ -40,17 +37,7 @@ impl Cache {
     ///
     /// Fails if the directory cannot be created, is a symbolic link, belongs to another user, or is writable by others.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
-        if let Some(parent) = path.parent() {
-            std::fs::create_dir_all(parent)?;
-        }
-        match std::fs::DirBuilder::new().mode(0o700).create(path) {
-            Err(e) if e.kind() != io::ErrorKind::AlreadyExists => return Err(e),
-            _ => {}
-        }
-        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY;
-        let folder = File::from(open(path, flags, Mode::empty())?);
-        ours(&folder, FileType::Directory)?;
-        Ok(Self { folder })
+        Folder::create(path).map(|folder| Self { folder })
     }
 
     /// Returns the compiled form of the component with this digest, or `None` if it is not in the cache.
@@ -59,12 +46,9 @@ impl Cache {
     ///
     /// Fails with the reason if there is a cached file that cannot be trusted. It must not be used.
     pub(super) fn get(&self, engine: &Engine, component: &[u8; 32]) -> Result<Option<Component>, String> {
-        let content = match self.read(&file_name(engine.compatibility(), component)) {
+        let content = match self.folder.read(&file_name(engine.compatibility(), component), MAX_SIZE) {
             Ok(content) => content,
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(e) if e.raw_os_error() == Some(rustix::io::Errno::LOOP.raw_os_error()) => {
-                return Err("it is a symbolic link".to_owned());
-            }
             Err(e) => return Err(e.to_string()),
         };
         let code = verified(&content).ok_or("its content does not match its digest")?;
@@ -77,34 +61,8 @@ impl Cache {
 
     /// Stores a compiled component in one step: no reader ever sees half a file.
     pub(super) fn put(&self, engine: &Engine, component: &[u8; 32], code: &Code<'_>) -> io::Result<()> {
-        let name = file_name(engine.compatibility(), component);
-        let draft = format!("{name}.{}.new", uuid::Uuid::now_v7());
-        let written =
-            self.write(&draft, code.bytes()).and_then(|()| Ok(renameat(&self.folder, &draft, &self.folder, &name)?));
-        if written.is_err() {
-            // Best effort: a leftover draft is never read, because its name is not a key.
-            let _ = unlinkat(&self.folder, &draft, AtFlags::empty());
-        }
-        written
-    }
-
-    /// Reads a whole file, which must belong to runner's user and be writable by no other.
-    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY | OFlags::NONBLOCK;
-        let file = File::from(openat(&self.folder, name, flags, Mode::empty())?);
-        ours(&file, FileType::RegularFile)?;
-        let size = file.metadata()?.len().min(MAX_SIZE);
-        let mut content = Vec::with_capacity(size as usize + 1);
-        file.take(MAX_SIZE).read_to_end(&mut content)?;
-        Ok(content)
-    }
-
-    fn write(&self, name: &str, code: &[u8]) -> io::Result<()> {
-        let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL;
-        let mut file = File::from(openat(&self.folder, name, flags, Mode::RUSR | Mode::WUSR)?);
-        file.write_all(MAGIC)?;
-        file.write_all(&Sha256::digest(code))?;
-        file.write_all(code)
+        let content = [MAGIC, &Sha256::digest(code.bytes())[..], code.bytes()].concat();
+        self.folder.write(&file_name(engine.compatibility(), component), &content)
     }
 }
 

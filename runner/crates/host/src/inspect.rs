@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::cache::Cache;
 use super::engine::Engine;
 use super::interface_name::{Granted, InterfaceName};
 use super::load::{self, Compiled, PluginConfig};
@@ -106,12 +105,8 @@ pub fn inspect(path: impl AsRef<Path>) -> Result<Description, Problem> {
 /// The same as for [`inspect`].
 pub fn inspect_cached(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<Description, Problem> {
     let source = PluginSource { path: path.as_ref().to_owned(), name: None };
-    let name = source.name();
-    let internal = |e: String| LoadError::Internal(e).of(&name);
-    let engine = Arc::new(Engine::new(1).map_err(|e| internal(e.to_string()))?);
-    let cache = cache_dir.and_then(|dir| Cache::open(dir).ok());
-    let compiled =
-        load::compile(&engine, &source.path, None, None, cache.as_ref(), &|_| ()).map_err(|error| error.of(&name))?;
+    let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
+    let internal = |e: String| LoadError::Internal(e).of(&source.name());
     let mut refusals = compiled.interface.refusals(Granted::Looking);
     let mut missing = Vec::new();
     if refusals.is_empty() {

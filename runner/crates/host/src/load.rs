@@ -394,3 +394,11 @@ fn invalid(error: &wasmtime::Error) -> LoadError {
     let text = chain(error);
     if text.contains("unexpected end") { LoadError::Truncated } else { LoadError::Invalid(text) }
 }
+
+/// Compiles a component outside of a run, with an engine of its own. A cache that cannot be used is ignored.
+pub(super) fn compile_alone(source: &PluginSource, cache_dir: Option<&Path>) -> Result<(Arc<Engine>, Compiled), Problem> {
+    let engine = Arc::new(Engine::new(1).map_err(|error| LoadError::Internal(error.to_string()).of(&source.name()))?);
+    let cache = cache_dir.and_then(|dir| Cache::open(dir).ok());
+    let compiled = compile(&engine, &source.path, None, None, cache.as_ref(), &|_| ());
+    Ok((engine, compiled.map_err(|error| error.of(&source.name()))?))
+}

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use futures::FutureExt;
 use jiff::Timestamp;
 
-use super::cache::Cache;
 use super::engine::Engine;
 use super::interface_name::Granted;
 use super::limits::Limits;
@@ -68,12 +67,8 @@ impl StandalonePlugin {
     /// Fails if the file cannot be read or is not a component.
     pub fn load(path: &Path, name: Option<&str>, cache_dir: Option<&Path>) -> Result<Self, Problem> {
         let source = PluginSource { path: path.to_owned(), name: name.map(str::to_owned) };
-        let name = source.name();
-        let internal = |e: String| LoadError::Internal(e).of(&name);
-        let engine = Arc::new(Engine::new(1).map_err(|e| internal(e.to_string()))?);
-        let cache = cache_dir.and_then(|dir| Cache::open(dir).ok());
-        let compiled = load::compile(&engine, path, None, None, cache.as_ref(), &|_| ()).map_err(|error| error.of(&name))?;
-        Ok(Self { engine, compiled, path: path.to_owned(), name })
+        let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
+        Ok(Self { engine, compiled, name: source.name(), path: source.path })
     }
 
     /// Returns the plugin's name in messages.

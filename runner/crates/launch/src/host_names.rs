@@ -52,12 +52,9 @@ async fn check_urls(flag: &str, urls: &[String], others: &[Member]) -> Vec<Findi
 async fn check_url(flag: &str, url: &str, others: &[Member]) -> Option<Finding> {
     let parsed = Url::parse(url).ok()?;
     let Host::Domain(name) = parsed.host()? else { return None };
-    let finding = |severity, code: &str, what: String, condition: &str| Finding {
-        severity,
-        code: code.to_owned(),
-        message: format!("the name {name} in {url} {what}"),
-        remedy: Some(format!("{condition}make {name} lead to the new member in DNS or /etc/hosts, or correct {flag}")),
-        member: None,
+    let finding = |severity, code: &str, what: String, condition: &str| {
+        Finding::new(severity, code, format!("the name {name} in {url} {what}"))
+            .with_remedy(format!("{condition}make {name} lead to the new member in DNS or /etc/hosts, or correct {flag}"))
     };
 
     let addresses = match resolve(url).await {

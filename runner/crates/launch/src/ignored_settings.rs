@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::kubeadm::shell;
 use super::{MemberConfig, flags};
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 
 /// The hint for one of etcd's own configuration files.
 pub(super) const ETCD_FILE_HINT: &str = "runner does not read etcd's own files: give each setting that the members share as \
@@ -39,13 +39,7 @@ impl MemberConfig {
             None if flags::is_forbidden(&flag) || flag.starts_with("discovery") => format!("runner does not use --{flag}"),
             None => format!("to use it, give {}", shell(&[format!("--etcd-arg=--{flag}={value}")])),
         };
-        Some(Finding {
-            severity: Severity::Warning,
-            code: "etcd-variable-ignored".to_owned(),
-            message: format!("the variable {name} is ignored; {advice}"),
-            remedy: None,
-            member: None,
-        })
+        Some(Finding::warning("etcd-variable-ignored", format!("the variable {name} is ignored; {advice}")))
     }
 }
 

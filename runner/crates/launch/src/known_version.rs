@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::owned::ours;
+use runner_core::whole_file;
 use rustix::fs::{FileType, Mode, OFlags, open};
 use serde::{Deserialize, Serialize};
 
@@ -57,11 +58,8 @@ impl KnownVersion {
         let itself = program.canonicalize().is_ok_and(|real| real.file_name() == program.file_name());
         let entry = Entry::of(program, before, version.to_string());
         let Some(folder) = self.0.parent().filter(|_| compiled && itself) else { return };
-        let written = fs::create_dir_all(folder).and_then(|()| {
-            let file = tempfile::NamedTempFile::new_in(folder)?;
-            serde_json::to_writer(&file, &entry)?;
-            file.persist(&self.0).map_err(|error| error.error)
-        });
+        let written =
+            fs::create_dir_all(folder).and_then(|()| whole_file::write_private(&self.0, &serde_json::to_vec(&entry)?));
         if let Err(error) = written {
             tracing::debug!("the version of {} is not remembered: {error}", program.display());
         }

@@ -52,6 +52,7 @@ mod member_processes;
 mod member_settings;
 mod mounts;
 mod operator_args;
+mod pod_volumes;
 mod preflight;
 mod process;
 mod process_proof;

@@ -5,7 +5,7 @@
 use super::config::{DEFAULT_QUOTA, QUOTA};
 use super::{MemberConfig, PodPatch, flags};
 use runner_core::human;
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 
 /// The `--quota-backend-bytes` that a new member should have, if it is known.
 #[derive(Clone, Copy, Debug)]
@@ -48,13 +48,7 @@ impl ClusterQuota {
             (Some(voters), None) => {
                 set(member, voters);
                 let message = format!("using the voters' quota: --{QUOTA}={voters} ({})", describe(voters));
-                Some(Finding {
-                    severity: Severity::Info,
-                    code: "quota-of-voters".to_owned(),
-                    message,
-                    remedy: None,
-                    member: None,
-                })
+                Some(Finding::info("quota-of-voters", message))
             }
         }
     }
@@ -65,7 +59,7 @@ impl ClusterQuota {
         let message =
             format!("the voters' quota is {}, not etcd's default, and runner does not start this member", describe(voters));
         let remedy = format!("start its etcd with --{QUOTA}={voters}");
-        (limit(voters) != DEFAULT_QUOTA).then(|| warning("quota-of-voters", message, remedy))
+        (limit(voters) != DEFAULT_QUOTA).then(|| Finding::warning("quota-of-voters", message).with_remedy(remedy))
     }
 }
 
@@ -95,16 +89,13 @@ fn warn_if_smaller(given: i64, voters: i64) -> Option<Finding> {
         describe(voters)
     );
     let remedy = format!("set {QUOTA} to {voters}, or omit it: runner then uses the voters' quota");
-    (limit(given) < limit(voters)).then(|| warning("quota-below-voters", message, remedy))
+    (limit(given) < limit(voters)).then(|| Finding::warning("quota-below-voters", message).with_remedy(remedy))
 }
 
 fn warn_unknown() -> Finding {
     let message = "no voter has reported its quota, so the new member's may be smaller".to_owned();
-    warning("quota-unknown", message, format!("if the voters run with --{QUOTA}, give this member the same value"))
-}
-
-fn warning(code: &str, message: String, remedy: String) -> Finding {
-    Finding { severity: Severity::Warning, code: code.to_owned(), message, remedy: Some(remedy), member: None }
+    Finding::warning("quota-unknown", message)
+        .with_remedy(format!("if the voters run with --{QUOTA}, give this member the same value"))
 }
 
 #[cfg(test)]

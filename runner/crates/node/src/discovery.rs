@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::pipeline::{Failure, Finding, Outcome};
 use runner_core::runner;
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
 
@@ -43,19 +43,13 @@ pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -
         failure.hints = passed_over;
         return Err(failure.hint("give --endpoints: an etcd that runs outside of Kubernetes has no pods"));
     }
-    found.notes.push(Finding {
-        severity: Severity::Info,
-        code: "endpoints-discovered".to_owned(),
-        message: format!("etcd was found through its pods: {}", found.endpoints.join(", ")),
-        remedy: None,
-        member: None,
-    });
-    found.notes.extend(passed_over.into_iter().map(|message| Finding {
-        severity: Severity::Warning,
-        code: "etcd-pod-passed-over".to_owned(),
-        message,
-        remedy: Some("check the pod's annotations; kubeadm writes them into /etc/kubernetes/manifests/etcd.yaml".to_owned()),
-        member: None,
+    found.notes.push(Finding::info(
+        "endpoints-discovered",
+        format!("etcd was found through its pods: {}", found.endpoints.join(", ")),
+    ));
+    found.notes.extend(passed_over.into_iter().map(|message| {
+        Finding::warning("etcd-pod-passed-over", message)
+            .with_remedy("check the pod's annotations; kubeadm writes them into /etc/kubernetes/manifests/etcd.yaml")
     }));
     Ok(found)
 }

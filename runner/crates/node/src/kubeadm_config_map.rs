@@ -1,7 +1,7 @@
 //! Reads the ClusterConfiguration that kubeadm keeps in the cluster.
 
 use runner_config::kubeadm::{ClusterDocument, Notice};
-use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::pipeline::{Failure, Finding, Outcome};
 use runner_kubernetes::{Api, ApiError, cluster_configuration, cluster_configuration_with_retries};
 
 /// Where kubeadm keeps the cluster's configuration, for messages.
@@ -32,12 +32,12 @@ pub async fn warn_if_unused(api: &Api) -> Option<Finding> {
     // The run itself reports an API that is unreachable.
     let text = cluster_configuration(api).await.ok()?;
     let keys = parse(&text).ok()?.0.differing_keys(None);
-    (!keys.is_empty()).then(|| Finding {
-        severity: Severity::Warning,
-        code: "kubeadm-setting-ignored".to_owned(),
-        message: format!("the {CONFIG_MAP} sets {}, but is not used with --endpoints alone", keys.join(", ")),
-        remedy: Some("if this is that cluster's etcd, give --config, or omit --endpoints and ETCDCTL_ENDPOINTS".to_owned()),
-        member: None,
+    (!keys.is_empty()).then(|| {
+        Finding::warning(
+            "kubeadm-setting-ignored",
+            format!("the {CONFIG_MAP} sets {}, but is not used with --endpoints alone", keys.join(", ")),
+        )
+        .with_remedy("if this is that cluster's etcd, give --config, or omit --endpoints and ETCDCTL_ENDPOINTS")
     })
 }
 

@@ -1,7 +1,7 @@
 //! The journal of a recovery: one JSON file in the member's folder, replaced as a whole at each phase.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -12,6 +12,7 @@ use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::runner;
+use runner_core::whole_file;
 use runner_core::{clock, user_file};
 use runner_launch::recovery::Programs;
 use rustix::fs::FileType;
@@ -262,13 +263,7 @@ impl RecoveryJournal {
     pub fn write(&self, recovery: &mut Recovery, phase: Phase) -> Result<(), Failure> {
         let next = Recovery { phase, updated_at: clock::now(), ..recovery.clone() };
         let path = self.folder.join(format!("{FILE_PREFIX}{}{FILE_SUFFIX}", recovery.plan.run));
-        let write = || -> io::Result<()> {
-            let mut file = tempfile::NamedTempFile::new_in(&self.folder)?;
-            file.write_all(&serde_json::to_vec_pretty(&next)?)?;
-            file.as_file().sync_all()?;
-            file.persist(&path)?;
-            File::open(&self.folder)?.sync_all()
-        };
+        let write = || whole_file::write_private(&path, &serde_json::to_vec_pretty(&next)?);
         write().map_err(|error| describe(&path, &error))?;
         *recovery = next;
         Ok(())

@@ -1,15 +1,14 @@
 //! The run record: one JSON document that tells afterwards how a run went.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use runner_core::whole_file;
 use serde::Serialize;
-use tempfile::NamedTempFile;
 
 use self::summary::{LagSample, Summary, add_lag_sample};
 use super::text::shape;
@@ -198,13 +197,8 @@ impl RunRecord {
     ///
     /// Fails if the directory does not exist or cannot be written to.
     pub fn write(&self, path: &Path) -> io::Result<()> {
-        let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        // The crate creates it with mode 0600: names, addresses and plugins' words are private.
-        let mut file = NamedTempFile::new_in(folder)?;
-        file.write_all(format!("{}\n", self.to_json()).as_bytes())?;
-        file.as_file().sync_all()?;
-        file.persist(path).map_err(|e| e.error)?;
-        File::open(folder)?.sync_all()
+        // Names, addresses and plugins' words are private.
+        whole_file::write_private(path, format!("{}\n", self.to_json()).as_bytes())
     }
 }
 

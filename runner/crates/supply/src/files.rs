@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::SupplyError;
 use runner_core::user_file::{self, TooLarge};
+use runner_core::whole_file;
 
 /// Reads a regular file of at most `limit` bytes. `what` names the file in a message about its size.
 ///
@@ -29,15 +30,8 @@ pub fn read(path: &Path, limit: u64, what: &str) -> Result<Vec<u8>, SupplyError>
 /// The file cannot be written.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), SupplyError> {
     let failed = |reason: String| SupplyError::File { doing: "cannot write", path: path.to_owned(), reason };
-    let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    if !folder.is_dir() {
-        return Err(failed("its directory does not exist".to_owned()));
-    }
-    let draft = tempfile::NamedTempFile::new_in(folder).map_err(|e| failed(e.to_string()))?;
-    let mode = std::os::unix::fs::PermissionsExt::from_mode(0o644);
-    std::fs::write(draft.path(), bytes)
-        .and_then(|()| std::fs::set_permissions(draft.path(), mode))
-        .map_err(|e| failed(e.to_string()))?;
-    draft.persist(path).map_err(|e| failed(e.error.to_string()))?;
-    Ok(())
+    whole_file::write_public(path, bytes).map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => failed("its directory does not exist".to_owned()),
+        _ => failed(error.to_string()),
+    })
 }

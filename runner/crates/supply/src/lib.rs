@@ -27,7 +27,6 @@ mod difference;
 mod digest;
 mod error;
 mod files;
-mod folder;
 mod keys;
 mod lock;
 mod oci;

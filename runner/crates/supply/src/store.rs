@@ -4,10 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::candidate::Candidate;
-use super::folder::{Folder, Held, is_draft};
 use super::lock::{self, Entry, Lock};
 use super::signature::{self, Signature};
 use super::{Digest, SupplyError, check};
+use runner_core::private_folder::{Folder, Held, is_draft};
 
 /// A private folder of accepted plugins.
 #[derive(Debug)]

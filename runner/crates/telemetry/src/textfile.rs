@@ -1,20 +1,17 @@
 //! The metrics of one command, as a file for node_exporter's textfile collector.
 
 use std::collections::BTreeMap;
-use std::fs::{self, Permissions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::fs::{self};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use runner_core::event::EventSink;
+use runner_core::whole_file;
 
 use crate::gauges::{Gauges, LastRunGauges, create_registry, encode};
 use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
-
-/// node_exporter runs as another user.
-const FILE_MODE: u32 = 0o644;
 
 /// The series of a file with this name have no label for it.
 const USUAL_FILE_NAME: &str = "runner.prom";
@@ -71,14 +68,8 @@ impl Textfile {
         if fs::symlink_metadata(&self.path).is_ok_and(|found| !found.is_file()) {
             return Err(io::Error::other("it is not a regular file"));
         }
-        let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        // Without this, the error would name the temporary file.
-        fs::metadata(folder)?;
-        // Its name does not end in `.prom`, so the collector does not read it.
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        file.write_all(self.render(command).as_bytes())?;
-        file.as_file().set_permissions(Permissions::from_mode(FILE_MODE))?;
-        file.persist(&self.path).map(drop).map_err(|failed| failed.error)
+        // The draft's name does not end in `.prom`, so the collector does not read it.
+        whole_file::write_public(&self.path, self.render(command).as_bytes())
     }
 
     fn render(&self, command: &FinishedCommand<'_>) -> String {

@@ -12,7 +12,6 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::sign::CertifiedKey;
 
 use client_certificate::ClientCertificate;
-use diagnosis::DiagnosingVerifier;
 pub use error::TlsError;
 pub use explain::Explainer;
 use verifier::Verifier;
@@ -107,7 +106,6 @@ impl ClientTls {
         // The provider is named here, so that nothing depends on a process-wide default.
         let provider = Arc::new(crypto_provider());
         let verifier = Verifier::new(ca.clone(), ca_path, &provider)?;
-        let verifier = DiagnosingVerifier { inner: verifier, cas: ca.clone(), ca_path: ca_path.into() };
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|e| TlsError::Refused { reason: e.to_string() })?

@@ -1,6 +1,6 @@
 //! Checks the certificates of endpoints.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -13,7 +13,7 @@ use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::{TlsError, pem};
+use crate::{TlsError, diagnosis, pem};
 
 /// Accepts what etcd's own client accepts: a certificate that leads to one of the CAs, or one that is itself in the CA
 /// file. The latter can be any server's certificate. It can also be a CA's, which rustls alone refuses: `openssl req
@@ -24,6 +24,8 @@ pub(super) struct Verifier {
     by_cas: Option<Arc<WebPkiServerVerifier>>,
     trusted: Vec<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
+    /// The CA file of an etcd's client, whose errors say why a certificate is refused.
+    ca_path: Option<PathBuf>,
 }
 
 impl Verifier {
@@ -44,7 +46,7 @@ impl Verifier {
                 roots.add(cert.clone()).map_err(bad)?;
             }
         }
-        Self::with_roots(roots, trusted, provider)
+        Ok(Self { ca_path: Some(path.into()), ..Self::with_roots(roots, trusted, provider)? })
     }
 
     fn with_roots(
@@ -55,7 +57,7 @@ impl Verifier {
         let build = |roots| WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider)).build();
         let by_cas = (!roots.is_empty()).then(|| build(roots)).transpose();
         let by_cas = by_cas.map_err(|e| TlsError::Refused { reason: e.to_string() })?;
-        Ok(Self { by_cas, trusted, algorithms: provider.signature_verification_algorithms })
+        Ok(Self { by_cas, trusted, algorithms: provider.signature_verification_algorithms, ca_path: None })
     }
 }
 
@@ -98,13 +100,15 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.trusted.contains(shown) {
-            return check_trusted(shown, name, now);
-        }
-        match &self.by_cas {
+        let verdict = match &self.by_cas {
+            _ if self.trusted.contains(shown) => check_trusted(shown, name, now),
             Some(by_cas) => by_cas.verify_server_cert(shown, intermediates, name, ocsp, now),
             None => Err(CertificateError::UnknownIssuer.into()),
-        }
+        };
+        let Some(ca_path) = &self.ca_path else { return verdict };
+        diagnosis::check_key(shown)?;
+        let chain = [std::slice::from_ref(shown), intermediates].concat();
+        verdict.map_err(|error| diagnosis::diagnose(&chain, &self.trusted, ca_path).map_or(error, Error::from))
     }
 
     fn verify_tls12_signature(
@@ -126,6 +130,12 @@ impl ServerCertVerifier for Verifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        let mut schemes = self.algorithms.supported_schemes();
+        // An etcd with a P-521 key would otherwise hang up before it shows its certificate. Go takes the first scheme that fits its
+        // key, so no other etcd chooses this one.
+        if self.ca_path.is_some() {
+            schemes.push(SignatureScheme::ECDSA_NISTP521_SHA512);
+        }
+        schemes
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
@@ -145,13 +145,7 @@ impl LauncherArgs {
 fn link(data_dir: &Path) -> Option<Finding> {
     let target = resolved(data_dir);
     let message = format!("etcd's data directory {} is a link to {}", data_dir.display(), target.display());
-    (target != data_dir && data_dir.is_symlink()).then(|| Finding {
-        severity: Severity::Info,
-        code: "data-dir-is-a-link".to_owned(),
-        message,
-        remedy: None,
-        member: None,
-    })
+    (target != data_dir && data_dir.is_symlink()).then(|| Finding::info("data-dir-is-a-link", message))
 }
 
 #[cfg(test)]

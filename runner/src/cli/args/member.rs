@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::{Failure, Finding, MemberSpec, Severity};
+use runner_core::pipeline::{Failure, Finding, MemberSpec};
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
 use runner_node::defaults::Defaults;
@@ -190,13 +190,7 @@ impl MemberSettings {
         };
         let mut add = |args, origin| config.add_args(&member, args, origin).map_err(Failure::bad_input);
         let ignored = [add(&self.shared_args, ArgOrigin::Cluster)?, add(&self.own_args, ArgOrigin::Node)?].concat();
-        let finding = |message| Finding {
-            severity: Severity::Info,
-            code: "etcd-argument-ignored".to_owned(),
-            message,
-            remedy: None,
-            member: None,
-        };
+        let finding = |message| Finding::info("etcd-argument-ignored", message);
         Ok(ignored.into_iter().map(finding).collect())
     }
 

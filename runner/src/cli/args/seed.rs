@@ -1,7 +1,7 @@
 //! Arguments about the copy of a database that the joining member begins with.
 
 use runner_config::policy::Quantity;
-use runner_core::pipeline::{Failure, Finding, Seed, Severity};
+use runner_core::pipeline::{Failure, Finding, Seed};
 use runner_node::setup::launcher::ChosenLauncher;
 
 use super::word::word;
@@ -51,15 +51,8 @@ impl SeedArgs {
 
     /// Returns a warning if `--copy-rate` is given for a member that cannot begin with a copy. `--seed always` is refused later.
     pub(crate) fn warn_if_unused(&self, seed: Seed, launcher: &ChosenLauncher) -> Option<Finding> {
-        (seed == Seed::Auto && self.copy_rate.is_some() && launcher.own_data_dir().is_none()).then(|| Finding {
-            severity: Severity::Warning,
-            code: "no-copy".to_owned(),
-            message: "a member with --wal-dir begins without a copy; the leader sends its whole database instead, and --copy-rate \
-                      does not limit that"
-                .to_owned(),
-            remedy: None,
-            member: None,
-        })
+        (seed == Seed::Auto && self.copy_rate.is_some() && launcher.own_data_dir().is_none()).then(|| Finding::warning("no-copy", "a member with --wal-dir begins without a copy; the leader sends its whole database instead, and --copy-rate \
+                      does not limit that"))
     }
 
     /// Returns the limit for the copy, in bytes per second. `None` copies as fast as possible.

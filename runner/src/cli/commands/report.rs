@@ -1,11 +1,11 @@
 //! `runner report`
 
-use std::fs::{File, Permissions};
-use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::Failure;
+use runner_core::whole_file;
 use runner_node::paths::absolute;
 use runner_report::html::{PAGE_START, render_page};
 
@@ -58,10 +58,7 @@ fn write_page(path: &Path, page: &str) -> io::Result<()> {
     if path.symlink_metadata().is_ok_and(|existing| !existing.is_file() || !is_page(path)) {
         return Err(io::Error::other("it exists, and is not the report of a run"));
     }
-    let folder = path.parent().unwrap_or(path);
-    let mut file = tempfile::Builder::new().permissions(Permissions::from_mode(0o644)).tempfile_in(folder)?;
-    file.write_all(page.as_bytes())?;
-    file.persist(path).map(drop).map_err(|failure| failure.error)
+    whole_file::write_public(path, page.as_bytes())
 }
 
 fn is_page(path: &Path) -> bool {

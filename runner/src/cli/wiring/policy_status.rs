@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
 use runner_core::cluster::View;
 use runner_core::milestone::Milestones;
-use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::pipeline::{Failure, Finding};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
@@ -221,11 +221,8 @@ pub(crate) fn render_rehearsal(rehearsal: &Rehearsal) -> Vec<String> {
 /// Returns the warnings about policies that cannot be loaded or are not guarded. A rule's refusal is none.
 pub(crate) fn list_warnings(keys: &PolicyKeys, rehearsal: Option<&Rehearsal>) -> Vec<Finding> {
     let warn = |code: &str, message: String, remedy: Option<String>| Finding {
-        severity: Severity::Warning,
-        code: code.to_owned(),
-        message: one_line(&message, MAX_LINE_CHARS),
         remedy,
-        member: None,
+        ..Finding::warning(code, one_line(&message, MAX_LINE_CHARS))
     };
     let mut warnings = Vec::new();
     for problem in rehearsal.iter().flat_map(|it| &it.unusable) {

@@ -1,6 +1,6 @@
 //! Reads files within limits. The messages for unreadable files are the same for every kind of file.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::Read;
 use std::path::Path;
 
@@ -35,6 +35,11 @@ impl Format {
     ///
     /// Fails if the file cannot be read, or is not a file: a pipe could keep its reader waiting.
     pub fn read(&self, path: &Path) -> Result<Vec<u8>, Diagnostic> {
+        self.read_with_metadata(path).map(|(bytes, _)| bytes)
+    }
+
+    /// Also returns the metadata of the opened file, which a rename cannot exchange.
+    pub(crate) fn read_with_metadata(&self, path: &Path) -> Result<(Vec<u8>, Metadata), Diagnostic> {
         let unreadable = |error: std::io::Error| Diagnostic::of_file(path, format!("cannot be read: {error}"));
         // This is checked before the file is opened, because opening a pipe would wait for its writer.
         if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
@@ -42,8 +47,9 @@ impl Format {
         }
         let mut bytes = Vec::new();
         let file = File::open(path).map_err(unreadable)?;
+        let metadata = file.metadata().map_err(unreadable)?;
         file.take(self.max_size + 1).read_to_end(&mut bytes).map_err(unreadable)?;
-        Ok(bytes)
+        Ok((bytes, metadata))
     }
 
     /// Runs a reader over a file's content, which it may do several times.

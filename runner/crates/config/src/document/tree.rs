@@ -48,6 +48,20 @@ pub(crate) struct Repeated {
 }
 
 impl Node {
+    /// Returns a document's `apiVersion` and its `kind`, each with its place.
+    pub(crate) fn read_kind(&self, file: &Path) -> Result<[(&str, Location); 2], Diagnostic> {
+        let refuse = |what: String| Diagnostic::of_file(file, what).at(self.location);
+        if !matches!(self.content, Content::Mapping(_)) {
+            return Err(refuse("this document is not a mapping".to_owned()));
+        }
+        let read = |key: &str| {
+            let found = self.get(key).and_then(|node| Some((node.text()?, node.location)));
+            found.ok_or_else(|| refuse(format!("this document has no `{key}`")))
+        };
+        let kind = read("kind")?;
+        Ok([read("apiVersion")?, kind])
+    }
+
     /// Returns the value under this key.
     pub(crate) fn get(&self, key: &str) -> Option<&Self> {
         match &self.content {

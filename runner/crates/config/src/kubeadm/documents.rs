@@ -7,7 +7,7 @@ use super::node::{NodeDocument, NodeKind};
 use super::node_file::{Discovery, NodeFile, read_labels};
 use super::reader::{Notice, Reader};
 use super::version::{DocumentVersion, is_v1};
-use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
+use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
 
 pub(super) const FORMAT: Format = Format::new("kubeadm configuration");
 const GROUP: &str = "kubeadm.k8s.io";
@@ -178,14 +178,8 @@ impl Reader<'_> {
     /// Says which program a document is for, by its version and kind. An unknown kind is an error.
     fn whose(&self, document: &Node) -> Result<Whose, Diagnostic> {
         let diagnostic = |what: String, at: Location| Diagnostic::of_file(self.file, what).at(at);
-        if !matches!(document.content, Content::Mapping(_)) {
-            return Err(diagnostic("this document is not a mapping".to_owned(), document.location).hint(HOW_TO_BEGIN));
-        }
-        let text = |key: &str| document.get(key).and_then(|node| Some((node.text()?, node.location)));
-        let (Some((api_version, version_at)), Some((kind, kind_at))) = (text("apiVersion"), text("kind")) else {
-            let missing = if text("kind").is_some() { "apiVersion" } else { "kind" };
-            return Err(diagnostic(format!("this document has no `{missing}`"), document.location).hint(HOW_TO_BEGIN));
-        };
+        let [(api_version, version_at), (kind, kind_at)] =
+            document.read_kind(self.file).map_err(|error| error.hint(HOW_TO_BEGIN))?;
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
         if let Some((_, _, text)) = OTHERS.iter().find(|(g, k, _)| *g == group && *k == kind) {
             return Ok(Whose::Others(format!("this {kind} {text}")));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::backup::Backup;
 use super::model::JoinPolicy;
-use crate::document::{Content, Diagnostic, Format, Location, Node, Repeated, nearest};
+use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
 
 const FORMAT: Format = Format::new("policy");
 
@@ -159,14 +159,7 @@ enum Whose {
 /// it is probably a mistake.
 fn whose(path: &Path, document: &Node) -> Result<Whose, Diagnostic> {
     let diagnostic = |what: String, at: Location| Diagnostic::of_file(path, what).at(at);
-    if !matches!(document.content, Content::Mapping(_)) {
-        return Err(diagnostic("this document is not a mapping".to_owned(), document.location).hint(HOW_TO_BEGIN));
-    }
-    let text = |key: &str| document.get(key).and_then(|node| Some((node.text()?, node.location)));
-    let (Some((version, version_at)), Some((kind, kind_at))) = (text("apiVersion"), text("kind")) else {
-        let missing = if text("kind").is_some() { "apiVersion" } else { "kind" };
-        return Err(diagnostic(format!("this document has no `{missing}`"), document.location).hint(HOW_TO_BEGIN));
-    };
+    let [(version, version_at), (kind, kind_at)] = document.read_kind(path).map_err(|error| error.hint(HOW_TO_BEGIN))?;
     let group = version.split('/').next().unwrap_or_default();
     match (group, kind) {
         ("runner.dev", JoinPolicy::KIND) if version == JoinPolicy::API_VERSION => Ok(Whose::Ours),

@@ -10,7 +10,7 @@ use super::model::{Profile, name_in_program};
 use super::trust;
 use crate::document::{Diagnostic, Format, Location, Node};
 
-const FORMAT: Format = Format::new("profile");
+pub(super) const FORMAT: Format = Format::new("profile");
 
 /// A profile, and the file that it was read from.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,25 +1,16 @@
 //! Checks who can write a profile. It decides what is mandatory, so only root and the user may be able to write it.
 
-use std::fs::File;
-use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use crate::document::{Diagnostic, MAX_SIZE};
+use super::read::FORMAT;
+use crate::document::Diagnostic;
 
 /// Returns a profile's content, if it belongs to root or the user and no other user can write it. Checks the opened
 /// file itself, so that renaming it in between changes nothing. Does not check the folders above it.
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, Diagnostic> {
-    let unreadable = |error: std::io::Error| Diagnostic::of_file(path, format!("cannot be read: {error}"));
-    // This is checked before the file is opened, because opening a pipe would wait for its writer.
-    if !std::fs::metadata(path).map_err(unreadable)?.is_file() {
-        return Err(Diagnostic::of_file(path, "is not a file"));
-    }
-    let file = File::open(path).map_err(unreadable)?;
-    let metadata = file.metadata().map_err(unreadable)?;
+    let (bytes, metadata) = FORMAT.read_with_metadata(path)?;
     check(path, metadata.uid(), metadata.mode(), rustix::process::geteuid().as_raw())?;
-    let mut bytes = Vec::new();
-    file.take(MAX_SIZE + 1).read_to_end(&mut bytes).map_err(unreadable)?;
     Ok(bytes)
 }
 

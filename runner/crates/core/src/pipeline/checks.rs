@@ -106,7 +106,7 @@ pub fn of_members(view: &View) -> Vec<Finding> {
         let (size, used) = (human::bytes(status.db_size), human::bytes(status.db_size_in_use));
         let text = format!("{} uses {used} of the {size} that its database has", m.member.label());
         let remedy = format!("to free the rest, defragment the members while nobody joins, {DEFRAGMENT}");
-        let mut found = with_remedy(finding(Severity::Info, "database-half-empty", text), remedy);
+        let mut found = Finding::info("database-half-empty", text).with_remedy(remedy);
         found.member = Some(m.member.id.to_string());
         findings.push(found);
     }
@@ -129,24 +129,15 @@ pub fn for_worker(view: &View) -> Vec<Finding> {
             learner.label(),
             learner.id
         );
-        let mut found = finding(Severity::Warning, "learner-present", text);
+        let mut found = Finding::warning("learner-present", text);
         found.member = Some(learner.id.to_string());
-        findings.push(with_remedy(
-            found,
-            format!("wait until it has joined; {} on its node shows an unfinished run", runner!("status").elsewhere()),
-        ));
+        findings.push(found.with_remedy(format!(
+            "wait until it has joined; {} on its node shows an unfinished run",
+            runner!("status").elsewhere()
+        )));
     }
     views_agree(view, None, &mut findings);
     findings
-}
-
-fn finding(severity: Severity, code: &str, message: String) -> Finding {
-    Finding { severity, code: code.to_owned(), message, remedy: None, member: None }
-}
-
-fn with_remedy(mut finding: Finding, remedy: impl Into<String>) -> Finding {
-    finding.remedy = Some(remedy.into());
-    finding
 }
 
 /// Returns the voters that are not healthy, each with the reason, for messages.
@@ -195,10 +186,10 @@ fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
             }
             false => "bring voters back first: a cluster without quorum accepts no change".to_owned(),
         };
-        findings.push(with_remedy(finding(Severity::Error, "no-quorum", text), remedy));
+        findings.push(Finding::error("no-quorum", text).with_remedy(remedy));
     } else if healthy < voters {
         let text = format!("{healthy} of {voters} voters are healthy; not healthy: {}", silent_voters(view));
-        findings.push(finding(Severity::Warning, "voter-silent", text));
+        findings.push(Finding::warning("voter-silent", text));
     }
 }
 
@@ -210,17 +201,17 @@ fn quorum_if_the_newcomer_dies(view: &View, ours: Option<MemberId>, findings: &m
     let (voters, needed) = (others.len(), quorum(others.len() + 1));
     if voters == 1 {
         let text = "with two voters the loss of either stops the cluster, until a third has joined".to_owned();
-        findings.push(finding(Severity::Info, "two-voters", text));
+        findings.push(Finding::info("two-voters", text));
     } else if healthy < needed && healthy >= view.quorum() {
         let text = format!(
             "if the new voter fails, {healthy} of {} voters remain healthy and {needed} are needed; silent now: {}",
             voters + 1,
             silent_voters(view)
         );
-        findings.push(with_remedy(
-            finding(Severity::Error, "quorum-at-risk", text),
-            format!("bring the silent voter back; {}, before its replacement joins", remove_silent(view)),
-        ));
+        findings.push(
+            Finding::error("quorum-at-risk", text)
+                .with_remedy(format!("bring the silent voter back; {}, before its replacement joins", remove_silent(view))),
+        );
     }
 }
 
@@ -234,7 +225,7 @@ fn add_refused(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &
     let forecast = Forecast::of(&Situation::of(view), &Change::AddLearner(plan.peer_urls.clone()));
     if let (Answer::Refused(Reason::UnhealthyCluster), Some(fix)) = (forecast.answer, forecast.fix) {
         let text = format!("etcd will refuse to add a member: {}", forecast.why);
-        findings.push(with_remedy(finding(Severity::Error, "voter-blocks-add", text), fix));
+        findings.push(Finding::error("voter-blocks-add", text).with_remedy(fix));
     }
 }
 
@@ -254,7 +245,7 @@ fn quota_below_database(view: &View, quota: Option<u64>, findings: &mut Vec<Find
          members it raises NOSPACE, and the whole cluster refuses writes"
     );
     let remedy = "give it the other members' quota: --etcd-arg --quota-backend-bytes=BYTES; or compact and defragment the database first";
-    findings.push(with_remedy(finding(severity, "quota-below-database", text), remedy));
+    findings.push(Finding::new(severity, "quota-below-database", text).with_remedy(remedy));
 }
 
 /// Checks that the database fits on the new member's disk. Otherwise the leader sends all of it again and again, to a member
@@ -273,10 +264,10 @@ fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Findin
         human::bytes(size),
         human::bytes(needed)
     );
-    findings.push(with_remedy(
-        finding(severity, "disk-below-database", text),
-        "free some space on that disk, or use another one: --data-dir",
-    ));
+    findings.push(
+        Finding::new(severity, "disk-below-database", text)
+            .with_remedy("free some space on that disk, or use another one: --data-dir"),
+    );
 }
 
 /// Tells if a large database is at least half empty, as the new member may have to receive and load the free pages, too.
@@ -294,7 +285,7 @@ fn half_empty_database(view: &View, findings: &mut Vec<Finding>) {
         human::bytes(status.db_size_in_use)
     );
     let remedy = format!("for a faster join, defragment the members before it, {DEFRAGMENT}");
-    findings.push(with_remedy(finding(Severity::Info, "database-half-empty", text), remedy));
+    findings.push(Finding::info("database-half-empty", text).with_remedy(remedy));
 }
 
 /// Whether at least half of a large database is free. A member that does not tell how much it uses says 0.
@@ -327,7 +318,7 @@ pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<
             AlarmKind::Corrupt => ("alarm-corrupt", "is corrupt (CORRUPT)", Reason::Corrupt),
             AlarmKind::Unknown => ("alarm-unknown", "has an alarm that this version of runner does not know", Reason::Other),
         };
-        let mut found = finding(Severity::Error, code, format!("an alarm is raised: {label} {what}"));
+        let mut found = Finding::error(code, format!("an alarm is raised: {label} {what}"));
         found.member = Some(alarm.member.to_string());
         found.remedy = match view.get(alarm.member) {
             None if alarm.member != MemberId(0) && replaced.is_none() => Some(format!(
@@ -371,7 +362,7 @@ fn learners(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut
             StaleLearner::Wait => Severity::Warning,
             StaleLearner::Fail => Severity::Error,
         };
-        let mut found = finding(severity, "learner-present", text);
+        let mut found = Finding::new(severity, "learner-present", text);
         found.member = Some(learner.id.to_string());
         found.remedy = Some(match view.get(learner.id).is_some_and(|seen| seen.healthy()) {
             true => format!("wait if it is joining; if it is a standby, run {} on its node", runner!("leave").elsewhere()),
@@ -392,25 +383,23 @@ fn views_agree(view: &View, ours: Option<MemberId>, findings: &mut Vec<Finding>)
                 "{who} says it is in cluster {:x}, but the member list is that of cluster {:x}",
                 status.cluster_id, view.cluster_id
             );
-            findings.push(finding(Severity::Error, "cluster-differs", text));
+            findings.push(Finding::error("cluster-differs", text));
         }
         if status.learner != m.member.learner {
             let (own, listed) = (role(status.learner), role(m.member.learner));
             let text = format!("{who} reports that it is a {own}, but the member list shows it as a {listed}");
             if ours == Some(m.member.id) {
-                findings.push(finding(Severity::Warning, "role-differs", text));
+                findings.push(Finding::warning("role-differs", text));
                 continue;
             }
-            findings.push(with_remedy(
-                finding(Severity::Error, "role-differs", text),
-                "a promotion was lost (etcd#19557): read that issue before you change anything; if the other voters have a quorum without \
-                 this member, remove it and join it again with etcd 3.5.26 or later",
-            ));
+            let remedy = "a promotion was lost (etcd#19557): read that issue before you change anything; if the other voters have a quorum without \
+                 this member, remove it and join it again with etcd 3.5.26 or later";
+            findings.push(Finding::error("role-differs", text).with_remedy(remedy));
         }
         if m.member.voter() && status.leader.is_some() && status.leader != view.leader {
             let text =
                 format!("{who} follows a different leader than the rest of the cluster; an election may be under way");
-            findings.push(finding(Severity::Warning, "leader-differs", text));
+            findings.push(Finding::warning("leader-differs", text));
         }
     }
 }
@@ -428,7 +417,7 @@ fn names(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Ve
         .find(|m| m.member.name == plan.name && Some(m.member.id) != ours && !m.member.has_peer_urls(&plan.peer_urls));
     if let Some(m) = taken {
         let text = format!("the name {} is taken by member {} at {}", plan.name, m.member.id, m.member.peer_urls.join(", "));
-        findings.push(with_remedy(finding(Severity::Error, "name-taken", text), "give another --name"));
+        findings.push(Finding::error("name-taken", text).with_remedy("give another --name"));
     }
 }
 
@@ -446,7 +435,7 @@ fn peers_use_tls(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings:
     };
     let severity = if alike.is_empty() { Severity::Error } else { Severity::Warning };
     let text = format!("{}'s peer URL {theirs}, and the new member's {its}: they may not reach each other", voter.label());
-    findings.push(with_remedy(finding(severity, "peer-tls-differs", text), remedy));
+    findings.push(Finding::new(severity, "peer-tls-differs", text).with_remedy(remedy));
 }
 
 fn version_findings(view: &View, ours: Option<MemberId>, version: Option<&str>, findings: &mut Vec<Finding>) {

@@ -13,7 +13,7 @@ use super::{Failure, Finding, NodeSource, recent_history};
 use crate::Problem;
 use crate::change::{Change, ChangeContext, Labels, Participant, find_contradiction};
 use crate::cluster::View;
-use crate::terms::{Outcome, Severity};
+use crate::terms::Outcome;
 
 /// How long to wait for all Nodes. The API server is often away while etcd is unwell.
 const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -42,11 +42,8 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
         let mut found: BTreeMap<String, Labels> = unread.iter().map(|name| (name.clone(), Labels::new())).collect();
         if let Err(problem) = run.unless_interrupted(read_labels(&*nodes, &mut found)).await? {
             let finding = Finding {
-                severity: Severity::Info,
-                code: "labels-unknown".to_owned(),
-                message: format!("the plugins do not get the Nodes' labels: {}", problem.message),
                 remedy: problem.hints.into_iter().next(),
-                member: None,
+                ..Finding::info("labels-unknown", format!("the plugins do not get the Nodes' labels: {}", problem.message))
             };
             findings::tell_all(run, &[finding], &mut Counts::default());
         }

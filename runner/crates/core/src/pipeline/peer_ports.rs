@@ -78,13 +78,7 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
             format!("{} of {} voters do not accept this node at their peer port", errors.len(), answers.len()),
         ),
     };
-    Some(Finding {
-        severity,
-        code: "peer-port-refuses".to_owned(),
-        message: format!("{who}: {}", each.join("; ")),
-        remedy: Some(remedies.join("; ")),
-        member: None,
-    })
+    Some(Finding::new(severity, "peer-port-refuses", format!("{who}: {}", each.join("; "))).with_remedy(remedies.join("; ")))
 }
 
 /// Compares the voters' clocks with this node's.

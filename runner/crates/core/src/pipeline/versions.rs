@@ -130,13 +130,10 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
             ASIDES.iter().filter(|a| a.line == version.line() && a.patches.contains(&version.patch)).collect();
         let fixed = of.iter().map(|a| a.fixed).max()?;
         let what: Vec<&str> = of.iter().map(|a| a.what).collect();
-        Some(Finding {
-            severity: Severity::Info,
-            code: "version-defects".to_owned(),
-            message: format!("etcd {version} {}", what.join(", ")),
-            remedy: Some(format!("upgrade to {}.{}.{fixed} or later", version.major, version.minor)),
-            member: None,
-        })
+        Some(
+            Finding::info("version-defects", format!("etcd {version} {}", what.join(", ")))
+                .with_remedy(format!("upgrade to {}.{}.{fixed} or later", version.major, version.minor)),
+        )
     };
     versions.into_iter().filter_map(known).collect()
 }
@@ -146,13 +143,7 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
 pub fn find_untested(view: &View, newcomer: Option<&str>) -> Vec<Finding> {
     let members = view.members.iter().filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str()));
     let versions: std::collections::BTreeSet<Version> = members.chain(newcomer).filter_map(Version::parse).collect();
-    let finding = |message| Finding {
-        severity: Severity::Warning,
-        code: "version-untested".to_owned(),
-        message,
-        remedy: Some("use a newer runner if there is one".to_owned()),
-        member: None,
-    };
+    let finding = |message| Finding::warning("version-untested", message).with_remedy("use a newer runner if there is one");
     versions.into_iter().filter_map(Version::warn_if_untested).map(finding).collect()
 }
 
@@ -166,16 +157,16 @@ pub(super) async fn check_downgrade(cluster: &dyn Cluster, view: &View, findings
     let Ok(Some(target)) = cluster.downgrade_target(endpoint).await else { return };
 
     findings.retain(|finding| finding.code != "version-skew");
-    findings.push(Finding {
-        severity: Severity::Error,
-        code: "downgrade-enabled".to_owned(),
-        message: format!("the cluster is being downgraded to {target}, and etcd starts no new member meanwhile"),
-        remedy: Some(format!(
+    findings.push(
+        Finding::error(
+            "downgrade-enabled",
+            format!("the cluster is being downgraded to {target}, and etcd starts no new member meanwhile"),
+        )
+        .with_remedy(format!(
             "finish the downgrade, or cancel it with {}; it does not finish while a lost member is listed",
             etcdctl!("downgrade cancel")
         )),
-        member: None,
-    });
+    );
 }
 
 /// Returns the findings about the versions of the cluster's members and, if it is known, of the new member.
@@ -208,16 +199,16 @@ pub(super) fn judge(members: &[(String, Version)], newcomer: Option<Version>) ->
         let (low, high) = (lowest.1, highest.1);
         let minor = newcomer.minor;
         if newcomer.major != lowest.0 || minor < low || minor > low + 1 {
-            findings.push(Finding {
-                severity: Severity::Error,
-                code: "version-skew".to_owned(),
-                message: format!(
-                    "etcd {newcomer} cannot join a cluster of version {}.{low}: etcd would refuse it at start",
-                    lowest.0
-                ),
-                remedy: Some(format!("start the new member with etcd {}.{high}", highest.0)),
-                member: None,
-            });
+            findings.push(
+                Finding::error(
+                    "version-skew",
+                    format!(
+                        "etcd {newcomer} cannot join a cluster of version {}.{low}: etcd would refuse it at start",
+                        lowest.0
+                    ),
+                )
+                .with_remedy(format!("start the new member with etcd {}.{high}", highest.0)),
+            );
         }
     }
     findings

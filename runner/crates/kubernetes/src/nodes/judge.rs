@@ -27,7 +27,7 @@ pub(super) fn judge(seen: &Seen<'_>, view: &View) -> Vec<Finding> {
     if seen.nodes.is_empty() {
         let text = "Kubernetes has no control-plane node; the kubeconfig may lead to another cluster".to_owned();
         let remedy = "check the kubeconfig, or label the nodes with node-role.kubernetes.io/control-plane";
-        findings.push(finding(Severity::Warning, "no-control-plane-node", text, remedy));
+        findings.push(Finding::warning("no-control-plane-node", text).with_remedy(remedy));
         return findings;
     }
     for node in seen.nodes {
@@ -47,12 +47,12 @@ pub(super) fn judge(seen: &Seen<'_>, view: &View) -> Vec<Finding> {
 fn own(node: &Node, findings: &mut Vec<Finding>) {
     if let Some(how) = facts::cordoned(node) {
         let text = format!("this node ({}) is cordoned{how}", facts::name(node));
-        findings.push(finding(Severity::Info, "own-node-cordoned", text, "kubectl uncordon it when it should run Pods"));
+        findings.push(Finding::info("own-node-cordoned", text).with_remedy("kubectl uncordon it when it should run Pods"));
     }
     if facts::pressures(node).contains(&"DiskPressure") {
         let text =
             format!("this node ({}) has DiskPressure: the new member's database needs space on its disk", facts::name(node));
-        findings.push(finding(Severity::Warning, "own-node-pressure", text, "free space on its disk before the join"));
+        findings.push(Finding::warning("own-node-pressure", text).with_remedy("free space on its disk before the join"));
     }
 }
 
@@ -65,27 +65,25 @@ fn other(node: &Node, member: Option<&MemberView>, view: &View, findings: &mut V
     if let Some(why) = facts::not_ready(node) {
         let (severity, whose, remedy) = not_ready(node, member, view);
         let what = format!("the control-plane node {name} is not Ready, {whose}; {why}");
-        findings.push(of(finding(severity, "node-not-ready", what, &remedy)));
+        findings.push(of(Finding::new(severity, "node-not-ready", what).with_remedy(&remedy)));
     } else if member.is_none() && view.voters().any(|m| !m.member.name.is_empty()) {
         let text = format!("the control-plane node {name} has no etcd voter");
-        findings.push(finding(
-            Severity::Info,
-            "node-without-voter",
-            text,
-            &format!("if it should have one: {} on that node, after this join has finished", runner!("join").elsewhere()),
-        ));
+        findings.push(Finding::info("node-without-voter", text).with_remedy(format!(
+            "if it should have one: {} on that node, after this join has finished",
+            runner!("join").elsewhere()
+        )));
     }
     if let Some(how) = facts::cordoned(node) {
         let text = format!("the control-plane node {name} is cordoned{how}: it may be under maintenance");
         let remedy =
             "ask whoever cordoned it before you change the control plane, or kubectl uncordon it if the maintenance is over";
-        findings.push(of(finding(Severity::Warning, "node-cordoned", text, remedy)));
+        findings.push(of(Finding::warning("node-cordoned", text).with_remedy(remedy)));
     }
     let pressures = facts::pressures(node);
     if !pressures.is_empty() {
         let text = format!("the control-plane node {name} has {}", pressures.join(", "));
         let remedy = "check it with kubectl describe node: under pressure, etcd slows down before it stops";
-        findings.push(of(finding(Severity::Warning, "node-pressure", text, remedy)));
+        findings.push(of(Finding::warning("node-pressure", text).with_remedy(remedy)));
     }
 }
 
@@ -140,12 +138,10 @@ pub(super) fn another_cluster(endpoints: &[String], view: &View) -> Option<Findi
         "the kubeconfig seems to lead to another cluster: etcd's pods there are at {}, and no member of this etcd cluster is",
         endpoints.join(", ")
     );
-    Some(finding(
-        Severity::Warning,
-        "kubeconfig-of-another-cluster",
-        text,
-        "give this cluster's --kubeconfig, or --kubernetes off",
-    ))
+    Some(
+        Finding::warning("kubeconfig-of-another-cluster", text)
+            .with_remedy("give this cluster's --kubeconfig, or --kubernetes off"),
+    )
 }
 
 /// Finds voters that run on no control-plane node while others do: a node was removed, but not its member.
@@ -161,7 +157,7 @@ fn voters(seen: &Seen<'_>, view: &View, findings: &mut Vec<Finding>) {
             true => "it answers, so keep it: find out where it runs, and why its node is not registered".to_owned(),
             false => Remedy::remove(voter.id, Only::GoneForGood).to_string(),
         };
-        let mut found = finding(Severity::Warning, "voter-without-node", text, &remedy);
+        let mut found = Finding::warning("voter-without-node", text).with_remedy(&remedy);
         found.member = Some(voter.id.to_string());
         findings.push(found);
     }
@@ -177,12 +173,12 @@ fn skew(seen: &Seen<'_>, findings: &mut Vec<Finding>) {
                 let severity = if name == seen.own { Severity::Error } else { Severity::Warning };
                 let what = format!("the kubelet of {name} ({kubelet}) is newer than the API server ({text})");
                 let remedy = "no kubelet may be newer than any API server: upgrade the control plane first";
-                findings.push(finding(severity, "kubelet-too-new", what, remedy));
+                findings.push(Finding::new(severity, "kubelet-too-new", what).with_remedy(remedy));
             } else if minor.0 == api.0 && api.1 - minor.1 > OLDEST_KUBELET {
                 let what = format!(
                     "the kubelet of {name} ({kubelet}) is more than {OLDEST_KUBELET} minor versions older than the API server ({text})"
                 );
-                findings.push(finding(Severity::Warning, "kubelet-too-old", what, "upgrade it"));
+                findings.push(Finding::warning("kubelet-too-old", what).with_remedy("upgrade it"));
             }
         }
     }
@@ -195,7 +191,7 @@ fn skew(seen: &Seen<'_>, findings: &mut Vec<Finding>) {
             oldest.0, oldest.1, newest.0, newest.1
         );
         let remedy = "finish the upgrade in progress before you add a control-plane node";
-        findings.push(finding(Severity::Warning, "control-plane-skew", text, remedy));
+        findings.push(Finding::warning("control-plane-skew", text).with_remedy(remedy));
     }
 }
 
@@ -208,10 +204,6 @@ fn runs_on(member: &Member, node: &Node) -> bool {
     });
     (member.started() && node.metadata.name.as_deref() == Some(&member.name))
         || hosts.into_iter().any(|host| facts::has_address(node, &host))
-}
-
-fn finding(severity: Severity, code: &str, message: String, remedy: &str) -> Finding {
-    Finding { severity, code: code.to_owned(), message, remedy: Some(remedy.to_owned()), member: None }
 }
 
 #[cfg(test)]

@@ -85,25 +85,21 @@ impl Platform for Nodes {
         let name = &self.node;
         match mark::mark(&self.api, name, taints).await {
             Ok(Marked::Before) => Vec::new(),
-            Ok(Marked::Now) => vec![Finding {
-                severity: Severity::Info,
-                code: "node-marked".to_owned(),
-                message: format!("the node {name} now has the labels and taints of a control-plane node"),
-                remedy: None,
-                member: None,
-            }],
-            Ok(Marked::NotRegistered) => vec![Finding {
-                severity: Severity::Warning,
-                code: "node-not-registered".to_owned(),
-                message: format!(
-                    "the node {name} is not registered in Kubernetes yet, so it is not marked as a control-plane node"
+            Ok(Marked::Now) => vec![Finding::info(
+                "node-marked",
+                format!("the node {name} now has the labels and taints of a control-plane node"),
+            )],
+            Ok(Marked::NotRegistered) => vec![
+                Finding::warning(
+                    "node-not-registered",
+                    format!(
+                        "the node {name} is not registered in Kubernetes yet, so it is not marked as a control-plane node"
+                    ),
+                )
+                .with_remedy(
+                    "after its kubelet has started: kubeadm init phase mark-control-plane, or kubectl label and taint",
                 ),
-                remedy: Some(
-                    "after its kubelet has started: kubeadm init phase mark-control-plane, or kubectl label and taint"
-                        .to_owned(),
-                ),
-                member: None,
-            }],
+            ],
             Err(error) => {
                 vec![self.api_error(Severity::Warning, "the node could not be marked as a control-plane node", &error)]
             }

@@ -4,7 +4,8 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
+use crate::pod_volumes::find_on_node;
+use k8s_openapi::api::core::v1::{Container, Pod};
 use runner_core::Problem;
 
 use super::command_line::{Command, UNKNOWN, Variables, read_command, substitute};
@@ -100,15 +101,6 @@ fn expand(container: &Container) -> (Vec<String>, Variables) {
     let command = command.unwrap_or_else(|| vec![container.name.clone()]);
     let words = command.iter().chain(container.args.iter().flatten());
     (words.map(|word| substitute(word, ["$(", ")"], &variables)).collect(), variables)
-}
-
-/// Returns where a path of the container is on the node.
-fn find_on_node(pod: &PodSpec, container: &Container, path: &Path) -> Option<PathBuf> {
-    let mounts = container.volume_mounts.iter().flatten().filter(|mount| path.starts_with(&mount.mount_path));
-    let mount = mounts.max_by_key(|mount| mount.mount_path.len())?;
-    let volume = pod.volumes.iter().flatten().find(|volume| volume.name == mount.name)?;
-    let folder = Path::new(&volume.host_path.as_ref()?.path).join(mount.sub_path.as_deref().unwrap_or_default());
-    Some(folder.join(path.strip_prefix(&mount.mount_path).ok()?).components().collect())
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 
 use super::Installation;
 use crate::{flags, process_table};
@@ -30,15 +30,15 @@ impl Installation {
                 .find(|(other, _)| other == name);
             wanted.and_then(|(_, value)| value).is_some_and(|value| running.as_deref() != Some(value))
         });
-        (!names.is_empty()).then(|| Finding {
-            severity: Severity::Warning,
-            code: "flags-not-applied".to_owned(),
-            message: format!("not applied, because runner does not restart a member that runs: --{}", names.join(", --")),
-            remedy: Some(match self.own_path() {
+        (!names.is_empty()).then(|| {
+            Finding::warning(
+                "flags-not-applied",
+                format!("not applied, because runner does not restart a member that runs: --{}", names.join(", --")),
+            )
+            .with_remedy(match self.own_path() {
                 Some(path) => format!("while all other voters are healthy, edit {} and restart the member", path.display()),
                 None => "while all other voters are healthy, restart the member with these flags".to_owned(),
-            }),
-            member: None,
+            })
         })
     }
 }

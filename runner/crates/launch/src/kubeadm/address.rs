@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::pipeline::{Failure, Finding};
 
 const LOOPBACK_INTERFACE: &str = "lo";
 const ADDRESS_HINT: &str = "set `localAPIEndpoint.advertiseAddress` in kubeadm's configuration; \
@@ -62,15 +62,11 @@ impl DefaultAddress {
     /// Returns the note that reports the choice.
     pub fn to_finding(&self) -> Finding {
         let Self { ip, interface } = self;
-        Finding {
-            severity: Severity::Info,
-            code: "advertise-address-chosen".to_owned(),
-            message: format!(
-                "no advertise address is given: using {ip}, by the default route through {interface}, as kubeadm does"
-            ),
-            remedy: Some(format!("if the other nodes cannot reach it, {ADDRESS_HINT}")),
-            member: None,
-        }
+        Finding::info(
+            "advertise-address-chosen",
+            format!("no advertise address is given: using {ip}, by the default route through {interface}, as kubeadm does"),
+        )
+        .with_remedy(format!("if the other nodes cannot reach it, {ADDRESS_HINT}"))
     }
 }
 

@@ -1,9 +1,9 @@
 //! The parts of a join, and which of them are done, by the files that kubeadm leaves and by runner's own record.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use runner_core::whole_file;
 use serde::{Deserialize, Serialize};
 
 /// A part of a node's join.
@@ -114,14 +114,8 @@ impl Folder {
     }
 
     fn write(&self, record: &Record) -> std::io::Result<()> {
-        let text = serde_json::to_vec(record)?;
-        let folder = self.record.parent().unwrap_or(Path::new("/"));
-        std::fs::create_dir_all(folder)?;
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        file.write_all(&text)?;
-        file.as_file().sync_all()?;
-        file.persist(&self.record).map_err(|error| error.error)?;
-        Ok(())
+        std::fs::create_dir_all(self.record.parent().unwrap_or(Path::new("/")))?;
+        whole_file::write_private(&self.record, &serde_json::to_vec(record)?)
     }
 
     /// Removes the record, because the whole join is finished.

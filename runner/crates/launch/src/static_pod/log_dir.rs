@@ -6,6 +6,7 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use crate::pod_volumes::{find_host_path, find_mount};
 use k8s_openapi::api::core::v1::{HostPathVolumeSource, Pod};
 
 use crate::data_dir::{Directories, wal_dir::is_mount_point};
@@ -73,8 +74,6 @@ struct Volume<'a> {
 fn volume<'a>(pod: &'a Pod, wal: &Path) -> Option<Volume<'a>> {
     let spec = pod.spec.as_ref()?;
     let etcd = spec.containers.iter().find(|container| container.name == "etcd")?;
-    let mounts = etcd.volume_mounts.iter().flatten().filter(|mount| wal.starts_with(&mount.mount_path));
-    let mount = mounts.max_by_key(|mount| mount.mount_path.len())?;
-    let volume = spec.volumes.iter().flatten().find(|volume| volume.name == mount.name)?;
-    Some(Volume { name: &mount.name, mounted: Path::new(&mount.mount_path), on_node: volume.host_path.as_ref()? })
+    let mount = find_mount(etcd, wal)?;
+    Some(Volume { name: &mount.name, mounted: Path::new(&mount.mount_path), on_node: find_host_path(spec, mount)? })
 }

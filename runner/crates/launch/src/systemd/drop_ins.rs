@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::systemctl;
 use crate::installation::{OwnFile, quote};
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 
 /// The drop-ins that may choose etcd's data directory.
 #[derive(Default)]
@@ -85,14 +85,9 @@ fn list_in(folders: &[PathBuf], unit: &str) -> Vec<PathBuf> {
 /// Warns of the unit's drop-ins. They are no error: an operator may have prepared them.
 pub(super) async fn check(unit: &str) -> Option<Finding> {
     let files: Vec<_> = list(unit).await.iter().map(|path| quote(path)).collect();
-    (!files.is_empty()).then(|| Finding {
-        severity: Severity::Warning,
-        code: "unit-has-drop-ins".to_owned(),
-        message: format!("systemd will change runner's {unit} by {}", files.join(", ")),
-        remedy: Some(
-            "if these drop-ins were not written for this member, remove them or give another --unit-name".to_owned(),
-        ),
-        member: None,
+    (!files.is_empty()).then(|| {
+        Finding::warning("unit-has-drop-ins", format!("systemd will change runner's {unit} by {}", files.join(", ")))
+            .with_remedy("if these drop-ins were not written for this member, remove them or give another --unit-name")
     })
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::systemctl::{self, Unit};
 use crate::refuse;
 use runner_core::Problem;
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 
 const UNIT: &str = "etcd.service";
 /// The folder that is deleted when Debian's package is purged.
@@ -39,13 +39,7 @@ pub(super) async fn find_conflicts(own_unit: &str, data_dir: &Path) -> Vec<Findi
         return Vec::new();
     }
     let Some(unit) = systemctl::show(UNIT).await.ok().filter(|unit| is_packaged(UNIT, unit)) else { return Vec::new() };
-    let warning = |code: &str, message: String, remedy: &str| Finding {
-        severity: Severity::Warning,
-        code: code.to_owned(),
-        message,
-        remedy: Some(remedy.to_owned()),
-        member: None,
-    };
+    let warning = |code: &str, message: String, remedy: &str| Finding::warning(code, message).with_remedy(remedy);
 
     let mut findings = Vec::new();
     if !unit.is_stopped() {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_config::kubeadm::{CertificateSettings, MergedUrls};
-use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
 use runner_launch::kubeadm::{DefaultAddress, shell};
 use runner_launch::{PodPatch, listen_client_urls};
@@ -86,12 +86,12 @@ impl FromKubeadm {
     pub fn warn_if_certificates_differ(&self, pki: &Pki, existing: bool) -> Option<Finding> {
         let creates_ca = !existing && !pki.ca_cert().exists();
         let unfollowed = self.certificates.describe_unfollowed(creates_ca);
-        (!unfollowed.is_empty() && (creates_ca || pki.lacks_any())).then(|| Finding {
-            severity: Severity::Warning,
-            code: "kubeadm-setting-ignored".to_owned(),
-            message: format!("the certificates that runner creates do not follow {}", unfollowed.join(", ")),
-            remedy: Some("let kubeadm create them first: runner keeps the certificates that it finds".to_owned()),
-            member: None,
+        (!unfollowed.is_empty() && (creates_ca || pki.lacks_any())).then(|| {
+            Finding::warning(
+                "kubeadm-setting-ignored",
+                format!("the certificates that runner creates do not follow {}", unfollowed.join(", ")),
+            )
+            .with_remedy("let kubeadm create them first: runner keeps the certificates that it finds")
         })
     }
 
@@ -110,16 +110,12 @@ impl FromKubeadm {
             unused.extend(names.map(|name| format!("the variable {name} (`valueFrom`)")));
             unused.extend(self.patches.iter().map(|folder| format!("the patches in {}", folder.display())));
         }
-        (!unused.is_empty()).then(|| Finding {
-            severity: Severity::Warning,
-            code: "kubeadm-setting-ignored".to_owned(),
-            message: format!(
-                "--launcher {} does not apply these settings of kubeadm: {}",
-                launcher.name(),
-                unused.join(", ")
-            ),
-            remedy: Some("set them where etcd is started, or use --launcher static-pod".to_owned()),
-            member: None,
+        (!unused.is_empty()).then(|| {
+            Finding::warning(
+                "kubeadm-setting-ignored",
+                format!("--launcher {} does not apply these settings of kubeadm: {}", launcher.name(), unused.join(", ")),
+            )
+            .with_remedy("set them where etcd is started, or use --launcher static-pod")
         })
     }
 

@@ -1,12 +1,11 @@
 //! Keeps a copy of the reference plugins that a run uses. An upgrade replaces those in the program,
 //! but a run is resumed and replayed with the components that it began with.
 
-use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
+use runner_core::whole_file;
 use runner_host::{Builtin, digest_of};
-use tempfile::NamedTempFile;
 
 use super::chosen_plugin::ChosenPlugin;
 
@@ -14,15 +13,8 @@ use super::chosen_plugin::ChosenPlugin;
 pub fn keep_copies(plugins: &[ChosenPlugin], folder: &Path, warn: impl Fn(&str)) {
     for builtin in plugins.iter().filter_map(|plugin| Builtin::find(&plugin.path)) {
         let path = copy_path(folder, &builtin.component.digest());
-        let write = || -> io::Result<()> {
-            let mut file = NamedTempFile::new_in(folder)?;
-            file.write_all(builtin.component.0)?;
-            file.as_file().sync_all()?;
-            file.persist(&path)?;
-            Ok(())
-        };
         if !path.exists()
-            && let Err(error) = write()
+            && let Err(error) = whole_file::write_private(&path, builtin.component.0)
         {
             warn(&format!("cannot keep a copy of {} in {}: {error}", builtin.source(), folder.display()));
         }

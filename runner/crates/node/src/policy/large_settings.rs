@@ -3,13 +3,12 @@
 //!
 //! The journal has the digest in their place. That is no JSON object, so no release loads the plugin without its settings.
 
-use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use runner_core::user_file;
+use runner_core::whole_file;
 use runner_supply::Digest;
 use serde_json::Value;
-use tempfile::NamedTempFile;
 
 use super::chosen_plugin::ChosenPlugin;
 
@@ -27,7 +26,7 @@ pub fn keep_apart(plugins: &mut [ChosenPlugin], folder: &Path) {
             continue;
         }
         let digest = Digest::of(text.as_bytes()).to_string();
-        if read(folder, &digest).is_some() || write(folder, &digest, &text).is_ok() {
+        if read(folder, &digest).is_some() || whole_file::write_private(&locate(folder, &digest), text.as_bytes()).is_ok() {
             plugin.settings = digest.into();
         }
     }
@@ -51,14 +50,6 @@ pub(crate) fn restore(plugins: &mut [ChosenPlugin], folder: &Path, warn: impl Fn
 fn read(folder: &Path, digest: &str) -> Option<Value> {
     let bytes = user_file::read(&locate(folder, digest), MAX_FILE_BYTES).ok()?;
     (Digest::of(&bytes).to_string() == digest).then(|| serde_json::from_slice(&bytes).ok())?
-}
-
-fn write(folder: &Path, digest: &str, text: &str) -> io::Result<()> {
-    let mut file = NamedTempFile::new_in(folder)?;
-    file.write_all(text.as_bytes())?;
-    file.as_file().sync_all()?;
-    file.persist(locate(folder, digest))?;
-    std::fs::File::open(folder)?.sync_all()
 }
 
 fn locate(folder: &Path, digest: &str) -> PathBuf {

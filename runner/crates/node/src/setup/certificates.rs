@@ -32,13 +32,13 @@ pub(crate) fn findings(trust: &Trust, member: Option<&MemberTls>, needed: &[&Pat
         member.iter().flat_map(|tls| [&tls.server_cert, &tls.peer_cert]).filter(is_needed).filter(|path| path.exists())
     {
         if pki::names_host(cert, name) == Some(false) {
-            findings.push(Finding {
-                severity: Severity::Info,
-                code: "certificate-lacks-name".to_owned(),
-                message: format!("{} names the member's addresses, but not {name}", cert.display()),
-                remedy: Some("nothing, unless clients or other members connect by that name".to_owned()),
-                member: None,
-            });
+            findings.push(
+                Finding::info(
+                    "certificate-lacks-name",
+                    format!("{} names the member's addresses, but not {name}", cert.display()),
+                )
+                .with_remedy("nothing, unless clients or other members connect by that name"),
+            );
         }
     }
     findings
@@ -61,11 +61,8 @@ fn ends_soon(path: &Path, ca: bool) -> Option<Finding> {
         0..48 => (Severity::Warning, format!("{} expires in {hours} hours, at {end}", path.display())),
         _ => (Severity::Warning, format!("{} expires in {} days, at {end}", path.display(), hours / 24)),
     };
-    Some(Finding {
-        severity,
-        code: "certificate-expires-soon".to_owned(),
-        message,
-        remedy: Some(match ca {
+    Some(
+        Finding::new(severity, "certificate-expires-soon", message).with_remedy(match ca {
             true => {
                 "unless the file has a newer CA, replace the CA before it expires: its certificates stop working with it"
                     .to_owned()
@@ -77,8 +74,7 @@ fn ends_soon(path: &Path, ca: bool) -> Option<Finding> {
                 )
             }
         }),
-        member: None,
-    })
+    )
 }
 
 #[cfg(test)]

@@ -16,22 +16,19 @@ impl RunConfig {
     /// Returns the notes about the profile and the policy, and where the command line overrides the policy.
     pub fn list_policy_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
         let mut notes = vec![match &self.policy {
-            Some(policy) => make_note(Severity::Info, "policy", format!("using the policy {policy}"), None),
-            None if self.plugins.is_empty() => make_note(
-                Severity::Info,
-                "no-policy",
-                "no policy file applies; policies that the cluster stores still do".to_owned(),
-                None,
-            ),
-            None => make_note(Severity::Info, "no-policy", "no policy file applies, only single plugins".to_owned(), None),
+            Some(policy) => Finding::info("policy", format!("using the policy {policy}")),
+            None if self.plugins.is_empty() => {
+                Finding::info("no-policy", "no policy file applies; policies that the cluster stores still do")
+            }
+            None => Finding::info("no-policy", "no policy file applies, only single plugins"),
         }];
         if let Some(profile) = &self.profile {
-            notes.push(make_note(Severity::Info, "profile", format!("using the profile {profile}"), None));
+            notes.push(Finding::info("profile", format!("using the profile {profile}")));
         }
         notes.extend(self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change)));
         for text in &self.overrides {
-            let remedy = Some("to make this permanent, change the policy");
-            notes.push(make_note(Severity::Warning, "policy-overridden", text.clone(), remedy));
+            let remedy = "to make this permanent, change the policy";
+            notes.push(Finding::warning("policy-overridden", text.clone()).with_remedy(remedy));
         }
         notes.extend(self.list_disk_notes(change, program));
         notes
@@ -39,9 +36,8 @@ impl RunConfig {
 
     /// Does the same for a configuration that has the cluster's policies.
     pub(super) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
-        let describe = |policy: &AppliedPolicy| {
-            make_note(Severity::Info, "cluster-policy", format!("using the cluster's policy {}", policy.id), None)
-        };
+        let describe =
+            |policy: &AppliedPolicy| Finding::info("cluster-policy", format!("using the cluster's policy {}", policy.id));
         let skipped = self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change));
         self.policies.iter().map(describe).chain(skipped).collect()
     }
@@ -81,7 +77,7 @@ impl RunConfig {
                 }
                 _ => return None,
             };
-            Some(make_note(Severity::Warning, "disk-not-checked", message, None))
+            Some(Finding::warning("disk-not-checked", message))
         });
         notes.collect()
     }
@@ -89,7 +85,7 @@ impl RunConfig {
 
 pub(super) fn note_changed_files() -> Finding {
     let message = "the policy may have changed since the run began: its old and its new rules both apply";
-    make_note(Severity::Warning, "policy-changed", message.to_owned(), None)
+    Finding::warning("policy-changed", message)
 }
 
 fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
@@ -99,9 +95,5 @@ fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
         Some(_) => (Severity::Warning, "it judges only a promotion".to_owned()),
         None => (Severity::Warning, format!("a plugin judges a removal only if its `operations` have `{change}`")),
     };
-    make_note(severity, "not-judged", format!("{name} is not asked about this change: {why}"), None)
-}
-
-fn make_note(severity: Severity, code: &str, message: String, remedy: Option<&str>) -> Finding {
-    Finding { severity, code: code.to_owned(), message, remedy: remedy.map(str::to_owned), member: None }
+    Finding::new(severity, "not-judged", format!("{name} is not asked about this change: {why}"))
 }

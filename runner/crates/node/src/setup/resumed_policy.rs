@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::{Failure, Finding, JournalState, Severity};
+use runner_core::pipeline::{Failure, Finding, JournalState};
 use runner_host::{Builtin, digest_of};
 
 use super::run_config::RunConfig;
@@ -51,13 +51,10 @@ pub fn apply(given: GivenPolicy, config: &mut RunConfig, state: &JournalState, d
         Err(failure) if !is_over && !state.replace_intended && !is_overridden => {
             return Err(failure.hint("mend the policy, or give the reason with --override-policy; the run stays as it is"));
         }
-        _ if state.replace_intended && !is_over && !is_unchanged => config.notes.push(Finding {
-            severity: Severity::Warning,
-            code: "policy-changed".to_owned(),
-            message: "today's policy is not asked once the replaced voter has left: the run finishes as it began".to_owned(),
-            remedy: None,
-            member: None,
-        }),
+        _ if state.replace_intended && !is_over && !is_unchanged => config.notes.push(Finding::warning(
+            "policy-changed",
+            "today's policy is not asked once the replaced voter has left: the run finishes as it began",
+        )),
         _ => {}
     }
 

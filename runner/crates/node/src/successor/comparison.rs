@@ -1,6 +1,6 @@
 //! Compares this node's static pods with those of an old node, before the join changes anything.
 
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::pipeline::Finding;
 use runner_core::text::one_line;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, Flags};
 
@@ -30,7 +30,7 @@ pub fn compare(own: &OwnManifests, etcd_flags: Option<&Flags>, old: &OldNode, ig
             let message = format!("{} runs the static pod {}, and this node has no manifest for it", old.name, pod.name);
             let remedy =
                 format!("copy its manifest from /etc/kubernetes/manifests of {}, and adapt it to this node", old.name);
-            findings.push(warn("static-pod-missing", message, remedy));
+            findings.push(Finding::warning("static-pod-missing", message).with_remedy(remedy));
         }
     }
 
@@ -76,21 +76,17 @@ fn warn_of_flags<'a>(
     let mut findings = Vec::new();
     if !missing.is_empty() {
         let message = format!("{program} has flags on {old_node} that it lacks on this node: {}", missing.join(" "));
-        findings.push(warn("flags-missing", message, FLAGS_REMEDY.to_owned()));
+        findings.push(Finding::warning("flags-missing", message).with_remedy(FLAGS_REMEDY));
     }
     if !different.is_empty() {
         let message = format!("the flags of {program} differ from those on {old_node}: {}", different.join("; "));
-        findings.push(warn("flags-differ", message, FLAGS_REMEDY.to_owned()));
+        findings.push(Finding::warning("flags-differ", message).with_remedy(FLAGS_REMEDY));
     }
     findings
 }
 
 fn is_listed(list: &str, name: &str) -> bool {
     list.split_whitespace().any(|listed| listed == name)
-}
-
-fn warn(code: &str, message: String, remedy: String) -> Finding {
-    Finding { severity: Severity::Warning, code: code.to_owned(), message, remedy: Some(remedy), member: None }
 }
 
 #[cfg(test)]

@@ -52,7 +52,7 @@ impl EndpointCheck {
                 None,
             ),
         };
-        Some(Finding { severity, code: code.to_owned(), message, remedy, member: None })
+        Some(Finding { remedy, ..Finding::new(severity, code, message) })
     }
 }
 

@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, fchown};
 use std::path::Path;
 
 use super::PkiError;
+use runner_core::whole_file;
 
 /// The mode of keys.
 pub(super) const PRIVATE: u32 = 0o600;
@@ -22,15 +23,11 @@ pub(super) fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), PkiErr
 /// Replaces a file, or the target of a link, in one durable step. Its owner and mode stay.
 pub(super) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let path = path.canonicalize()?;
-    let folder = path.parent().unwrap_or(Path::new("/"));
     let old = fs::metadata(&path)?;
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
-    file.write_all(content)?;
-    fchown(file.as_file(), Some(old.uid()), Some(old.gid()))?;
-    file.as_file().set_permissions(old.permissions())?;
-    file.as_file().sync_all()?;
-    file.persist(&path).map_err(|e| e.error)?;
-    File::open(folder)?.sync_all()
+    whole_file::write(&path, content, |draft| {
+        fchown(draft, Some(old.uid()), Some(old.gid()))?;
+        draft.set_permissions(old.permissions())
+    })
 }
 
 fn write_new(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {

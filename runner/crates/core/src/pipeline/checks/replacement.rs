@@ -7,7 +7,6 @@ use crate::pipeline::adoption::Adoption;
 use crate::pipeline::plan::workflow::{Replacement, Workflow};
 use crate::pipeline::run::Run;
 use crate::runner;
-use crate::terms::Severity;
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
 /// has no room for the new one.
@@ -31,7 +30,7 @@ pub(in crate::pipeline) fn check(run: &Run, view: &View, adoption: &Adoption) ->
         _ => return None,
     };
     let remedy = problem.hints.into_iter().next();
-    Some(Finding { severity: Severity::Error, code: code.to_owned(), message: problem.message, remedy, member: None })
+    Some(Finding { remedy, ..Finding::error(code, problem.message) })
 }
 
 /// Returns which other learner takes the only place that etcd has for one, and would keep this node out after the old

@@ -38,11 +38,9 @@ pub(in crate::pipeline) async fn choose(run: &mut Run, view: &View) -> Result<Op
     if run.journal.state().copy_intended.is_some() {
         super::removal::remove(run).await;
     }
-    let report =
-        |severity, code: &str, message| Finding { severity, code: code.to_owned(), message, remedy: None, member: None };
     if run.plan.seed == Seed::Always {
         let source = ready(run, view).await?;
-        let warning = read_by_all(run, source.db_size).await.map(|text| report(Severity::Warning, "copy-read-by-all", text));
+        let warning = read_by_all(run, source.db_size).await.map(|text| Finding::new(Severity::Warning, "copy-read-by-all", text));
         return Ok(warning.map(|it| Finding { remedy: Some("join without a copy: --seed never".to_owned()), ..it }));
     }
     // The leader sends the data sooner than a copy is made and loaded, but only a copy can be limited.
@@ -59,7 +57,7 @@ pub(in crate::pipeline) async fn choose(run: &mut Run, view: &View) -> Result<Op
             )
         }
         Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
-        Err(failure) => report(Severity::Warning, "no-copy", describe_missing_copy(&failure)),
+        Err(failure) => Finding::new(Severity::Warning, "no-copy", describe_missing_copy(&failure)),
     }))
 }
 

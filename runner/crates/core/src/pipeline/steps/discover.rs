@@ -9,7 +9,7 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding};
 use crate::refusal::Code;
-use crate::terms::{Outcome, Severity, Step};
+use crate::terms::{Outcome, Step};
 
 /// Finds the cluster. Changes nothing, so there is nothing to undo.
 pub(in crate::pipeline) struct Discover;
@@ -44,11 +44,8 @@ impl Action for Discover {
             }
         };
         let unusable = view.silent.iter().map(|error| Finding {
-            severity: Severity::Warning,
-            code: "endpoint-silent".to_owned(),
-            message: format!("a given endpoint cannot be used: {error}"),
             remedy: error.advise().map(str::to_owned),
-            member: None,
+            ..Finding::warning("endpoint-silent", format!("a given endpoint cannot be used: {error}"))
         });
         findings::tell_all(run, &unusable.collect::<Vec<_>>(), &mut Counts::default());
         let leader = view.leader_view().map_or_else(|| "none".to_owned(), |m| m.member.label());

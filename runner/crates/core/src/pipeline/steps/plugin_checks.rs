@@ -14,7 +14,7 @@ use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor};
 use crate::summary::UnusablePlugin;
-use crate::terms::{Mode, Outcome, Severity, VerdictKind};
+use crate::terms::{Mode, Outcome, VerdictKind};
 
 /// The fewest voters that survive the loss of one.
 const MIN_TOLERANT_VOTERS: usize = 3;
@@ -105,11 +105,8 @@ pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answ
     let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
     for problem in left_out {
         let finding = Finding {
-            severity: Severity::Warning,
-            code: "plugins-unusable".to_owned(),
-            message: format!("a plugin is left out: {}", problem.message),
             remedy: problem.hints.into_iter().next(),
-            member: None,
+            ..Finding::warning("plugins-unusable", format!("a plugin is left out: {}", problem.message))
         };
         findings::tell_all(run, &[finding], &mut Counts::default());
     }

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
@@ -14,6 +14,7 @@ use crate::static_pod::manifest::FILE;
 use crate::{EtcdVersion, mark};
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Identity, Launcher};
+use runner_core::whole_file;
 use runner_core::{Problem, user_file};
 
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;
@@ -69,8 +70,8 @@ impl StaticPodLauncher {
     pub(crate) async fn suspend(&self, kept: &Path) -> Result<(), Problem> {
         if let Some(file) = self.read_manifest()? {
             let name = file.path.file_name().filter(|name| *name != FILE);
-            name.map_or(Ok(()), |name| write_durably(&locate_kept_name(kept), name.as_bytes()))
-                .and_then(|()| write_durably(kept, file.text.as_bytes()))
+            name.map_or(Ok(()), |name| whole_file::write_private(&locate_kept_name(kept), name.as_bytes()))
+                .and_then(|()| whole_file::write_private(kept, file.text.as_bytes()))
                 .map_err(|error| format!("cannot write {}: {error}", kept.display()))?;
             self.folder()?.remove_any()?;
         }
@@ -102,12 +103,4 @@ impl StaticPodLauncher {
 /// Returns the file with the name that a kept manifest had, if that was not the usual one.
 fn locate_kept_name(kept: &Path) -> PathBuf {
     kept.with_extension("name")
-}
-
-fn write_durably(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    let folder = path.parent().unwrap_or(path);
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
-    file.write_all(bytes)?;
-    file.persist(path)?.sync_all()?;
-    fs::File::open(folder)?.sync_all()
 }

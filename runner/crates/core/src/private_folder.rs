@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, flock, fsync, open, openat, renameat, unlinkat};
 
-use runner_core::lockable_file::LockableFile;
-use runner_core::owned::{ours, refused};
+use crate::lockable_file::LockableFile;
+use crate::owned::{ours, refused};
 
 /// The file that is locked while the folder is changed, by one process at a time.
 const BUSY: &str = ".busy";
@@ -18,7 +18,7 @@ const DRAFT: &str = ".draft-";
 
 /// A folder that only the current user can write to.
 #[derive(Debug)]
-pub(super) struct Folder {
+pub struct Folder {
     path: PathBuf,
     handle: File,
 }
@@ -26,7 +26,7 @@ pub(super) struct Folder {
 /// Keeps other processes from changing the folder until it is dropped. The kernel releases it when the process ends,
 /// however it ends.
 #[derive(Debug)]
-pub(super) struct Held(#[cfg_attr(not(test), expect(dead_code, reason = "holding it is its use"))] LockableFile);
+pub struct Held(#[cfg_attr(not(test), expect(dead_code, reason = "holding it is its use"))] LockableFile);
 
 impl Folder {
     /// Opens the folder, and creates it (mode 0700) if it does not exist.
@@ -34,7 +34,7 @@ impl Folder {
     /// # Errors
     ///
     /// The folder cannot be created, is a link, belongs to another user, or may be written to by others.
-    pub(super) fn create(path: &Path) -> io::Result<Self> {
+    pub fn create(path: &Path) -> io::Result<Self> {
         if let Some(parent) = path.parent() {
             std::fs::create_dir_all(parent)?;
         }
@@ -46,7 +46,7 @@ impl Folder {
 
     /// Opens the folder. Fails as [`create`](Self::create) does, or with the kind `NotFound` if the folder does not
     /// exist.
-    pub(super) fn open(path: &Path) -> io::Result<Self> {
+    pub fn open(path: &Path) -> io::Result<Self> {
         let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY;
         let handle = open(path, flags, Mode::empty()).map_err(|e| match e {
             rustix::io::Errno::LOOP | rustix::io::Errno::NOTDIR => refused("it is a link, or not a directory"),
@@ -58,12 +58,12 @@ impl Folder {
     }
 
     /// The path of the folder.
-    pub(super) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Keeps other processes from changing the folder. Returns `None` if another process is changing it now.
-    pub(super) fn hold(&self) -> io::Result<Option<Held>> {
+    pub fn hold(&self) -> io::Result<Option<Held>> {
         let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDWR | OFlags::CREATE;
         let file = File::from(openat(&self.handle, BUSY, flags, Mode::RUSR | Mode::WUSR)?);
         ours(&file, FileType::RegularFile)?;
@@ -75,7 +75,7 @@ impl Folder {
     }
 
     /// Reads a whole file of at most `limit` bytes that only the current user can write to.
-    pub(super) fn read(&self, name: &str, limit: u64) -> io::Result<Vec<u8>> {
+    pub fn read(&self, name: &str, limit: u64) -> io::Result<Vec<u8>> {
         // Not blocking: if another process had put a pipe there, opening it would wait for its writer.
         let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY | OFlags::NONBLOCK;
         let file = openat(&self.handle, name, flags, Mode::empty()).map_err(|e| match e {
@@ -93,7 +93,7 @@ impl Folder {
     }
 
     /// Writes a whole file (mode 0600) in one step, and makes sure that it is on the disk.
-    pub(super) fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
+    pub fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
         let draft = format!("{DRAFT}{}", uuid::Uuid::now_v7());
         let written = self.write_draft(&draft, content).and_then(|()| {
             renameat(&self.handle, &draft, &self.handle, name)?;
@@ -107,7 +107,7 @@ impl Folder {
     }
 
     /// Removes a file. Succeeds if it does not exist.
-    pub(super) fn remove(&self, name: &str) -> io::Result<()> {
+    pub fn remove(&self, name: &str) -> io::Result<()> {
         match unlinkat(&self.handle, name, AtFlags::empty()) {
             Ok(()) | Err(rustix::io::Errno::NOENT) => Ok(()),
             Err(e) => Err(e.into()),
@@ -115,7 +115,7 @@ impl Folder {
     }
 
     /// The names of the files in the folder.
-    pub(super) fn names(&self) -> io::Result<Vec<String>> {
+    pub fn names(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
         for entry in Dir::read_from(&self.handle)? {
             names.extend(entry?.file_name().to_str().ok().map(str::to_owned));
@@ -132,7 +132,7 @@ impl Folder {
 }
 
 /// Whether a name in the folder is that of a half-written file.
-pub(super) fn is_draft(name: &str) -> bool {
+pub fn is_draft(name: &str) -> bool {
     name.starts_with(DRAFT)
 }
 
