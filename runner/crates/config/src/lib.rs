@@ -13,3 +13,4 @@ pub mod policy;
 pub mod profile;
 
 mod spelled;
+mod text_value;

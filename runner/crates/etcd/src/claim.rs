@@ -7,13 +7,13 @@
 use std::io;
 use std::time::Duration;
 
+use runner_core::text::get_authority;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::links::authority;
 use super::{CONNECT_TIMEOUT, READ_TIMEOUT};
 
 /// A request that a real etcd rejects at once, with or without TLS.
@@ -39,7 +39,7 @@ pub struct Claim {
 impl Claim {
     /// Begins to listen at this URL.
     pub async fn hold(&mut self, peer_url: &str) -> io::Result<()> {
-        let address = authority(peer_url);
+        let address = get_authority(peer_url);
         let listener = match (TcpListener::bind(address).await, address.rsplit_once(':')) {
             // Behind an address translation, the advertised address is not this machine's.
             (Err(error), Some((_, port))) if error.kind() == io::ErrorKind::AddrNotAvailable => {
@@ -86,7 +86,7 @@ async fn answer(mut stream: TcpStream, won: CancellationToken) -> io::Result<()>
 /// Whether a recovery holds this port. With `waits`, one that then yields does not count.
 pub(super) async fn is_held(peer_url: &str, waits: bool) -> bool {
     let ask = async {
-        let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(authority(peer_url))).await??;
+        let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(get_authority(peer_url))).await??;
         stream.write_all(QUESTION).await?;
         let first = timeout(READ_TIMEOUT, stream.read_u8()).await??;
         io::Result::Ok((stream, first))

@@ -4,7 +4,7 @@ use etcd_client::{Compare, CompareOp, DeleteOptions, GetOptions, Txn, TxnOp};
 use runner_core::cluster::Result;
 use runner_core::history::{ClusterHistory, HistoryWrite};
 
-use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
+use super::{EtcdCluster, READ_TIMEOUT};
 
 /// Leaves room for some keys that were written by hand with etcd's usual largest request.
 const MAX_ANSWER_BYTES: usize = 32 << 20;
@@ -21,7 +21,7 @@ pub(super) async fn read(cluster: &EtcdCluster, endpoint: &str, limit: usize) ->
 
 pub(super) async fn write(cluster: &EtcdCluster, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>> {
     let write = make_transaction(write);
-    let answer = cluster.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await?;
+    let answer = cluster.transact(endpoint, write).await?;
     Ok(answer.succeeded().then(|| answer.header().map_or(0, |header| header.revision())))
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use etcd_client::{AlarmAction, AlarmType, Channel, Client, GetOptions, MemberAddOptions};
 use jiff::Timestamp;
+use runner_core::text::get_authority;
 use tokio::time::{Instant, timeout};
 
 use connect::Target;
@@ -88,6 +89,10 @@ struct Connection {
 }
 
 impl EtcdCluster {
+    async fn transact(&self, endpoint: &str, txn: etcd_client::Txn) -> Result<etcd_client::TxnResponse> {
+        self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(txn).await }).await
+    }
+
     /// Creates a client for a cluster that is reached with these TLS files, or without TLS. Does not connect yet.
     ///
     /// An endpoint without a scheme (`10.0.0.1:2379`) means `https://` if TLS files are given, else `http://`. An
@@ -316,7 +321,7 @@ impl Cluster for EtcdCluster {
     /// Sends `GET /members` to the peer port, as a joining etcd does (server/etcdserver/api/etcdhttp/peer.go), with a
     /// member's certificate or the client's: the peer port accepts every certificate that its CA has signed.
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
-        if silence::is_suspected(links::authority(peer_url)) && !self.listens(peer_url).await {
+        if silence::is_suspected(get_authority(peer_url)) && !self.listens(peer_url).await {
             return Err(ClusterError::new(Reason::Unreachable, peers::UNREACHABLE, peer_url));
         }
         peers::members(&self.peer_port(), peer_url).await
@@ -330,7 +335,7 @@ impl Cluster for EtcdCluster {
     }
 
     async fn listens(&self, peer_url: &str) -> bool {
-        matches!(timeout(CONNECT_TIMEOUT, silence::connect(links::authority(peer_url))).await, Ok(Ok(_)))
+        matches!(timeout(CONNECT_TIMEOUT, silence::connect(get_authority(peer_url))).await, Ok(Ok(_)))
     }
 
     /// Reads `etcd_network_active_peers` from the metrics page of the client port, which is the same from etcd 3.4 to 3.7

@@ -6,6 +6,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use runner_core::text::get_authority;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -68,15 +69,10 @@ pub(super) fn sum(page: &str, prefix: &str) -> f64 {
     page.lines().filter(|line| line.starts_with(prefix)).filter_map(sample).map(|(_, value)| value).sum()
 }
 
-/// Returns the host and port of a peer URL.
-pub(super) fn authority(url: &str) -> &str {
-    url.split_once("://").map_or(url, |(_, address)| address).trim_end_matches('/')
-}
-
 async fn resolve(urls: &[String]) -> Vec<SocketAddr> {
     let mut addresses = Vec::new();
     for url in urls {
-        if let Ok(Ok(found)) = timeout(CONNECT_TIMEOUT, lookup_host(authority(url))).await {
+        if let Ok(Ok(found)) = timeout(CONNECT_TIMEOUT, lookup_host(get_authority(url))).await {
             addresses.extend(found);
         }
     }

@@ -107,17 +107,17 @@ impl EtcdLock {
         Ok(answer.take_kvs())
     }
 
+    /// Writes this run's key if that was created at this revision. The revision 0 stands for an absent key.
+    fn plan_put(&self, created: i64, lease: i64) -> Txn {
+        let put = TxnOp::put(self.key(), self.entry(lease), Some(PutOptions::new().with_lease(lease)));
+        Txn::new().when([Compare::create_revision(self.key(), CompareOp::Equal, created)]).and_then([put])
+    }
+
     /// Adds our key at the end of the queue. Returns `None` if the key exists after all.
     async fn enqueue(&self, endpoint: &str) -> Result<Option<Place>> {
         let lease = lease::grant(&self.cluster, endpoint, LEASE_TTL).await?;
-        let key = self.key();
-        let txn = Txn::new().when([Compare::create_revision(key.clone(), CompareOp::Equal, 0)]).and_then([TxnOp::put(
-            key,
-            self.entry(lease),
-            Some(PutOptions::new().with_lease(lease)),
-        )]);
-        let answer =
-            self.cluster.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(txn).await }).await?;
+        let txn = self.plan_put(0, lease);
+        let answer = self.cluster.transact(endpoint, txn).await?;
         if !answer.succeeded() {
             lease::revoke(&self.cluster, endpoint, lease).await?;
             return Ok(None);
@@ -140,11 +140,8 @@ impl EtcdLock {
     /// Writes into our key since when the run has held the lock, unless the key was replaced. Only other runs read
     /// that, so a failure does not matter.
     async fn note_held(&self, endpoint: &str, place: &Place) {
-        let key = self.key();
-        let txn = Txn::new()
-            .when([Compare::create_revision(key.clone(), CompareOp::Equal, place.created)])
-            .and_then([TxnOp::put(key, self.entry(place.lease), Some(PutOptions::new().with_lease(place.lease)))]);
-        let call = self.cluster.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(txn).await });
+        let txn = self.plan_put(place.created, place.lease);
+        let call = self.cluster.transact(endpoint, txn);
         if let Err(error) = call.await {
             tracing::debug!(%error, "the lock's key was not updated");
         }

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use runner_core::cluster::{Cluster as _, Member};
+use runner_core::text::get_authority;
 use tokio::time::sleep;
 
-use super::links::authority;
 use super::{EtcdCluster, hearing, silence};
 
 /// How long a call waits before anybody else is asked. A distant member's handshake should not cost the others their metrics.
@@ -21,15 +21,16 @@ impl EtcdCluster {
     /// Runs beside a call to this endpoint. The answers stay in [`silence`] and [`hearing`].
     pub(super) async fn look_ahead(&self, endpoint: &str) -> Infallible {
         // An earlier call may have used up a part of the wait.
-        let delay = if silence::is_suspected(authority(endpoint)) { Duration::ZERO } else { LISTEN_DELAY };
+        let delay = if silence::is_suspected(get_authority(endpoint)) { Duration::ZERO } else { LISTEN_DELAY };
         loop {
             sleep(POLL_INTERVAL).await;
-            if !silence::is_suspected(authority(endpoint)) {
+            if !silence::is_suspected(get_authority(endpoint)) {
                 return pending().await;
             }
             // Another call may still be reading the list.
             let members = silence::lock(&self.members).clone();
-            let has_endpoint = |member: &&Member| member.client_urls.iter().any(|url| authority(url) == authority(endpoint));
+            let has_endpoint =
+                |member: &&Member| member.client_urls.iter().any(|url| get_authority(url) == get_authority(endpoint));
             if let Some(silent) = members.iter().find(has_endpoint) {
                 Box::pin(self.ask_about(silent, &members, delay)).await;
                 return pending().await;

@@ -57,7 +57,7 @@ impl EtcdCluster {
         conditions.extend(entry.map(history::make_condition));
         let changes = changes.chain(entry.into_iter().flat_map(history::list_operations));
         let write = Txn::new().when(conditions).and_then(changes.collect::<Vec<_>>());
-        let answer = self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await });
+        let answer = self.transact(endpoint, write);
         Ok(answer.await?.succeeded())
     }
 

@@ -47,7 +47,7 @@ impl EtcdCluster {
         let is_absent = Compare::version(key.clone(), CompareOp::Equal, 0);
         let operations = [TxnOp::put(key, value, None)].into_iter().chain(further.map(TxnOp::txn));
         let write = Txn::new().when([is_absent]).and_then(Vec::from_iter(operations));
-        self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().txn(write).await }).await.map(drop)
+        self.transact(endpoint, write).await.map(drop)
     }
 }
 

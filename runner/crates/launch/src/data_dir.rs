@@ -267,6 +267,11 @@ fn some(names: &[String]) -> String {
     }
 }
 
+/// Refuses to discard the data of an etcd that runs.
+pub(super) fn refuse_running(data_dir: &Path) -> Problem {
+    Problem::new(format!("the member's etcd is running: {} is in use", data_dir.display())).hint("stop it first")
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt;

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ::url::{Host, Url};
+use runner_core::text::get_authority;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -93,8 +94,7 @@ async fn find_owner(url: &str, addresses: &[SocketAddr], members: &[Member]) -> 
 }
 
 async fn resolve(url: &str) -> Result<Vec<SocketAddr>, String> {
-    let authority = url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/');
-    match timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(authority)).await {
+    match timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host(get_authority(url))).await {
         Ok(Ok(addresses)) => Ok(addresses.collect()),
         Ok(Err(error)) => Err(error.to_string().trim_start_matches("failed to lookup address information: ").to_lowercase()),
         Err(_) => Err(format!("no answer within {}", humantime::format_duration(LOOKUP_TIMEOUT))),

@@ -276,8 +276,7 @@ impl Launcher for ProcessLauncher {
     async fn discard_data(&self, whose: &Identity, how: Discard) -> Result<Guarded<Option<PathBuf>>, Problem> {
         let _no_start_meanwhile = self.starting.lock().await;
         if !self.find().await.is_empty() {
-            let path = self.config.member.data_dir.display();
-            return Err(refuse(format!("the member's etcd is running: {path} is in use"), &["stop it first"]));
+            return Err(data_dir::refuse_running(&self.config.member.data_dir));
         }
         let (directories, whose) = (self.config.member.directories(), *whose);
         blocking(move || data_dir::discard_its(&directories, &whose, how)).await

@@ -4,7 +4,8 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::str::FromStr;
 use std::time::Duration;
 
-use serde::de::{self, Deserialize, Deserializer};
+use crate::text_value::deserialize_from_text;
+use serde::de::Deserialize;
 
 /// A duration as Go writes it: `2m0s`, `1.5h`, `300ms`. Never negative, and at most a year.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,11 +67,7 @@ pub(super) fn parse_seconds(text: &str) -> Result<f64, String> {
     Ok(sum)
 }
 
-impl<'de> Deserialize<'de> for GoDuration {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
-    }
-}
+deserialize_from_text!(GoDuration);
 
 impl FromStr for San {
     type Err = String;

@@ -3,11 +3,12 @@
 
 use std::str::FromStr;
 
+use crate::text_value::deserialize_from_text;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::backup::Backup;
 use super::quantity::{HumanDuration, Quantity};
@@ -427,11 +428,7 @@ impl FromStr for Reason {
 /// Implements reading and writing as text. `FromStr` checks the text, so that a mistake is reported with its own place.
 macro_rules! text {
     ($($name:ident),*) => { $(
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
-            }
-        }
+        deserialize_from_text!($name);
 
         impl Serialize for $name {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -3,7 +3,8 @@
 use std::path::{Component, Path, PathBuf};
 use std::str::FromStr;
 
-use serde::{Deserialize, Deserializer, de};
+use crate::text_value::deserialize_from_text;
+use serde::Deserialize;
 
 /// An absolute path without `..`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -139,14 +140,4 @@ impl FromStr for FlagName {
     }
 }
 
-macro_rules! text {
-    ($($name:ident),*) => { $(
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
-            }
-        }
-    )* };
-}
-
-text!(AbsolutePath, Program, PkiName, KubeName, KeyPrefix, UnitName, FlagName);
+deserialize_from_text!(AbsolutePath, Program, PkiName, KubeName, KeyPrefix, UnitName, FlagName);

@@ -461,10 +461,7 @@ impl Launcher for StaticPodLauncher {
             return Ok(Guarded::NotOurs(theirs));
         }
         if self.runs().await {
-            return Err(refuse(
-                format!("the member's etcd is running: {} is in use", directories.data.display()),
-                &["stop it first"],
-            ));
+            return Err(data_dir::refuse_running(&self.config.member.data_dir));
         }
         if self.has_manifest()? {
             return Err(refuse(

@@ -298,10 +298,7 @@ impl Launcher for SystemdLauncher {
         let _no_start_meanwhile = self.one_at_a_time.lock().await;
         let directories = self.config.member.directories();
         if self.runs().await {
-            return Err(refuse(
-                format!("the member's etcd is running: {} is in use", directories.data.display()),
-                &["stop it first"],
-            ));
+            return Err(data_dir::refuse_running(&self.config.member.data_dir));
         }
         let whose = *whose;
         blocking(move || data_dir::discard_its(&directories, &whose, how)).await

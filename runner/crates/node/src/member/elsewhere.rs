@@ -4,7 +4,7 @@ use runner_core::cluster::{Cluster, Member};
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::refusal::Code;
 use runner_core::runner;
-use runner_core::text::quote_for_shell;
+use runner_core::text::{get_authority, quote_for_shell};
 use runner_launch::{Installation, listens_here};
 
 use super::NodeMember;
@@ -98,8 +98,7 @@ pub(crate) async fn find_original(
 
 /// Whether the URL's host has addresses, and this machine has none of them.
 async fn is_other_machine(url: &str) -> bool {
-    let place = url.split_once("://").map_or(url, |(_, place)| place).trim_end_matches('/');
-    let addresses: Vec<_> = tokio::net::lookup_host(place).await.into_iter().flatten().collect();
+    let addresses: Vec<_> = tokio::net::lookup_host(get_authority(url)).await.into_iter().flatten().collect();
     !addresses.is_empty() && !addresses.iter().any(|address| listens_here(&format!("http://{address}")))
 }
 

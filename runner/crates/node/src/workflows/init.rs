@@ -16,7 +16,7 @@ use runner_core::pipeline::{
 };
 use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
-use runner_core::text::quote_for_shell;
+use runner_core::text::{get_authority, quote_for_shell};
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
 
@@ -277,10 +277,12 @@ async fn refuse_other_tools_member(
     let mut evidence = Evidence::default();
     let mut found = evidence.find_unrecorded(&folder, &mut [], &unused, host.defaults()).await;
     evidence.warnings.iter().for_each(|warning| host.warn(warning));
-    let address = |url: &String| url.split_once("://").map(|(_, address)| address.trim_end_matches('/').to_owned());
     found.retain(|member| {
-        let has_address =
-            member.plan.peer_urls.iter().any(|own| planned.peer_urls.iter().any(|url| address(url) == address(own)));
+        let has_address = member
+            .plan
+            .peer_urls
+            .iter()
+            .any(|own| planned.peer_urls.iter().any(|url| get_authority(url) == get_authority(own)));
         // A killed `init` leaves a process or data without a journal.
         let is_earlier_attempt = matches!(member.started_by, StartedBy::Process(_) | StartedBy::Nothing)
             && (&member.plan.name, &member.plan.peer_urls) == (&planned.name, &planned.peer_urls);

@@ -40,7 +40,8 @@ pub(in crate::pipeline) async fn choose(run: &mut Run, view: &View) -> Result<Op
     }
     if run.plan.seed == Seed::Always {
         let source = ready(run, view).await?;
-        let warning = read_by_all(run, source.db_size).await.map(|text| Finding::new(Severity::Warning, "copy-read-by-all", text));
+        let warning =
+            read_by_all(run, source.db_size).await.map(|text| Finding::new(Severity::Warning, "copy-read-by-all", text));
         return Ok(warning.map(|it| Finding { remedy: Some("join without a copy: --seed never".to_owned()), ..it }));
     }
     // The leader sends the data sooner than a copy is made and loaded, but only a copy can be limited.
@@ -50,7 +51,7 @@ pub(in crate::pipeline) async fn choose(run: &mut Run, view: &View) -> Result<Op
     Ok(Some(match source {
         Ok(Source { name, db_size, .. }) => {
             let (size, rate) = (human::bytes(db_size), human::bytes(rate));
-            report(
+            Finding::new(
                 Severity::Info,
                 "copy-first",
                 format!("copying {name}'s database first ({size}, at up to {rate} a second)"),
