@@ -5,7 +5,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::text_value::deserialize_from_text;
-use serde::de::Deserialize;
 
 /// A duration as Go writes it: `2m0s`, `1.5h`, `300ms`. Never negative, and at most a year.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,6 @@ use std::path::{Component, Path, PathBuf};
 use std::str::FromStr;
 
 use crate::text_value::deserialize_from_text;
-use serde::Deserialize;
 
 /// An absolute path without `..`.
 #[derive(Clone, Debug, PartialEq, Eq)]

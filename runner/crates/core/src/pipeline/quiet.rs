@@ -2,7 +2,7 @@
 //!
 //! etcd counts the entries of a snapshot as committed, but as applied only once the member applies a later entry
 //! (`applySnapshot` and `apply`, server/etcdserver/server.go). Until then the member seems to be behind although it has all
-//! data. One that seems to be over [`REFUSES`] entries behind also refuses every proposal (etcd 3.6 and 3.7). If that is the
+//! data. One that seems to be over `REFUSES` entries behind also refuses every proposal (etcd 3.6 and 3.7). If that is the
 //! proposal of its own name, it does not serve clients, and tries again without a pause.
 
 use std::time::Duration;

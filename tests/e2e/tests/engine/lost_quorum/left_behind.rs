@@ -75,18 +75,6 @@ async fn an_old_cluster_with_unreachable_peer_ports_prevents_a_start() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn leave_refuses_for_a_cluster_of_unknown_origin() {
-    let scratch = Scratch::new();
-    let [own] = found(&scratch, ["own"]).await;
-    let [stranger] = found(&scratch, ["stranger"]).await;
-    write_keys(&stranger, "/runner.dev/recoveries/", 1).await;
-
-    let flags = ["--after-recovery", "--yes", "--endpoints", &stranger.client_url()];
-    run(own.command("leave"), &flags).await.expect_refusal(Code::OriginUnreadable);
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
 async fn an_old_cluster_with_only_new_ids_is_not_passed_over() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;

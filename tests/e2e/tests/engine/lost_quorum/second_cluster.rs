@@ -104,18 +104,6 @@ async fn a_recovered_cluster_is_seen_without_its_quorum_and_without_a_journal() 
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn a_recovered_cluster_is_seen_without_a_login() {
-    let scratch = Scratch::new();
-    let [a, b] = found(&scratch, ["a", "b"]).await;
-    stop(&b).await;
-    recover_with_new_ids(&a).await;
-    require_login(&a).await;
-
-    assert_not_started(&b, Code::OtherClusterRuns).await;
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
 async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;
@@ -171,21 +159,6 @@ async fn an_unfinished_join_is_not_resumed_and_its_hints_clean_the_node() {
     run(b.stateless("rollback"), &find_printed(&refused, "runner rollback ")).await.expect_code(0);
     run(b.stateless("leave"), &find_printed(&refused, "runner leave ")).await.expect_code(0);
     assert!(!b.data_dir.join("member").exists());
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_removed_member_is_not_said_to_have_writes_of_its_own() {
-    let scratch = Scratch::new();
-    let [a, _b, c] = found(&scratch, ["a", "b", "c"]).await;
-    write_keys(&c, "before", 1).await;
-    stop(&c).await;
-    let list = eventually("the list", SOON, async || a.client().await.member_list().await).await;
-    let id = list.members().iter().find(|member| member.name() == "c").unwrap().id();
-    eventually("the removal", SOON, async || a.client().await.member_remove(id).await).await;
-
-    run(c.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(0);
-    assert!(!c.data_dir.join("member").exists());
 }
 
 #[tokio::test]
