@@ -31,10 +31,10 @@ use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, Waiver};
-use runner_core::terms::Severity;
 use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
+use runner_core::pipeline::Finding;
 
 /// How the message of a problem begins that is only a warning in a run.
 const MISTAKE_PREFIX: &str = "a mistake: ";
@@ -346,30 +346,14 @@ async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
 
 fn describe_mistake(plugin: &str, mistake: &SettingProblem) -> EventKind {
     let message = format!("a rule of {plugin} may never apply: {}: {}", mistake.path, mistake.message);
-    make_warning(MISTAKE_CODE, message, "correct the rule")
+    Finding::warning(MISTAKE_CODE, message).with_remedy("correct the rule").to_event()
 }
 
 fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind {
     let message =
         format!("{plugin} is pinned to {pinned}, which an earlier runner had built in; this runner uses its own version");
-    make_warning(
-        EARLIER_PIN_CODE,
-        message,
-        "remove the `digest` of the built-in plugin when you next change the policy or the profile",
-    )
-}
-
-fn make_warning(code: &str, message: String, remedy: &str) -> EventKind {
-    EventKind::Finding {
-        source: "runner".to_owned(),
-        severity: Severity::Warning,
-        code: code.to_owned(),
-        message,
-        remedy: Some(remedy.to_owned()),
-        member: None,
-        waived: None,
-        monitored: false,
-    }
+    let remedy = "remove the `digest` of the built-in plugin when you next change the policy or the profile";
+    Finding::warning(EARLIER_PIN_CODE, message).with_remedy(remedy).to_event()
 }
 
 /// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a removal.

@@ -12,15 +12,7 @@ pub(super) const MAX_PATH: usize = 200;
 
 /// Formats a number of bytes for people: `16 MiB`, `1.5 KiB`.
 pub(super) fn bytes(n: u64) -> String {
-    const UNITS: [&str; 4] = ["B", "KiB", "MiB", "GiB"];
-    let mut unit = 0;
-    let mut value = n as f64;
-    while value >= 1024.0 && unit + 1 < UNITS.len() {
-        value /= 1024.0;
-        unit += 1;
-    }
-    let digits = if unit == 0 || value.fract() < 0.05 { 0 } else { 1 };
-    format!("{value:.digits$} {}", UNITS[unit])
+    runner_core::human::bytes(n).replace(".0 ", " ")
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::ApiError;
-use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::terms::Severity;
+use runner_core::event::{Event, EventSink};
+use runner_core::pipeline::Finding;
 
 /// Emits warnings to a run's event sink, each only once.
 #[derive(Clone)]
@@ -25,16 +25,8 @@ impl WarningLog {
     pub fn warn(&self, code: &str, message: String, remedy: Option<&str>) {
         let fresh = self.told.lock().unwrap_or_else(PoisonError::into_inner).insert(format!("{code}: {message}"));
         if fresh {
-            self.sink.emit(Event::now(EventKind::Finding {
-                source: "runner".to_owned(),
-                severity: Severity::Warning,
-                code: code.to_owned(),
-                message,
-                remedy: remedy.map(str::to_owned),
-                member: None,
-                waived: None,
-                monitored: false,
-            }));
+            let finding = Finding { remedy: remedy.map(str::to_owned), ..Finding::warning(code, message) };
+            self.sink.emit(Event::now(finding.to_event()));
         }
     }
 

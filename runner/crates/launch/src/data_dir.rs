@@ -228,16 +228,15 @@ pub fn ensure(path: &Path) -> Result<bool, Problem> {
 /// that cannot be read or disappear meanwhile are not counted. Neither is the write-ahead log, because etcd makes its
 /// files 64 MB large before there is anything in them.
 pub(super) fn size(path: &Path) -> u64 {
-    files(&path.join("member/snap"))
+    measure(&path.join("member/snap"))
 }
 
-fn files(path: &Path) -> u64 {
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    let sizes = entries.filter_map(|entry| {
-        let found = entry.metadata().ok()?;
-        Some(if found.is_dir() { files(&entry.path()) } else { found.len() })
-    });
-    sizes.sum()
+/// Returns the size of a file, or of all that is in a directory. What cannot be read counts as empty.
+pub(crate) fn measure(path: &Path) -> u64 {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| measure(&entry.path())).sum(),
+        Err(_) => path.metadata().map_or(0, |file| file.len()),
+    }
 }
 
 fn look(path: &Path) -> Result<Option<Metadata>, Problem> {

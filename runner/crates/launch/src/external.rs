@@ -13,6 +13,7 @@ use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{
     DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
 };
+use runner_core::text::quote_for_shell;
 
 /// Tells the operator what to do, in several lines.
 pub type Announce = Box<dyn Fn(String) + Send + Sync>;
@@ -233,20 +234,14 @@ fn instructions(spec: &MemberSpec, flags: &[Flag]) -> String {
     };
     let mut lines = vec![what];
     let arguments: Vec<_> =
-        flags.iter().map(|(name, value)| format!("  {}", quoted(&format!("--{name}={value}")))).collect();
+        flags.iter().map(|(name, value)| format!("  {}", quote_for_shell(&format!("--{name}={value}")))).collect();
     lines.push(String::new());
     lines.push(format!("  etcd \\\n  {}", arguments.join(" \\\n  ")));
     lines.push(String::new());
     lines.push("or with these variables in its environment:".to_owned());
     lines.push(String::new());
-    lines.extend(flags::variables(flags).map(|(name, value)| format!("  {name}={}", quoted(value))));
+    lines.extend(flags::variables(flags).map(|(name, value)| format!("  {name}={}", quote_for_shell(value))));
     lines.join("\n")
-}
-
-/// Quotes the text for a shell, if it needs quotes.
-fn quoted(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+[]".contains(c);
-    if text.chars().all(plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 #[cfg(test)]

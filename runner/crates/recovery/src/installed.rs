@@ -56,7 +56,7 @@ pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
         Ok(StoredData {
             term: stored::read_term(file)?,
             cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
-            removed: stored::read_removed(file)?,
+            removed: Vec::from_iter(Contents::read_removed(file)?),
             position: Position { index: Some(index), ..stored::read_position(file).unwrap_or_default() },
             members: Contents::read_members(file)?,
             alarms: stored::read_alarms(file)?,

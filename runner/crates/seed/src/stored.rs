@@ -13,7 +13,7 @@ use runner_core::requirement::Requirement;
 use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
 use super::bolt::{Database, Direction, ReadAt};
-use super::contents::{ContentsError, entries, removed};
+use super::contents::{ContentsError, entries};
 
 /// A key of the bucket `alarm` (`etcdserverpb.AlarmMember`).
 #[derive(Message)]
@@ -95,11 +95,6 @@ fn read_keys<F: ReadAt + ?Sized>(
         true
     })?;
     Ok(found)
-}
-
-/// Returns the members that the cluster has removed.
-pub fn read_removed<F: ReadAt + ?Sized>(file: &F) -> Result<Vec<MemberId>, ContentsError> {
-    Ok(Vec::from_iter(removed(&Database::open_preallocated(file)?)?))
 }
 
 /// Returns the raft term of the last entry, or `None` if the database lacks it, as in etcd 3.4.

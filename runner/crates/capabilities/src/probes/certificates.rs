@@ -2,13 +2,11 @@
 
 use std::fs::File;
 use std::io::Read as _;
-use std::net::IpAddr;
 use std::path::Path;
 
 use rustix::fs::OFlags;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use super::beneath;
@@ -48,7 +46,8 @@ pub(super) fn describe(der: &CertificateDer<'_>) -> Option<Certificate> {
     let (_, certificate) = X509Certificate::from_der(der).ok()?;
     let millis = |seconds: i64| u64::try_from(seconds).unwrap_or(0).saturating_mul(1000);
     let alternative = certificate.subject_alternative_name().ok().flatten();
-    let names = alternative.map(|names| names.value.general_names.iter().filter_map(name).collect());
+    let names = alternative
+        .map(|names| names.value.general_names.iter().filter_map(runner_tls::pki::read_alternative_name).collect());
     Some(Certificate {
         subject: certificate.subject().to_string(),
         issuer: certificate.issuer().to_string(),
@@ -57,18 +56,6 @@ pub(super) fn describe(der: &CertificateDer<'_>) -> Option<Certificate> {
         names: names.unwrap_or_default(),
         authority: certificate.is_ca(),
     })
-}
-
-/// Returns a DNS name or an address, or `None` for other kinds of names.
-fn name(name: &GeneralName<'_>) -> Option<String> {
-    match name {
-        GeneralName::DNSName(text) => Some((*text).to_owned()),
-        GeneralName::IPAddress(bytes) => {
-            let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-            v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from)).ok().map(|address| address.to_string())
-        }
-        _ => None,
-    }
 }
 
 #[cfg(test)]

@@ -83,13 +83,7 @@ pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joine
         if blocker.code == AT_OTHER_URL {
             findings.clear();
         }
-        findings.push(Finding {
-            severity: Severity::Error,
-            code: blocker.code.to_owned(),
-            message: blocker.message.clone(),
-            remedy: Some(blocker.remedy.clone()),
-            member: None,
-        });
+        findings.push(Finding::error(blocker.code, &blocker.message).with_remedy(&blocker.remedy));
     }
     findings
 }

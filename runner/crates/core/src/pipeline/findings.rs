@@ -43,18 +43,14 @@ impl Counts {
 
 /// Reports a warning of runner itself.
 pub(super) fn warn(run: &mut Run, code: &str, message: &str) {
-    let (code, message) = (code.to_owned(), message.to_owned());
-    let finding = Finding { severity: Severity::Warning, code, message, remedy: None, member: None };
-    run.emit(describe_finding("runner", &finding, None, false));
+    run.emit(Finding::warning(code, message).to_event());
 }
 
 /// Reports a refusal as a finding, which carries its code. Returns the failure that ends the step.
 pub(super) fn report(run: &mut Run, failure: Failure) -> Failure {
     if let Some(code) = failure.code() {
-        let (code, message) = (code.name().to_owned(), failure.message.clone());
-        let finding =
-            Finding { severity: Severity::Error, code, message, remedy: failure.hints.first().cloned(), member: None };
-        run.emit(describe_finding("runner", &finding, None, false));
+        let finding = Finding { remedy: failure.hints.first().cloned(), ..Finding::error(code.name(), &failure.message) };
+        run.emit(finding.to_event());
     }
     failure.without_code()
 }

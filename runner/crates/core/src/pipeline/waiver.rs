@@ -44,37 +44,29 @@ impl Waiver {
     /// that it would cover.
     pub(crate) fn expiry(&self, plugin: &str, needed: bool) -> EventKind {
         let until = self.until.map(|until| until.to_string()).unwrap_or_default();
-        EventKind::Finding {
-            source: "runner".to_owned(),
-            severity: if needed { Severity::Warning } else { Severity::Info },
-            code: "waiver-expired".to_owned(),
-            message: format!(
-                "the waiver for {plugin}'s {} expired at {until} and no longer applies (its reason: {})",
-                self.code, self.reason
-            ),
-            remedy: Some("fix what it covers, or give it a later date; remove a waiver that is no longer needed".to_owned()),
-            member: self.member.clone(),
-            waived: None,
-            monitored: false,
-        }
+        let severity = if needed { Severity::Warning } else { Severity::Info };
+        let message = format!(
+            "the waiver for {plugin}'s {} expired at {until} and no longer applies (its reason: {})",
+            self.code, self.reason
+        );
+        let remedy = "fix what it covers, or give it a later date; remove a waiver that is no longer needed";
+        let mut finding = Finding::new(severity, "waiver-expired", message).with_remedy(remedy);
+        finding.member.clone_from(&self.member);
+        finding.to_event()
     }
 
     /// Returns a warning if the waiver misses one of these errors only because that error names no member.
     pub(crate) fn explain_miss(&self, plugin: &str, errors: &[Finding]) -> Option<EventKind> {
         let member = self.member.as_ref()?;
-        errors.iter().any(|error| error.code == self.code && error.member.is_none()).then(|| EventKind::Finding {
-            source: "runner".to_owned(),
-            severity: Severity::Warning,
-            code: "waiver-unmatched".to_owned(),
-            message: format!(
-                "the waiver for {plugin}'s {} does not apply: it is for the member {member}, but the finding names no member",
-                self.code
-            ),
-            remedy: Some("remove `member` from the waiver to waive every finding with this code".to_owned()),
-            member: None,
-            waived: None,
-            monitored: false,
-        })
+        if !errors.iter().any(|error| error.code == self.code && error.member.is_none()) {
+            return None;
+        }
+        let message = format!(
+            "the waiver for {plugin}'s {} does not apply: it is for the member {member}, but the finding names no member",
+            self.code
+        );
+        let remedy = "remove `member` from the waiver to waive every finding with this code";
+        Some(Finding::warning("waiver-unmatched", message).with_remedy(remedy).to_event())
     }
 }
 

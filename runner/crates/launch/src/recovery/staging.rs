@@ -9,6 +9,7 @@ use std::process::Stdio;
 use tokio::process::Command;
 
 use super::{PrivateEtcd, Programs};
+use crate::data_dir::measure;
 use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, wal_dir};
 use crate::process_table::{self, Process};
 use crate::program::EtcdProgram;
@@ -319,14 +320,6 @@ fn remove_folder(folder: &Path) -> Result<(), Problem> {
 
 fn describe(act: &str, path: &Path, error: &io::Error) -> Problem {
     Problem::new(format!("cannot {act} {}: {error}", path.display()))
-}
-
-/// Returns the size of a file, or of all that is in a folder. What cannot be read counts as empty.
-fn measure(path: &Path) -> u64 {
-    match fs::read_dir(path) {
-        Ok(entries) => entries.flatten().map(|entry| measure(&entry.path())).sum(),
-        Err(_) => path.metadata().map_or(0, |file| file.len()),
-    }
 }
 
 /// Follows links, so that etcd writes to no file of the original.

@@ -7,6 +7,7 @@ use std::path::Path;
 use prost::Message;
 
 use super::messages::{Metadata, Record};
+use super::writes::read_record;
 use super::{WORD, crc32c, kind};
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::Identity;
@@ -73,18 +74,13 @@ fn parse(mut bytes: &[u8]) -> Result<Identity, WalError> {
 }
 
 fn next_record(bytes: &mut &[u8]) -> Result<Record, WalError> {
-    let (word, rest) = bytes.split_first_chunk::<WORD>().ok_or(WalError::Damaged("it is cut short"))?;
-    let word = u64::from_le_bytes(*word);
-    let length = usize::try_from(word & 0x00ff_ffff_ffff_ffff)
-        .map_err(|_| WalError::Damaged("the length of a record is impossible"))?;
-    let padding = if word >> 63 == 1 { (word >> 56 & 7) as usize } else { 0 };
-    if length == 0 {
-        return Err(WalError::Damaged("it is empty"));
+    let has_length = bytes.len() >= WORD;
+    match read_record(bytes) {
+        Ok(Some(record)) => Ok(record),
+        Ok(None) if has_length => Err(WalError::Damaged("it is empty")),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(WalError::Damaged("a record cannot be read")),
+        _ => Err(WalError::Damaged("it is cut short")),
     }
-    let frame =
-        length.checked_add(padding).filter(|frame| *frame <= rest.len()).ok_or(WalError::Damaged("it is cut short"))?;
-    *bytes = &rest[frame..];
-    Record::decode(&rest[..length]).map_err(|_| WalError::Damaged("a record cannot be read"))
 }
 
 #[cfg(test)]

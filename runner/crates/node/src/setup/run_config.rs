@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use runner_config::policy::Backup;
 use runner_core::cluster::Member;
-use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::event::{Event, EventSink};
 use runner_core::pipeline::{
     Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Platform, Seeder, Services,
 };
@@ -240,7 +240,9 @@ impl RunConfig {
             None => lock,
         };
         let change = workflow.change_kind();
-        self.list_policy_notes(change, &defaults.distribution).iter().for_each(|note| tell(&*sink, note));
+        self.list_policy_notes(change, &defaults.distribution)
+            .iter()
+            .for_each(|note| sink.emit(Event::now(note.to_event())));
         let place = PluginPlace {
             cluster: Arc::clone(&cluster),
             endpoints: plan.endpoints.clone(),
@@ -257,7 +259,7 @@ impl RunConfig {
         // Those of a check end soon, on purpose.
         trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
         let certificates = certificates::findings(&trust, self.launcher.tls(), &self.launcher.tls_files(), &plan.name);
-        self.notes.iter().chain(&certificates).for_each(|finding| tell(&*sink, finding));
+        self.notes.iter().chain(&certificates).for_each(|finding| sink.emit(Event::now(finding.to_event())));
         let version_file = self.plugin_cache.as_deref().and_then(Path::parent).map(|cache| cache.join("etcd-version.json"));
         let launcher = self.launcher.build(version_file, announce);
         let platform: Option<Arc<dyn Platform>> = Some(Arc::new(ControlPlane {
@@ -340,20 +342,6 @@ pub(crate) fn open_backups<'a>(
         let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
         Arc::new(BackupFolder::new(Arc::clone(cluster), backup.folder.clone(), keep, max_age)) as Arc<dyn Backups>
     }))
-}
-
-fn tell(sink: &dyn EventSink, finding: &Finding) {
-    let Finding { severity, code, message, remedy, member } = finding.clone();
-    sink.emit(Event::now(EventKind::Finding {
-        source: "runner".to_owned(),
-        severity,
-        code,
-        message,
-        remedy,
-        member,
-        waived: None,
-        monitored: false,
-    }));
 }
 
 /// Creates the run's configuration, without notes.

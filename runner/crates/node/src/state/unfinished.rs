@@ -1,7 +1,7 @@
 //! Finds the runs that wait for an operator.
 
 use runner_core::cluster::{MemberId, View};
-use runner_core::pipeline::{Failure, Finding, JournalState, Severity};
+use runner_core::pipeline::{Failure, Finding, JournalState};
 use runner_core::runner;
 use runner_recovery::Recovery;
 use serde::Serialize;
@@ -46,8 +46,7 @@ impl Run {
             runner!("resume"),
             runner!("rollback")
         );
-        let code = "replacement-unfinished".to_owned();
-        Some(Finding { severity: Severity::Warning, code, message, remedy: Some(remedy), member: None })
+        Some(Finding::warning("replacement-unfinished", message).with_remedy(remedy))
     }
 }
 

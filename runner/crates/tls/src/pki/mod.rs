@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 
+pub use self::names::read_alternative_name;
 use crate::{ClientTls, TlsError, pem};
 pub use error::PkiError;
 pub use given::GivenFiles;

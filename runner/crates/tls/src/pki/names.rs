@@ -49,6 +49,15 @@ fn covers(pattern: &str, host: &str) -> bool {
     }
 }
 
+/// Returns a certificate's DNS name or address, or `None` for other kinds of names.
+pub fn read_alternative_name(name: &GeneralName<'_>) -> Option<String> {
+    match name {
+        GeneralName::DNSName(host) => Some((*host).to_owned()),
+        GeneralName::IPAddress(bytes) => address(bytes).map(|address| address.to_string()),
+        _ => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,7 +9,7 @@ use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, clock};
 use tokio_rustls::rustls::pki_types::CertificateDer;
-use x509_parser::extensions::{GeneralName, ParsedExtension};
+use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::X509Certificate;
 
 use super::issue::{Authority, LEAF_DAYS, Usage};
@@ -191,7 +191,8 @@ fn read_own_usage(cert: &X509Certificate<'_>) -> Option<Usage> {
     for extension in cert.extensions() {
         match extension.parsed_extension() {
             ParsedExtension::SubjectAlternativeName(names) => {
-                usage.alternative_names = names.general_names.iter().map(read_name).collect::<Option<_>>()?;
+                usage.alternative_names =
+                    names.general_names.iter().map(names::read_alternative_name).collect::<Option<_>>()?;
             }
             ParsedExtension::ExtendedKeyUsage(purposes) if purposes.client_auth => {
                 usage.serves = purposes.server_auth;
@@ -205,14 +206,6 @@ fn read_own_usage(cert: &X509Certificate<'_>) -> Option<Usage> {
     }
     let has_own_subject = subject.iter_attributes().count() == 1 + usize::from(usage.organization.is_some());
     (required == 3 && has_own_subject && serial::is_derived(cert)).then_some(usage)
-}
-
-fn read_name(name: &GeneralName<'_>) -> Option<String> {
-    match name {
-        GeneralName::DNSName(host) => Some((*host).to_owned()),
-        GeneralName::IPAddress(bytes) => names::address(bytes).map(|address| address.to_string()),
-        _ => None,
-    }
 }
 
 fn read_end(cert: &X509Certificate<'_>) -> Timestamp {

@@ -32,7 +32,15 @@ const SIGNS_OF_FINDINGS: [&str; 6] = ["Finding", "Cause::", "Blocker", "warn(", 
 const OTHER_WORDS: &str = "advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node forbid-bootstrap go-back healthcheck-client if-present \
     ignore-api-endpoint ignore-newer is kubeadm-join log-outputs override-policy password-file pki-dir rolled-back run-started start-member state-dir";
 /// What stands before a code of one word.
-const CODE_OPENINGS: [&str; 4] = ["code:", "Severity::Info,", "Severity::Warning,", "Severity::Error,"];
+const CODE_OPENINGS: [&str; 7] = [
+    "code:",
+    "Finding::info(",
+    "Finding::warning(",
+    "Finding::error(",
+    "Severity::Info,",
+    "Severity::Warning,",
+    "Severity::Error,",
+];
 
 fn find_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")

@@ -7,6 +7,7 @@ use runner_supply::{Entry, Store};
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::table::align;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -55,13 +56,5 @@ fn table(entries: &[Entry]) -> String {
     let row = |entry: &Entry| {
         [entry.name.clone(), entry.digest.short(), entry.contract.clone(), signer(entry), entry.source.clone()]
     };
-    let heading = ["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"].map(str::to_owned);
-    let rows: Vec<[String; 5]> = std::iter::once(heading).chain(entries.iter().map(row)).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
-    let widths = [0, 1, 2, 3].map(width);
-    let line = |row: &[String; 5]| {
-        let cells = widths.iter().zip(row).map(|(width, cell)| format!("{cell:width$}  "));
-        cells.collect::<String>() + &row[4]
-    };
-    rows.iter().map(line).collect::<Vec<_>>().join("\n")
+    align(["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"], entries.iter().map(row)).join("\n")
 }

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::Problem;
 use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
+use crate::decision::describe_finding;
+use crate::event::EventKind;
 use crate::event::{Event, Usage};
 use crate::pipeline::Waiver;
 use crate::summary::{PolicySummary, UnusablePlugin};
@@ -88,6 +90,11 @@ impl Finding {
     #[must_use]
     pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
         Self { remedy: Some(remedy.into()), ..self }
+    }
+
+    /// Returns the event that reports this finding as runner's own.
+    pub fn to_event(&self) -> EventKind {
+        describe_finding("runner", self, None, false)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Says before any change what this node lacks of a working control-plane node.
 
-use runner_core::pipeline::{Failure, Finding, Severity};
+use runner_core::pipeline::{Failure, Finding};
 use runner_core::refusal::Code;
 use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
@@ -57,8 +57,7 @@ impl NodeJoin<'_> {
         let missing = describe_missing_files(&own.list_missing_files());
         let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
         if let (Some(message), false) = (missing.clone(), is_strict) {
-            let (code, remedy) = (Code::ApiServerFileMissing.name().to_owned(), Some(COPY_HINT.to_owned()));
-            findings.push(Finding { severity: Severity::Warning, code, message, remedy, member: None });
+            findings.push(Finding::warning(Code::ApiServerFileMissing.name(), message).with_remedy(COPY_HINT));
         }
         self.host.report_findings(&findings);
         match missing {
