@@ -236,7 +236,7 @@ async fn the_record_says_which_cluster_is_the_recovered_one_while_its_first_node
     let status = run(d.command("status"), &["--output=json"]).await.stdout;
 
     let status: serde_json::Value = serde_json::from_str(&status).unwrap();
-    let causes = status["findings"].as_array().unwrap();
+    let causes = status["problems"].as_array().unwrap();
     let split = causes.iter().find(|cause| cause["code"] == "second-cluster").unwrap_or_else(|| panic!("{status:#}"));
     // The recovered cluster comes first, and has the node that is down.
     let message = split["message"].as_str().unwrap();
