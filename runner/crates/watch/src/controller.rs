@@ -151,7 +151,10 @@ impl<H: Host> Controller<'_, H> {
             }
             Look::Nothing => self.find_absent().await.map_or_else(|| self.pause(), State::Evict),
             Look::Unreachable => self.pause(),
-            Look::OtherCluster(error) => return Err(Failure::cluster("the cluster was replaced by another one", &error)),
+            Look::OtherCluster(error) => {
+                let failure = Failure::cluster("the cluster was replaced by another one", &error);
+                return Err(failure.hint("after a restore by hand, stop the old members, and restart the watcher"));
+            }
         })
     }
 

@@ -4,13 +4,14 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
 use runner_core::refusal::Code;
-use runner_harness::running::end;
+use runner_harness::running::{end, running_on};
 use runner_harness::{
     Finished, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, eventually, find_etcdutl, free_port, newest,
 };
 use rustix::process::Signal;
 use serde_json::Value;
 
+use super::lost_quorum::survivors::found;
 use super::own_member::run_on;
 
 /// Returns a command of a machine that has no member, for a cluster without TLS.
@@ -269,4 +270,37 @@ async fn certificates_that_have_stopped_the_cluster_are_named() {
         shown["problems"][1]["message"].as_str().unwrap().starts_with("the peer certificate of m2 expired"),
         "{shown:#}"
     );
+}
+
+/// `kubeadm reset` on another node, or `etcdctl member remove`, leaves the member's data where it is.
+#[tokio::test]
+async fn a_node_learns_that_another_tool_has_removed_its_member() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    let id = b.client().await.status().await.unwrap().header().unwrap().member_id();
+    eventually("the removal", SOON, async || a.client().await.member_remove(id).await).await;
+    // etcd exits once it has applied its own removal.
+    eventually("the end of b", SOON, async || match running_on(&b.data_dir).is_empty() {
+        true => Ok(()),
+        false => Err("it runs"),
+    })
+    .await;
+
+    let shown = expect_problems(|| b.command("status"), &["former-member"], 4).await;
+
+    assert!(get_step(&shown, 0).contains("`runner leave "), "{shown:#}");
+    run_on(&b, "leave", &["--yes"]).await.expect_code(0);
+}
+
+#[tokio::test]
+async fn start_after_a_refused_join_advises_a_join_and_no_recovery() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let other = Scratch::new();
+    let namesake = Node::plan(&other, "a", &newest(), Tls::Off);
+    run(namesake.join(&[a.client_url()]), &[]).await.expect_code(10);
+
+    let refused = run(namesake.command("start"), &[]).await.expect_code(2);
+
+    assert!(refused.suggests("join") && !refused.suggests("recover"), "{refused:?}");
 }

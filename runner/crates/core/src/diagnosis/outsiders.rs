@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::survey::{Survey, Witness};
 use super::{Cause, Fact, Known, Lineage, RecoveryClient, list_names, second_cluster};
 use crate::cluster::split::Reference;
-use crate::cluster::{Member, MemberId, MemberList, View};
+use crate::cluster::{MemberId, MemberList, View};
 use crate::runner;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
@@ -59,9 +59,9 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
             found.causes.push(explain_former_member(view, id, message));
         }
     }
-    if let Some(own) = find_unlisted_own(known, &reference.list).filter(|own| !told.contains(&own.id)) {
-        let message = format!("this node's member, {}, is no longer in the cluster", own.label());
-        found.causes.push(explain_former_member(view, own.id, message));
+    if let Some((id, label)) = find_unlisted_own(known, &reference.list).filter(|(id, _)| !told.contains(id)) {
+        let message = format!("this node's member, {label}, is no longer in the cluster");
+        found.causes.push(explain_former_member(view, id, message));
     }
 
     if let Some(cause) = found.causes.iter_mut().find(|cause| known.own.is_some() && cause.member == known.own) {
@@ -120,10 +120,15 @@ async fn find_writes_left_behind(
     Some(cause)
 }
 
-/// Returns this node's member if the cluster has neither it nor another one at its address.
-fn find_unlisted_own<'a>(known: &'a Known, list: &MemberList) -> Option<&'a Member> {
-    let own = known.list.as_ref()?.get(known.own?)?;
-    (list.get(own.id).is_none() && list.using_peer_url(&own.peer_urls).is_none()).then_some(own)
+/// Returns the id and the label of this node's member, if the cluster has neither that member nor another one at its address.
+fn find_unlisted_own(known: &Known, list: &MemberList) -> Option<(MemberId, String)> {
+    let id = known.own.filter(|id| list.get(*id).is_none())?;
+    if let Some(own) = known.list.as_ref()?.get(id) {
+        return list.using_peer_url(&own.peer_urls).is_none().then(|| (id, own.label()));
+    }
+    // A member that has applied its own removal is missing from its own list, too.
+    let removed = known.holdings.as_ref()?.lineage.removed.as_ref()?;
+    removed.contains(&id).then(|| (id, id.to_string()))
 }
 
 fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {

@@ -79,6 +79,9 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
     }
     let held = state.member_journal()?;
     let (plan, mut config) = RunConfig::of_state(held.journal.state())?;
+    if member.is_none() && !held.journal.state().unfinished() {
+        check_has_data(&config.launcher, &name).await?;
+    }
     // The newest journal may be that of a repeated join, whose settings have never started the member.
     if let Some(installed @ (ChosenLauncher::StaticPod(_) | ChosenLauncher::Systemd(_))) =
         member.map(|member| member.config.launcher)
@@ -86,6 +89,16 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         config.launcher = installed;
     }
     Ok((name, start(plan, config, state, held.journal.state().clone(), &order, host).await?))
+}
+
+/// Fails if a run that has left no member has left no data either. Nothing was lost then.
+async fn check_has_data(launcher: &ChosenLauncher, name: &str) -> Result<(), Failure> {
+    let Some(installation) = launcher.installation() else { return Ok(()) };
+    if !matches!(installation.get_launcher().data_dir().await, Ok(DataDir::Absent | DataDir::Empty)) {
+        return Ok(());
+    }
+    Err(Failure::bad_input(format!("this node has no member {name}: its join was refused or undone, or it has left"))
+        .hint(format!("to add this node to a cluster, run {}", runner!("join --endpoints URL"))))
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.

@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use super::{assert_members, read_all, recover, run};
 
 /// Founds a cluster on the first node, and joins the others.
-pub(super) async fn found<const COUNT: usize>(scratch: &Scratch, names: [&str; COUNT]) -> [Node; COUNT] {
+pub(crate) async fn found<const COUNT: usize>(scratch: &Scratch, names: [&str; COUNT]) -> [Node; COUNT] {
     found_with(scratch, &newest(), names).await
 }
 
