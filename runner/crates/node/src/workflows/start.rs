@@ -98,7 +98,7 @@ async fn check_has_data(launcher: &ChosenLauncher, name: &str) -> Result<(), Fai
         return Ok(());
     }
     Err(Failure::bad_input(format!("this node has no member {name}: its join was refused or undone, or it has left"))
-        .hint(format!("to add this node to a cluster, run {}", runner!("join --endpoints URL"))))
+        .hint(format!("to add this node to a cluster, run {}", runner!("join"))))
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
