@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::sync::{Mutex, PoisonError};
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 
 use crate::secrets::{self, Secrets};
 use crate::{http, refuse_http_grant};
@@ -21,7 +21,7 @@ pub struct OfflineProvider {
 impl OfflineProvider {
     /// Returns what could not be verified when this plugin was loaded, one sentence each.
     pub fn list_notes(&self, plugin: &str) -> Vec<String> {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner).get(plugin).cloned().unwrap_or_default()
+        self.notes.lock().get(plugin).cloned().unwrap_or_default()
     }
 }
 
@@ -58,7 +58,7 @@ impl CapabilityProvider for OfflineProvider {
                     .extend(missing.map(|path| format!("not verified: probes.{key}: {} is not found here", path.display())));
             }
         }
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner).insert(plugin.to_owned(), notes);
+        self.notes.lock().insert(plugin.to_owned(), notes);
         Ok(Vec::new())
     }
 }

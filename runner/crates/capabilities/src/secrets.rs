@@ -6,8 +6,9 @@ use std::fs::File;
 use std::io::Read as _;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rustix::fs::OFlags;
 
 use runner_config::capabilities::{HostError, response_limit};
@@ -26,7 +27,7 @@ pub(super) struct Secrets(Arc<Mutex<BTreeMap<(String, String), String>>>);
 impl Secrets {
     /// Returns the secret if it was read before and fits into the answer.
     pub(super) fn known(&self, plugin: &str, name: &str) -> Option<String> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         known.get(&(plugin.to_owned(), name.to_owned())).filter(|text| text.len() <= response_limit()).cloned()
     }
 
@@ -36,7 +37,7 @@ impl Secrets {
             HostError::new(&refused.kind, format!("the secret {name:?} cannot be used: {}", refused.message))
         };
         let text = text.and_then(whole).map_err(about)?;
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert((plugin.to_owned(), name.to_owned()), text.clone());
+        self.0.lock().insert((plugin.to_owned(), name.to_owned()), text.clone());
         Ok(text)
     }
 }

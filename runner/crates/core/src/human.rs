@@ -97,6 +97,11 @@ pub fn parse_duration(text: &str) -> Result<Duration, humantime::DurationError> 
     }
 }
 
+/// Returns `1 voter` or `3 voters`.
+pub fn count_noun(number: usize, noun: &str) -> String {
+    if number == 1 { format!("1 {noun}") } else { format!("{number} {noun}s") }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

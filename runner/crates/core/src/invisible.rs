@@ -6,7 +6,8 @@
 use std::fmt;
 
 /// An invisible character and its place. Both numbers count from 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("line {line}, column {column} has {}: {}", describe(*character), self.remedy())]
 pub struct Invisible {
     /// The character.
     pub character: char,
@@ -20,12 +21,6 @@ impl Invisible {
     /// Returns what to do about the character.
     pub fn remedy(&self) -> &'static str {
         if self.character.is_whitespace() { "replace it with an ordinary space" } else { "delete it" }
-    }
-}
-
-impl fmt::Display for Invisible {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}, column {} has {}: {}", self.line, self.column, describe(self.character), self.remedy())
     }
 }
 

@@ -11,7 +11,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
+
+use parking_lot::Mutex;
 
 /// Unicode sets aside 32 characters from this one on for a program's internal use.
 const FIRST_NONCHARACTER: u32 = 0xfdd0;
@@ -174,7 +176,7 @@ pub fn render_plainly(text: &str) -> Cow<'_, str> {
 /// Returns a hint that has no variable part as the `&'static str` that a public function promises. Each hint is kept once.
 pub fn intern(hint: String) -> &'static str {
     static HINTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut hints = HINTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut hints = HINTS.lock();
     let kept = hints.get(hint.as_str()).copied().unwrap_or_else(|| hint.leak());
     hints.insert(kept);
     kept

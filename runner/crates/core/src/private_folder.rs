@@ -1,7 +1,7 @@
 //! A private folder: only the current user can write to it, files are written whole, and links are never followed.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -84,12 +84,7 @@ impl Folder {
         })?;
         let file = File::from(file);
         ours(&file, FileType::RegularFile)?;
-        let mut content = Vec::with_capacity(file.metadata()?.len().min(limit) as usize + 1);
-        file.take(limit + 1).read_to_end(&mut content)?;
-        if content.len() as u64 > limit {
-            return Err(refused("it is too large"));
-        }
-        Ok(content)
+        crate::user_file::read_open(file, limit)
     }
 
     /// Writes a whole file (mode 0600) in one step, and makes sure that it is on the disk.

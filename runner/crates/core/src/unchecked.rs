@@ -4,7 +4,9 @@
 //! forward the method would then switch a check off in silence. So each such default calls [`note`], and the run warns.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 tokio::task_local! {
     static NOTES: Arc<Mutex<Notes>>;
@@ -24,7 +26,7 @@ pub(crate) fn note(method: &'static str, question: &str) {
 /// Notes that nobody has checked `question` for another reason, such as a call of `method` that has failed.
 pub(crate) fn note_because(method: &'static str, question: &str, reason: &str) {
     let _ = NOTES.try_with(|notes| {
-        let mut notes = notes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notes = notes.lock();
         if notes.noted_methods.insert(method) {
             notes.unreported.push(format!("not checked: {question}, because {reason}"));
         }
@@ -38,6 +40,6 @@ pub(crate) fn collect<F: Future>(future: F) -> impl Future<Output = F::Output> {
 
 /// Returns a sentence for each method that was noted since the last call.
 pub(crate) fn take() -> Vec<String> {
-    let taken = NOTES.try_with(|notes| std::mem::take(&mut notes.lock().unwrap_or_else(PoisonError::into_inner).unreported));
+    let taken = NOTES.try_with(|notes| std::mem::take(&mut notes.lock().unreported));
     taken.unwrap_or_default()
 }

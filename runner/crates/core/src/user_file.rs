@@ -33,7 +33,15 @@ pub fn describe_excess(size: u64, limit: u64) -> String {
 ///
 /// Fails if it cannot be read or is too large. The message does not name the path.
 pub fn read(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
-    let file = File::open(path)?;
+    read_open(File::open(path)?, limit)
+}
+
+/// Like [`read`], for a file that is open.
+///
+/// # Errors
+///
+/// Fails with [`ErrorKind::FileTooLarge`] if the file exceeds the limit.
+pub fn read_open(file: File, limit: u64) -> io::Result<Vec<u8>> {
     compare(file.metadata()?.len(), limit)?;
 
     let mut content = Vec::new();

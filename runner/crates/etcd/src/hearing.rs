@@ -4,15 +4,14 @@
 //! question uses up a stretch of that silence which no earlier question has used, and ends with a new reading.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use runner_core::cluster::{MemberId, Result};
 use tokio::time::{Instant, sleep};
 
 use super::links::{RECEIVED_BYTES, read_received, sum};
 use super::metrics::{connection, explain_missing_page, page};
-use super::silence::lock;
 
 /// The pause between two readings: two heartbeats with etcd's defaults.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -50,7 +49,7 @@ pub(super) async fn hears_from(http: &reqwest::Client, url: &str, other: MemberI
 
 /// Listens for a later question, if the member at this URL leads.
 pub(super) async fn listen_ahead(http: &reqwest::Client, url: &str, other: MemberId) {
-    let is_known = lock(&SILENCES).get(&(url.to_owned(), other)).is_some_and(|it| it.last.at.elapsed() < MAX_SILENCE_AGE);
+    let is_known = SILENCES.lock().get(&(url.to_owned(), other)).is_some_and(|it| it.last.at.elapsed() < MAX_SILENCE_AGE);
     if !is_known {
         let _ = listen(http, url, other, false).await;
     }
@@ -64,7 +63,7 @@ async fn listen(http: &reqwest::Client, url: &str, other: MemberId, is_question:
     }
     let (mut last, mut missed, mut has_led) = (first, 0, first.leadership.is_some());
     while first.at.elapsed() < LISTEN_TIMEOUT && !(has_led && missed >= MISSED_READINGS) {
-        if is_question && lock(&SILENCES).get_mut(&key).is_some_and(|silence| silence.use_stretch(last)) {
+        if is_question && SILENCES.lock().get_mut(&key).is_some_and(|silence| silence.use_stretch(last)) {
             return Ok(Some(false));
         }
         sleep(POLL_INTERVAL).await;
@@ -78,7 +77,7 @@ async fn listen(http: &reqwest::Client, url: &str, other: MemberId, is_question:
     }
 
     if has_led {
-        let mut silences = lock(&SILENCES);
+        let mut silences = SILENCES.lock();
         silences.retain(|_, silence| silence.last.at.elapsed() < MAX_SILENCE_AGE);
         let used_until = if is_question { last.at } else { first.at };
         silences.insert(key, Silence { last, stretch: last.at - first.at, used_until });

@@ -4,12 +4,12 @@
 //! needed, and thrown away when a call on it fails below gRPC, so that the next call starts afresh.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use etcd_client::{AlarmAction, AlarmType, Channel, Client, GetOptions, MemberAddOptions};
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use runner_core::text::get_authority;
 use tokio::time::{Instant, timeout};
 
@@ -205,7 +205,7 @@ impl EtcdCluster {
     }
 
     async fn connected(&self, endpoint: &str) -> Result<Connection> {
-        if let Some(known) = self.connections.lock().unwrap_or_else(PoisonError::into_inner).get(endpoint) {
+        if let Some(known) = self.connections.lock().get(endpoint) {
             return Ok(known.clone());
         }
         let target = Target::parse(endpoint, self.tls.as_ref())?;
@@ -216,7 +216,7 @@ impl EtcdCluster {
         };
         // Without credentials this sends nothing.
         let client = Client::from_channel(channel, None).await.map_err(|e| error::classify(e, &target, endpoint))?;
-        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.connections.lock();
         static NUMBER: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         Ok(connections.entry(endpoint.to_owned()).or_insert(Connection { client, target, number }).clone())
@@ -225,12 +225,12 @@ impl EtcdCluster {
     /// Closes the connection to this endpoint once its calls have ended. The next call makes a new one.
     #[doc(hidden)]
     pub fn disconnect(&self, endpoint: &str) {
-        self.connections.lock().unwrap_or_else(PoisonError::into_inner).remove(endpoint);
+        self.connections.lock().remove(endpoint);
     }
 
     /// Throws the connection away, unless another call has replaced it already.
     fn forget(&self, endpoint: &str, number: u64) {
-        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.connections.lock();
         if connections.get(endpoint).is_some_and(|c| c.number == number) {
             connections.remove(endpoint);
         }
@@ -245,7 +245,7 @@ fn late(deadline: Duration, endpoint: &str) -> ClusterError {
 #[async_trait]
 impl Cluster for EtcdCluster {
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.read_confirmed_members(endpoint).await.inspect(|list| silence::lock(&self.members).clone_from(&list.members))
+        self.read_confirmed_members(endpoint).await.inspect(|list| self.members.lock().clone_from(&list.members))
     }
 
     async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {

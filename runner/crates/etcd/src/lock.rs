@@ -6,13 +6,14 @@
 //! frozen for longer than [`LEASE_TTL`] may believe for a moment that it still holds the lock. The fence is etcd
 //! itself, which accepts one learner at a time.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use etcd_client::{Compare, CompareOp, GetOptions, KeyValue, PutOptions, SortOrder, SortTarget, Txn, TxnOp};
 use jiff::{SignedDuration, Timestamp};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
@@ -254,7 +255,7 @@ fn holder(kv: &KeyValue, before: usize) -> Queue {
 /// One renewal is one short stream, so that nothing has to be repaired when a connection or a leader is lost.
 async fn keep_alive(cluster: Arc<EtcdCluster>, endpoints: Endpoints, lease: i64, lost: Arc<AtomicBool>) {
     loop {
-        let known = endpoints.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let known = endpoints.lock().clone();
         let mut renewed = false;
         for endpoint in known {
             match lease::renew(&cluster, &endpoint, lease).await {
@@ -276,7 +277,7 @@ async fn keep_alive(cluster: Arc<EtcdCluster>, endpoints: Endpoints, lease: i64,
 
 /// Puts the endpoint first.
 fn prefer(endpoints: &Mutex<Vec<String>>, endpoint: &str) {
-    let mut known = endpoints.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut known = endpoints.lock();
     known.retain(|e| e != endpoint);
     known.insert(0, endpoint.to_owned());
 }

@@ -28,7 +28,7 @@ impl EtcdCluster {
                 return pending().await;
             }
             // Another call may still be reading the list.
-            let members = silence::lock(&self.members).clone();
+            let members = self.members.lock().clone();
             let has_endpoint =
                 |member: &&Member| member.client_urls.iter().any(|url| get_authority(url) == get_authority(endpoint));
             if let Some(silent) = members.iter().find(has_endpoint) {

@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -52,12 +53,12 @@ pub(super) async fn connect(authority: &str) -> io::Result<TcpStream> {
     loop {
         if let Ok(result) = timeout(OWN_TRY_TIME, &mut attempt).await {
             if let Some(silence) = find(authority).filter(|_| is_answer(&result)) {
-                lock(&silence).since = None;
+                silence.lock().since = None;
             }
             return result;
         }
         let followed = silence.get_or_insert_with(|| follow(authority, &addresses, began));
-        if followed.as_ref().is_some_and(|silence| lock(silence).is_proved()) {
+        if followed.as_ref().is_some_and(|silence| silence.lock().is_proved()) {
             return Err(ErrorKind::TimedOut.into());
         }
     }
@@ -69,15 +70,15 @@ pub(super) fn is_suspected(authority: &str) -> bool {
 }
 
 fn find(authority: &str) -> Option<Arc<Mutex<Silence>>> {
-    let silence = lock(&SILENCES).get(authority)?.upgrade();
-    silence.filter(|silence| lock(silence).since.is_some())
+    let silence = SILENCES.lock().get(authority)?.upgrade();
+    silence.filter(|silence| silence.lock().since.is_some())
 }
 
 fn follow(authority: &str, addresses: &[SocketAddr], began: Instant) -> Option<Arc<Mutex<Silence>>> {
-    let mut silences = lock(&SILENCES);
-    silences.retain(|_, silence| silence.upgrade().is_some_and(|silence| lock(&silence).since.is_some()));
+    let mut silences = SILENCES.lock();
+    silences.retain(|_, silence| silence.upgrade().is_some_and(|silence| silence.lock().since.is_some()));
     if let Some(silence) = silences.get(authority).and_then(Weak::upgrade) {
-        lock(&silence).needed_at = began;
+        silence.lock().needed_at = began;
         return Some(silence);
     }
     (silences.len() < MAX_ADDRESSES).then(|| {
@@ -90,10 +91,10 @@ fn follow(authority: &str, addresses: &[SocketAddr], began: Instant) -> Option<A
 }
 
 async fn keep_trying(addresses: Vec<SocketAddr>, silence: Arc<Mutex<Silence>>) {
-    let first_try_at = lock(&silence).tried_at;
+    let first_try_at = silence.lock().tried_at;
     sleep_until(first_try_at).await;
     let mut tries = FuturesUnordered::new();
-    'tries: while lock(&silence).note_try() {
+    'tries: while silence.lock().note_try() {
         tries.push(timeout(CONNECT_TIMEOUT, TcpStream::connect(addresses.as_slice())));
         let mut pause = pin!(sleep(TRY_INTERVAL));
         loop {
@@ -106,16 +107,12 @@ async fn keep_trying(addresses: Vec<SocketAddr>, silence: Arc<Mutex<Silence>>) {
             }
         }
     }
-    lock(&silence).since = None;
+    silence.lock().since = None;
 }
 
 /// The kernel or a router reports a neighbour that is off. Any other error, such as a lack of sockets, proves no silence.
 fn is_answer(result: &io::Result<TcpStream>) -> bool {
     !result.as_ref().is_err_and(|error| error.kind() == ErrorKind::HostUnreachable)
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Silence {

@@ -3,11 +3,12 @@
 //! etcd gives a token for them, which every request then has. A learner gives none, but accepts the one of a voter. So all
 //! connections share one token.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{Channel, ConnectOptions};
 use http::{HeaderValue, Request};
+use parking_lot::RwLock;
 use tokio::time::{Instant, timeout};
 use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
@@ -57,19 +58,19 @@ struct Given {
 
 impl Token {
     fn set(&self, token: Option<HeaderValue>) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Some(Given { token, since: Instant::now() });
+        *self.0.write() = Some(Given { token, since: Instant::now() });
     }
 
     fn forget(&self) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).take_if(|given| given.since.elapsed() > OLD);
+        self.0.write().take_if(|given| given.since.elapsed() > OLD);
     }
 
     fn is_younger(&self, limit: Duration) -> bool {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(|given| given.since.elapsed() < limit)
+        self.0.read().as_ref().is_some_and(|given| given.since.elapsed() < limit)
     }
 
     fn value(&self) -> Option<HeaderValue> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).as_ref()?.token.clone()
+        self.0.read().as_ref()?.token.clone()
     }
 }
 
@@ -111,7 +112,7 @@ impl EtcdCluster {
             Err(failure) if failure.reason == Reason::NotSupportedForLearner => {}
             answer => return answer,
         }
-        let known = self.connections.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let known = self.connections.lock().clone();
         for (other, connection) in known.iter().filter(|(other, _)| *other != endpoint) {
             // One that has died meanwhile does not matter if another answers.
             if self.ask_for_token(user, other, connection).await.is_ok() {

@@ -15,6 +15,7 @@ use wasmtime::component::Component;
 
 use super::engine::{Code, Engine};
 use runner_core::private_folder::Folder;
+use runner_core::text::format_hex;
 
 /// The first bytes of a cache file. They change with the layout: magic, digest of the rest, the rest.
 const MAGIC: &[u8; 16] = b"runner-cwasm-01\n";
@@ -78,7 +79,7 @@ pub(super) fn file_name(compatibility: impl Hash, component: &[u8; 32]) -> Strin
     let mut key = Sha(Sha256::new_with_prefix(component));
     compatibility.hash(&mut key);
     env!("CARGO_PKG_VERSION").hash(&mut key);
-    key.0.finalize().iter().fold(String::new(), |name, byte| name + &format!("{byte:02x}")) + ".cwasm"
+    format_hex(&key.0.finalize()) + ".cwasm"
 }
 
 impl Hasher for Sha {

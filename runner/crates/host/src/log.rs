@@ -2,7 +2,9 @@
 //! lines are kept for a fault.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::limits::Limits;
 use super::redact::Redactor;
@@ -44,7 +46,7 @@ impl GuestLog {
 
     /// Logs a message, each of its lines separately.
     pub(super) fn say(&self, level: LogLevel, message: &str) {
-        let mut inner = self.lock();
+        let mut inner = self.0.lock();
         // Redacts before the message is split into lines, because a secret may have several lines.
         let message = inner.redactor.out(message.to_owned());
         for line in message.lines().filter(|l| !l.trim().is_empty()) {
@@ -54,12 +56,12 @@ impl GuestLog {
 
     /// Returns the last lines, oldest first, including lines that were not shown.
     pub(super) fn tail(&self) -> Vec<String> {
-        self.lock().tail.iter().cloned().collect()
+        self.0.lock().tail.iter().cloned().collect()
     }
 
     /// Logs how many lines were not shown, if any.
     pub(super) fn finish(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.0.lock();
         let dropped = std::mem::take(&mut inner.dropped);
         if dropped > 0 {
             inner.emit(
@@ -67,10 +69,6 @@ impl GuestLog {
                 format!("{dropped} more lines of this call are not shown: over the plugin's log budget"),
             );
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -107,7 +105,7 @@ mod tests {
     impl EventSink for Seen {
         fn emit(&self, event: Event) {
             if let EventKind::PluginLog { level, message, .. } = event.kind {
-                self.0.lock().unwrap().push((level.name().to_owned(), message));
+                self.0.lock().push((level.name().to_owned(), message));
             }
         }
     }
@@ -120,7 +118,7 @@ mod tests {
         (0..100).for_each(|i| log.say(LogLevel::Warn, &format!("line {i}")));
         log.finish();
         log.finish();
-        let seen = seen.0.lock().unwrap();
+        let seen = seen.0.lock();
         let texts: Vec<_> = seen.iter().map(|(_, text)| text.as_str()).collect();
         let end = "99 more lines of this call are not shown: over the plugin's log budget";
         assert_eq!(texts, ["a", "b", "line 0", end]);
@@ -133,6 +131,6 @@ mod tests {
         let seen = Arc::new(Seen::default());
         let log = GuestLog::new("p", &Limits { log_bytes: 10, ..Limits::default() }, seen.clone(), Redactor::default());
         ["12345", "67890", "1"].iter().for_each(|line| log.say(LogLevel::Info, line));
-        assert_eq!(seen.0.lock().unwrap().len(), 2);
+        assert_eq!(seen.0.lock().len(), 2);
     }
 }

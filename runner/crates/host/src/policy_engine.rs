@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, Shared, join_all};
 use futures::{FutureExt, TryFutureExt};
+use parking_lot::{Mutex, MutexGuard};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::call::{Called, Trace};
@@ -181,7 +182,7 @@ impl Plugins {
     }
 
     fn lock_subject(&self) -> MutexGuard<'_, Subject> {
-        self.subject.lock().unwrap_or_else(PoisonError::into_inner)
+        self.subject.lock()
     }
 
     fn has_habit(&self, plugin: &str, habit: impl Fn(&Habits) -> bool) -> bool {
@@ -189,7 +190,7 @@ impl Plugins {
     }
 
     fn lock_history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        self.history.lock()
     }
 
     /// Returns the events for one notifier. One that raises alerts learns at the end which notices it was sent, so that it resolves

@@ -4,8 +4,9 @@
 //! that is printed. A malicious plugin can always disguise a secret so that it is not recognised. What such a plugin
 //! can tell the outside is decided by its grants.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use url::Url;
 
 use super::setting_problem::SettingProblem;
@@ -93,7 +94,7 @@ impl Redactor {
     }
 
     fn known(&self) -> MutexGuard<'_, Vec<Known>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -1,6 +1,8 @@
 //! The requests that one call makes to the capabilities. Each request is counted, checked against the grants, and recorded.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::capabilities::expect_reply;
 use super::limits::Meter;
@@ -95,6 +97,6 @@ impl Requests {
     }
 
     fn lock_exchanges(&self) -> MutexGuard<'_, Vec<Exchange>> {
-        self.exchanges.lock().unwrap_or_else(PoisonError::into_inner)
+        self.exchanges.lock()
     }
 }

@@ -1,11 +1,10 @@
 //! The questions that a plugin may answer.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// A question that a plugin may answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
+#[display("{}", self.name())]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
     /// Is the cluster healthy enough for this node to join?
@@ -36,11 +35,5 @@ impl Role {
             Self::Promotion => "has the learner caught up enough to become a voter?",
             Self::Notifier => "who is told what happened?",
         }
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }

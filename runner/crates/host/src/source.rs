@@ -14,6 +14,7 @@ use super::builtin::{self, Builtin};
 use super::limits::MAX_SIZE;
 use super::load_error::LoadError;
 use runner_core::Problem;
+use runner_core::text::format_hex;
 use runner_core::text::one_line;
 
 /// The first eight bytes of a component, and of a core module.
@@ -148,7 +149,7 @@ pub fn digest_of(path: &Path) -> Result<String, Problem> {
 
 /// Returns `sha256:` and the digest in hex.
 pub(super) fn digest_text(digest: &[u8; 32]) -> String {
-    digest.iter().fold("sha256:".to_owned(), |text, byte| text + &format!("{byte:02x}"))
+    format!("sha256:{}", format_hex(digest))
 }
 
 /// Recognises a file by its first bytes. Fails if it is not a component.

@@ -2,8 +2,8 @@
 //! the same news once.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use runner_core::change::{Change, Notice, Occasion};
 use runner_core::event::{Event, EventKind};
 use runner_core::terms::RunKind;
@@ -51,21 +51,17 @@ impl News {
 impl Told {
     /// Whether this is the last news of its kind that the plugin has taken.
     pub(crate) fn has(&self, plugin: &str, news: &News) -> bool {
-        self.lock().get(&(plugin.to_owned(), news.subject.clone(), news.occasion)) == Some(&news.gist)
+        self.0.lock().get(&(plugin.to_owned(), news.subject.clone(), news.occasion)) == Some(&news.gist)
     }
 
     /// Notes that the plugin has taken the news.
     pub(crate) fn add(&self, plugin: &str, news: &News) {
-        let mut told = self.lock();
+        let mut told = self.0.lock();
         if news.is_final {
             told.retain(|(name, subject, _), _| name != plugin || *subject != news.subject);
         } else {
             told.insert((plugin.to_owned(), news.subject.clone(), news.occasion), news.gist.clone());
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<(String, String, Occasion), String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

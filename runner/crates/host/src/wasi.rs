@@ -4,13 +4,14 @@
 use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::io::AsyncWrite;
 use tokio::time::Instant;
@@ -122,7 +123,7 @@ impl Outputs {
     pub(super) fn finish(&self) -> (u64, Vec<u64>) {
         self.stdout.finish();
         self.stderr.finish();
-        let shown = std::mem::take(&mut self.tape.lock().unwrap_or_else(PoisonError::into_inner).shown);
+        let shown = std::mem::take(&mut self.tape.lock().shown);
         (self.stdout.written.load(Relaxed), shown)
     }
 }
@@ -130,7 +131,7 @@ impl Outputs {
 impl CallClock {
     /// Returns the nanoseconds since the call began.
     fn look(&self) -> u64 {
-        let mut tape = self.tape.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tape = self.tape.lock();
         let live = self.start.elapsed().as_nanos() as u64;
         // After the last reading on the tape, the clock continues from there and never goes back.
         let shows = tape.next.pop_front().unwrap_or_else(|| tape.shown.last().map_or(live, |last| live.max(*last)));
@@ -147,7 +148,7 @@ impl Output {
         if written > self.limit {
             return Err(Hit::Bytes);
         }
-        let mut line = self.line.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut line = self.line.lock();
         for part in bytes.split_inclusive(|b| *b == b'\n') {
             let room = MAX_LINE.saturating_sub(line.len());
             line.extend_from_slice(&part[..part.len().min(room)]);
@@ -159,7 +160,7 @@ impl Output {
     }
 
     fn finish(&self) {
-        let rest = std::mem::take(&mut *self.line.lock().unwrap_or_else(PoisonError::into_inner));
+        let rest = std::mem::take(&mut *self.line.lock());
         if !rest.is_empty() {
             self.log.say(self.level, &String::from_utf8_lossy(&rest));
         }

@@ -3,7 +3,6 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use k8s_openapi::apimachinery::pkg::version::Info;
 use kube::Resource;
 use kube::core::Request;
 use kube::core::params::{DeleteParams, GetParams, ListParams, Patch, PostParams, Preconditions};
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::OnceCell;
@@ -82,7 +82,7 @@ impl Api {
 
     /// Forgets that the API was silent, so that the next request is sent in any case.
     pub fn try_anew(&self) {
-        *self.silent.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.silent.lock() = None;
     }
 
     /// Returns one object.
@@ -197,13 +197,13 @@ impl Api {
         });
         let judged = judge(answer, what);
         if let Err(error @ ApiError::Unreachable { .. }) = &judged {
-            *self.silent.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), error.clone()));
+            *self.silent.lock() = Some((Instant::now(), error.clone()));
         }
         judged
     }
 
     fn still_silent(&self) -> Option<ApiError> {
-        let silent = self.silent.lock().unwrap_or_else(PoisonError::into_inner);
+        let silent = self.silent.lock();
         silent.as_ref().filter(|(since, _)| since.elapsed() < SILENT_FOR).map(|(_, error)| error.clone())
     }
 }

@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, stdin};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use kube::config::{AuthInfo, ExecInteractiveMode};
 use kube::{Client, Config};
+use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -42,7 +43,7 @@ pub(super) async fn build_client(config: Config, program: &str) -> Result<Client
         config.auth_info.exec.as_ref().is_some_and(|exec| exec.interactive_mode != Some(ExecInteractiveMode::Never));
     let limit = if may_ask && stdin().is_terminal() { INTERACTIVE_TIMEOUT } else { PROGRAM_TIMEOUT };
     let late = format!("its credential program `{program}` did not finish within {}", humantime::format_duration(limit));
-    let last_timeout = TIMED_OUT.lock().unwrap_or_else(PoisonError::into_inner).get(program).copied();
+    let last_timeout = TIMED_OUT.lock().get(program).copied();
     if last_timeout.is_some_and(|at| at.elapsed() < RESTART_DELAY) {
         return Err(late);
     }
@@ -62,7 +63,7 @@ pub(super) async fn build_client(config: Config, program: &str) -> Result<Client
     started.map_err(|error| error.to_string())?;
 
     let Ok(built) = timeout(limit, &mut builder.built).await else {
-        TIMED_OUT.lock().unwrap_or_else(PoisonError::into_inner).insert(program.to_owned(), Instant::now());
+        TIMED_OUT.lock().insert(program.to_owned(), Instant::now());
         return Err(late);
     };
     built.map_err(|error| error.to_string())?.map_err(|why| format!("{why} (its credential program is `{program}`)"))

@@ -1,9 +1,10 @@
 //! The Kubernetes side of one run, set up from what the journal keeps.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::lease::ApiLease;
@@ -83,7 +84,7 @@ impl KubernetesSession {
         let store = ApiLease::new(Arc::clone(&self.api), names.namespace.clone(), names.lease.clone());
         let (run, node, warnings) = (self.run.clone(), node.clone(), self.warnings.clone());
         let locks = Arc::new(Locks::new(etcd, Arc::new(store), names, run, node, self.resumed, warnings));
-        *self.locks.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&locks));
+        *self.locks.lock() = Some(Arc::clone(&locks));
         locks
     }
 
@@ -93,7 +94,7 @@ impl KubernetesSession {
         let KubernetesSettings { node, names, .. } = &self.settings;
         let (api, warnings) = (Arc::clone(&self.api), self.warnings.clone());
         let reporter = Arc::new(ProgressReporter::start(api, names.clone(), node, &self.run, self.resumed, warnings));
-        *self.reporter.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&reporter));
+        *self.reporter.lock() = Some(Arc::clone(&reporter));
         reporter
     }
 
@@ -101,8 +102,8 @@ impl KubernetesSession {
     /// is left to write. Takes no more than a few seconds. `unfinished`: the run can be resumed, and Kubernetes shows
     /// that.
     pub async fn close(&self, unfinished: bool) {
-        let locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let reporter = self.reporter.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let locks = self.locks.lock().take();
+        let reporter = self.reporter.lock().take();
         let released = async {
             if let Some(locks) = locks {
                 // A Lease that is not released expires by itself.

@@ -2,7 +2,9 @@
 //! times.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::ApiError;
 use runner_core::event::{Event, EventSink};
@@ -23,7 +25,7 @@ impl WarningLog {
 
     /// Emits a warning, unless the same one was emitted before.
     pub fn warn(&self, code: &str, message: String, remedy: Option<&str>) {
-        let fresh = self.told.lock().unwrap_or_else(PoisonError::into_inner).insert(format!("{code}: {message}"));
+        let fresh = self.told.lock().insert(format!("{code}: {message}"));
         if fresh {
             let finding = Finding { remedy: remedy.map(str::to_owned), ..Finding::warning(code, message) };
             self.sink.emit(Event::now(finding.to_event()));
@@ -40,7 +42,7 @@ impl WarningLog {
 
     /// Notes that the caller reports this error itself. Returns whether an unreachable API had been reported before.
     pub(super) fn told(&self, error: &ApiError) -> bool {
-        silent(error) && !self.told.lock().unwrap_or_else(PoisonError::into_inner).insert("silent".to_owned())
+        silent(error) && !self.told.lock().insert("silent".to_owned())
     }
 }
 

@@ -1,9 +1,10 @@
 //! The processes that use one member's data directory.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustix::process::Pid;
 
 use super::{blocking, process_table};
@@ -54,13 +55,13 @@ impl MemberProcesses {
 
     /// Returns one of them. A run asks many times a second, so the process that was found last is checked first.
     fn one(&self) -> Option<Pid> {
-        let last = *self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = *self.last.lock();
         last.filter(|pid| process_table::uses(*pid, &self.data_dir, &self.program)).or_else(|| self.find().first().copied())
     }
 
     fn find(&self) -> Vec<Pid> {
         let found = process_table::find(&self.data_dir, &self.program);
-        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = found.first().copied();
+        *self.last.lock() = found.first().copied();
         found
     }
 }

@@ -3,10 +3,11 @@
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use process_wrap::std::{ChildWrapper, CommandWrap, ProcessSession};
 use tokio::time::Instant;
 
@@ -97,13 +98,13 @@ impl ProcessLauncher {
 
     /// Whether this instance of runner started the process.
     fn is_child(&self, process: &Process) -> bool {
-        let child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
+        let child = self.child.lock();
         child.process.as_ref().is_some_and(|child| child.id() == process.pid().as_raw_nonzero().get().unsigned_abs())
     }
 
     /// Returns how our own child process ended, or `None` if it has not ended or was never started.
     pub(super) fn reap(&self) -> Option<ExitStatus> {
-        let mut child = self.child.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut child = self.child.lock();
         if let Some(Ok(Some(status))) = child.process.as_mut().map(|process| process.try_wait()) {
             child.process = None;
             child.ended = Some(status);
@@ -122,7 +123,7 @@ impl ProcessLauncher {
         loop {
             self.reap();
             let found = self.processes.find_with_scripts().await;
-            let ours = self.child.lock().unwrap_or_else(PoisonError::into_inner).process.is_some();
+            let ours = self.child.lock().process.is_some();
             if !found.is_empty() || !ours || Instant::now() >= deadline {
                 return found;
             }
@@ -151,8 +152,7 @@ impl ProcessLauncher {
         let made = data_dir::ensure_all(&self.config.member.directories())?;
         match CommandWrap::from(command).wrap(ProcessSession).spawn() {
             Ok(process) => {
-                *self.child.lock().unwrap_or_else(PoisonError::into_inner) =
-                    OurChild { process: Some(process), ended: None };
+                *self.child.lock() = OurChild { process: Some(process), ended: None };
                 Ok(())
             }
             Err(error) => {

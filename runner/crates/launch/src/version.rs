@@ -1,6 +1,5 @@
 //! The version of an etcd program.
 
-use std::fmt;
 use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -19,19 +18,14 @@ const EVERY: Duration = Duration::from_millis(2);
 
 /// An etcd release that runner can start: 3.4 to 3.7, and 3.8, because etcd announces the removal
 /// of a flag one minor version ahead.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct EtcdVersion {
     /// The minor version: 5 for 3.5.
     pub minor: u32,
     /// The patch version: 16 for 3.5.16.
     pub patch: u32,
     text: String,
-}
-
-impl fmt::Display for EtcdVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
 }
 
 impl FromStr for EtcdVersion {

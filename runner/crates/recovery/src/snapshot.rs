@@ -5,6 +5,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
+use runner_core::text::format_hex;
 use runner_launch::recovery::is_member_database;
 use runner_seed::is_whole;
 use serde::{Deserialize, Serialize};
@@ -63,5 +64,5 @@ fn read_checksum(path: &Path) -> Option<String> {
     let mut checksum = [0; CHECKSUM_BYTES];
     let offset = file.metadata().ok()?.len().checked_sub(CHECKSUM_BYTES as u64)?;
     file.read_exact_at(&mut checksum, offset).ok()?;
-    Some(checksum.iter().map(|byte| format!("{byte:02x}")).collect())
+    Some(format_hex(&checksum))
 }

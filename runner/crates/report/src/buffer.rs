@@ -1,7 +1,6 @@
 //! Keeps a run's events in memory, without growing with the time that the run waits.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use runner_core::event::{Event, EventKind, EventSink};
 
 /// How many repeating events are kept from the beginning, and as many from the end.
@@ -22,13 +21,13 @@ impl Buffer {
 
     /// The events kept so far, in order.
     pub fn events(&self) -> Vec<Event> {
-        self.events.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.events.lock().clone()
     }
 }
 
 impl EventSink for Buffer {
     fn emit(&self, event: Event) {
-        let mut events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut events = self.events.lock();
         events.push(event);
         let repeating: Vec<usize> = (0..events.len()).filter(|at| is_repeating(&events[*at].kind)).collect();
         if repeating.len() > 2 * KEPT_PER_END {

@@ -3,6 +3,7 @@
 use super::printer::Style;
 use super::text::pad;
 use runner_core::cluster::{Member, MemberList};
+use runner_core::human::count_noun;
 
 /// Returns one line for every member of either list, with a mark if it changed: `+` added, `-` removed, `^` promoted,
 /// `~` any other change. Ends without a line break.
@@ -34,8 +35,7 @@ pub fn text(before: &MemberList, after: &MemberList, style: Style) -> String {
     };
     let mut text: Vec<String> = lines.iter().map(line).collect();
     if lines.iter().all(|(mark, ..)| *mark == ' ') {
-        let (count, s) = (lines.len(), if lines.len() == 1 { "" } else { "s" });
-        text.push(style.dim(&format!("no change: {count} member{s} before and after")));
+        text.push(style.dim(&format!("no change: {} before and after", count_noun(lines.len(), "member"))));
     }
     text.join("\n")
 }

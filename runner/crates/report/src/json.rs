@@ -1,9 +1,10 @@
 //! Events as JSON lines, for machines: one object per line.
 
 use std::io::{self, Write};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use runner_core::event::{Event, EventKind, EventSink};
 use serde::Serialize;
 
@@ -70,7 +71,7 @@ impl Json {
 
     /// Whether the reader has gone away, so that events were lost.
     pub fn closed(&self) -> bool {
-        self.out.lock().unwrap_or_else(PoisonError::into_inner).is_none()
+        self.out.lock().is_none()
     }
 }
 
@@ -82,10 +83,10 @@ impl EventSink for Json {
     fn emit(&self, event: Event) {
         let changed =
             matches!(event.kind, EventKind::RunFinished { .. }).then(|| self.changed.swap(false, Ordering::SeqCst));
-        let failure = changed.and_then(|_| self.failure.lock().unwrap_or_else(PoisonError::into_inner).take());
+        let failure = changed.and_then(|_| self.failure.lock().take());
         let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event, changed, failure }) else { return };
         line.push(b'\n');
-        let mut out = self.out.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut out = self.out.lock();
         if let Some(stream) = out.as_mut() {
             // One write, so that lines of several writers to the same pipe stay whole as far as the system allows.
             if stream.write_all(&line).and_then(|()| stream.flush()).is_err() {

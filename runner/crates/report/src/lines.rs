@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 use std::io::{self, Write};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 
 use super::human;
 use super::phrases;
@@ -91,7 +91,7 @@ impl Lines {
 
 impl EventSink for Lines {
     fn emit(&self, event: Event) {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner).take(&event);
+        self.inner.lock().take(&event);
     }
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::io::{self};
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use runner_core::whole_file;
 use serde::Serialize;
 
@@ -187,7 +187,7 @@ impl RunRecord {
 
     /// Returns the record so far as an indented JSON document. Its `outcome` is null until the run is over.
     pub fn to_json(&self) -> String {
-        let record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
+        let record = self.record.lock();
         // Strings, numbers and lists always serialise.
         serde_json::to_string_pretty(&*record).unwrap_or_default()
     }
@@ -215,7 +215,7 @@ impl From<&Milestones> for RunRecord {
 
 impl EventSink for RunRecord {
     fn mark_changed(&self) {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner).changed = true;
+        self.record.lock().changed = true;
     }
 
     fn keeps_summary(&self) -> bool {
@@ -223,13 +223,13 @@ impl EventSink for RunRecord {
     }
 
     fn summarize(&self, summary: &RunSummary) {
-        let mut record = self.record.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut record = self.record.lock();
         let passed = record.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
         record.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
     }
 
     fn emit(&self, event: Event) {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner).take(event);
+        self.record.lock().take(event);
     }
 }
 

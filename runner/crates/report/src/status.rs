@@ -7,6 +7,7 @@ use super::human;
 use super::printer::Style;
 use super::text::{pad, pad_left, wrap};
 use runner_core::cluster::{AlarmKind, MemberId, MemberView, View};
+use runner_core::human::count_noun;
 use runner_core::pipeline::checks;
 use runner_core::terms::Severity;
 
@@ -96,7 +97,7 @@ fn member_json(view: &View, m: &MemberView) -> Value {
 /// How many of the entries that the leader has committed the member has yet to apply. The two are asked at almost the
 /// same time, but not at one moment: a busy cluster shows a few.
 fn lag(view: &View, m: &MemberView) -> Option<u64> {
-    let leader = view.leader_view()?.status.as_ref().ok()?;
+    let leader = view.get_leader_status()?;
     let own = m.status.as_ref().ok()?;
     if view.leader == Some(m.member.id) {
         return Some(0);
@@ -210,7 +211,7 @@ fn summarize(
     width: usize,
 ) -> Vec<String> {
     let voters = view.voters().count();
-    let mut text = format!("{voters} voter{}, {} healthy", if voters == 1 { "" } else { "s" }, view.healthy_voters());
+    let mut text = format!("{}, {} healthy", count_noun(voters, "voter"), view.healthy_voters());
     if out_of_reach > 0 {
         text.push_str(&format!(", {out_of_reach} working out of this machine's reach"));
     }

@@ -1,12 +1,13 @@
 //! Events on a terminal: what is done scrolls up, and what is under way stays at the bottom.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use console::Term;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle, TermLike};
 use jiff::Timestamp;
+use parking_lot::Mutex;
 
 use super::printer::Style;
 use super::screen::Screen;
@@ -53,7 +54,7 @@ impl Terminal {
         let (shown, measured) = (screen.clone(), term.clone());
         // Called by indicatif for every drawing, also by its ticker's thread. It must not touch the bar.
         let live = move |_: &ProgressState, w: &mut dyn fmt::Write| {
-            let _ = w.write_str(&locked(&shown).live(now(), measured.width().into()).join("\n"));
+            let _ = w.write_str(&shown.lock().live(now(), measured.width().into()).join("\n"));
         };
         // The template is constant and valid; without it there would be no live lines, which is no reason to fail.
         let style = ProgressStyle::with_template("{live}").unwrap_or_else(|_| ProgressStyle::default_spinner());
@@ -83,7 +84,7 @@ impl Terminal {
 
 impl EventSink for Terminal {
     fn emit(&self, event: Event) {
-        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = self.turn.lock();
         if matches!(event.kind, EventKind::RunStarted { .. }) {
             // A terminal may show several runs, one after the other.
             self.bar.reset();
@@ -91,7 +92,7 @@ impl EventSink for Terminal {
                 self.bar.enable_steady_tick(TICK);
             }
         }
-        let lines = locked(&self.screen).take(&event, self.term.width().into());
+        let lines = self.screen.lock().take(&event, self.term.width().into());
         self.print(&lines);
         if matches!(event.kind, EventKind::RunFinished { .. }) {
             self.bar.finish_and_clear();
@@ -105,10 +106,6 @@ impl Drop for Terminal {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
     }
-}
-
-fn locked(screen: &Mutex<Screen>) -> MutexGuard<'_, Screen> {
-    screen.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -4,13 +4,14 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use parking_lot::Mutex;
 use runner_core::cluster::Cluster;
 use runner_core::pipeline::{Backup, Backups, Source, Tell};
 use runner_core::{Problem, clock, human, owned};
@@ -70,7 +71,7 @@ impl BackupFolder {
     /// Returns the backup's size if it is whole. A file that this run has read or written, and that is unchanged, is not read again.
     async fn verify(&self, file: &Path) -> Option<u64> {
         let version = read_version(file)?;
-        let is_known = self.verified.lock().unwrap_or_else(PoisonError::into_inner).as_ref() == Some(&version);
+        let is_known = self.verified.lock().as_ref() == Some(&version);
         let path = file.to_owned();
         if !is_known && !blocking(move || is_whole(&path)).await.unwrap_or(false) {
             return None;
@@ -80,7 +81,7 @@ impl BackupFolder {
     }
 
     fn remember(&self, file: &Path) {
-        *self.verified.lock().unwrap_or_else(PoisonError::into_inner) = read_version(file);
+        *self.verified.lock() = read_version(file);
     }
 
     fn cannot(&self, error: &io::Error) -> Problem {

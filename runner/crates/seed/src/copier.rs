@@ -4,10 +4,11 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -76,7 +77,7 @@ impl Copier {
         doing: impl FnOnce(&mut Work, &Arc<dyn Disk>, &Path) -> T + Send + 'static,
     ) -> T {
         let (work, disk, data_dir) = (Arc::clone(&self.work), Arc::clone(&self.disk), self.data_dir.clone());
-        blocking(move || doing(&mut work.lock().unwrap_or_else(PoisonError::into_inner), &disk, &data_dir)).await
+        blocking(move || doing(&mut work.lock(), &disk, &data_dir)).await
     }
 
     /// Begins a copy that replaces any other, and returns its number.
@@ -335,7 +336,7 @@ async fn put_in_place_at_start(mut hold: StartHold, work: Weak<Mutex<Work>>) {
     let Some(work) = work.upgrade() else { return };
     // Not awaited: taking the copy ends this task.
     tokio::task::spawn_blocking(move || {
-        let mut work = work.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut work = work.lock();
         if matches!(work.held, Held::AwaitingStart { .. })
             && let Held::AwaitingStart { prepared, .. } = std::mem::replace(&mut work.held, Held::Nothing)
             && let Err(error) = prepared.put_in_place()

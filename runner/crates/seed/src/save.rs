@@ -3,9 +3,10 @@
 use std::fs::{self, DirEntry, File};
 use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 use tokio::time::timeout;
 
@@ -132,7 +133,7 @@ async fn receive(
     let write = |bytes: Vec<u8>| {
         let file = Arc::clone(&shared);
         async move {
-            let append = move || file.lock().unwrap_or_else(PoisonError::into_inner).append(&bytes).map(|()| bytes);
+            let append = move || file.lock().append(&bytes).map(|()| bytes);
             let hangs = |_| io::Error::new(io::ErrorKind::TimedOut, "the disk has not answered for a minute");
             let written = timeout(HANGS, blocking(append)).await.map_err(hangs).flatten();
             written.map_err(|error| CopyError { again: false, problem: cannot(error) })

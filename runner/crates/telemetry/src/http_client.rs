@@ -1,12 +1,12 @@
 //! The HTTP client of the exporter. It keeps the cause of a failure, which the library reports only as "network error".
 
 use std::error::Error;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+use parking_lot::Mutex;
+use tokio_rustls::rustls::RootCertStore;
 
 /// A blocking client, for the exporter's own thread.
 #[derive(Debug)]
@@ -18,10 +18,7 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn new(roots: RootCertStore, timeout: Duration) -> Result<Self, HttpError> {
-        let tls = ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let tls = runner_tls::start_client_config().with_root_certificates(roots).with_no_client_auth();
         // A redirect could lead the headers, which often hold a token, to another host.
         let builder = reqwest::blocking::Client::builder()
             .redirect(reqwest::redirect::Policy::none())
@@ -35,7 +32,7 @@ impl Client {
 
     /// Returns why the last request got no answer.
     pub(crate) fn take_cause(&self) -> Option<String> {
-        self.cause.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.cause.lock().take()
     }
 }
 
@@ -43,7 +40,7 @@ impl Client {
 impl HttpClient for Client {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         let result = self.inner.send_bytes(request).await;
-        *self.cause.lock().unwrap_or_else(PoisonError::into_inner) = result.as_ref().err().and_then(find_cause);
+        *self.cause.lock() = result.as_ref().err().and_then(find_cause);
         result
     }
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fs::{self};
 use std::io::{self};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use parking_lot::Mutex;
 use runner_core::event::EventSink;
 use runner_core::whole_file;
 
@@ -85,7 +86,7 @@ impl Textfile {
         let mut common = vec![("operation", command.name.to_owned())];
         common.extend((name != USUAL_FILE_NAME).then_some(("file", name)));
         last_run.set(&common, command.exit_status, SystemTime::now(), command.duration);
-        let totals = self.totals.lock();
+        let totals = self.totals.0.lock();
         for (step, duration) in &totals.steps {
             step_time.set(&[common.clone(), vec![("step", step.clone())]].concat(), duration.as_secs_f64());
         }
@@ -98,19 +99,15 @@ impl Textfile {
     }
 }
 
-impl SharedTotals {
-    fn lock(&self) -> MutexGuard<'_, Totals> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
+impl SharedTotals {}
 
 impl Observer for SharedTotals {
     fn end_step(&mut self, step: &EndedStep) {
-        *self.lock().steps.entry(step.name.clone()).or_default() += step.duration;
+        *self.0.lock().steps.entry(step.name.clone()).or_default() += step.duration;
     }
 
     fn end_call(&mut self, call: &PluginCall) {
-        let mut totals = self.lock();
+        let mut totals = self.0.lock();
         let (calls, duration) = totals.plugins.entry(call.plugin.clone()).or_default();
         *calls += 1;
         *duration += call.usage.wall;

@@ -1,9 +1,9 @@
 //! Reads a run's events as steps and plugin calls, each with its beginning and its end.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
 use runner_core::milestone::{Milestone, Milestones};
 use runner_core::terms::VerdictKind;
@@ -65,7 +65,7 @@ impl<O> Timeline<O> {
 impl<O: Observer> Timeline<O> {
     /// Reads a run that is over.
     pub(crate) fn replay(self, milestones: &Milestones) {
-        let mut state = self.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.0.into_inner();
         for (at, milestone) in milestones.list.clone() {
             state.advance_to(at);
             state.take_milestone(milestone);
@@ -75,7 +75,7 @@ impl<O: Observer> Timeline<O> {
 
 impl<O: Observer> EventSink for Timeline<O> {
     fn emit(&self, event: Event) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).take(event);
+        self.0.lock().take(event);
     }
 }
 

@@ -1,9 +1,10 @@
 //! The page `/metrics` of a watcher.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use parking_lot::Mutex;
 pub use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -102,12 +103,12 @@ impl WatchMetrics {
 
     /// Takes the end of the watcher's client certificate in seconds since 1970, or `None` if it has none.
     pub fn set_certificate_expiry(&self, cluster: &'static str, expiry: Option<i64>) {
-        self.lock().entry(cluster).or_default().certificate_expiry = expiry;
+        self.clusters.lock().entry(cluster).or_default().certificate_expiry = expiry;
     }
 
     /// Takes what the watcher of this cluster reports.
     pub fn record(&self, cluster: &'static str, event: WatchEvent) {
-        let mut clusters = self.lock();
+        let mut clusters = self.clusters.lock();
         let state = clusters.entry(cluster).or_default();
         match event {
             WatchEvent::WantedVoters(voters) => {
@@ -168,7 +169,7 @@ impl WatchMetrics {
 
         build.set(&vec![("version", self.version.to_owned())], 1);
         overloaded.set(&Vec::new(), self.overload.is_present());
-        for (cluster, state) in self.lock().iter() {
+        for (cluster, state) in self.clusters.lock().iter() {
             let labels = vec![("etcd_cluster", (*cluster).to_owned())];
             let health = state.health.as_ref().filter(|(health, at)| health.is_reachable && at.elapsed() < MAX_HEALTH_AGE);
             ready.set(&labels, is_ready(cluster));
@@ -203,10 +204,6 @@ impl WatchMetrics {
             }
         }
         encode(&registry)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, ClusterState>> {
-        self.clusters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -14,6 +14,7 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 use client_certificate::ClientCertificate;
 pub use error::TlsError;
 pub use explain::Explainer;
+use tokio_rustls::rustls::{ConfigBuilder, WantsVerifier};
 use verifier::Verifier;
 #[doc(hidden)]
 pub use verifier::build_verifier;
@@ -37,6 +38,16 @@ mod verifier;
 )]
 pub fn crypto_provider() -> tokio_rustls::rustls::crypto::CryptoProvider {
     ring::default_provider()
+}
+
+/// Starts a client's settings. The provider is named here, so that nothing depends on a process-wide default.
+///
+/// # Panics
+///
+/// Never: the provider supports rustls' default versions of TLS.
+pub fn start_client_config() -> ConfigBuilder<ClientConfig, WantsVerifier> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(crypto_provider()));
+    builder.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3")
 }
 
 /// The files for TLS connections to etcd, as etcdctl names them.
@@ -103,14 +114,8 @@ impl ClientTls {
     pub fn load(&self) -> Result<LoadedTls, TlsError> {
         let ca_path = self.ca.as_deref().ok_or(TlsError::NoCa)?;
         let ca = pem::in_date(pem::certificates(ca_path)?, ca_path)?;
-        // The provider is named here, so that nothing depends on a process-wide default.
-        let provider = Arc::new(crypto_provider());
-        let verifier = Verifier::new(ca.clone(), ca_path, &provider)?;
-        let builder = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|e| TlsError::Refused { reason: e.to_string() })?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier));
+        let verifier = Verifier::new(ca.clone(), ca_path)?;
+        let builder = start_client_config().dangerous().with_custom_certificate_verifier(Arc::new(verifier));
 
         let mut explainer = Explainer::new(ca_path);
         let mut config = match (self.cert.as_deref(), self.key.as_deref()) {

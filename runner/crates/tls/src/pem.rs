@@ -1,7 +1,6 @@
 //! Reads PEM files, and checks certificates.
 
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -171,16 +170,12 @@ fn words(error: &pem::Error) -> String {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
-    let mut text = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_SIZE + 1).read_to_end(&mut text));
-    match read {
-        Ok(_) if text.len() as u64 > MAX_SIZE => {
-            Err(TlsError::BadCertificate { path: path.into(), reason: "it is larger than 1 MiB".to_owned() })
-        }
-        Ok(_) => Ok(text),
-        Err(e) if e.kind() == io::ErrorKind::NotFound => Err(TlsError::Missing { path: path.into() }),
-        Err(source) => Err(TlsError::Unreadable { path: path.into(), source }),
-    }
+    let path = path.to_owned();
+    runner_core::user_file::read(&path, MAX_SIZE).map_err(|source| match source.kind() {
+        io::ErrorKind::FileTooLarge => TlsError::BadCertificate { path, reason: "it is larger than 1 MiB".to_owned() },
+        io::ErrorKind::NotFound => TlsError::Missing { path },
+        _ => TlsError::Unreadable { path, source },
+    })
 }
 
 /// Explains why a file has no PEM block of this kind.

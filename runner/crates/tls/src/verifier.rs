@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{WebPkiServerVerifier, verify_server_name};
-use tokio_rustls::rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
-};
+use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
@@ -33,11 +31,7 @@ impl Verifier {
     ///
     /// # Errors
     /// If rustls cannot use a certificate.
-    pub(super) fn new(
-        trusted: Vec<CertificateDer<'static>>,
-        path: &Path,
-        provider: &Arc<CryptoProvider>,
-    ) -> Result<Self, TlsError> {
+    pub(super) fn new(trusted: Vec<CertificateDer<'static>>, path: &Path) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
         for cert in &trusted {
             // rustls would believe every certificate here whatever it has signed.
@@ -46,15 +40,12 @@ impl Verifier {
                 roots.add(cert.clone()).map_err(bad)?;
             }
         }
-        Ok(Self { ca_path: Some(path.into()), ..Self::with_roots(roots, trusted, provider)? })
+        Ok(Self { ca_path: Some(path.into()), ..Self::with_roots(roots, trusted)? })
     }
 
-    fn with_roots(
-        roots: RootCertStore,
-        trusted: Vec<CertificateDer<'static>>,
-        provider: &Arc<CryptoProvider>,
-    ) -> Result<Self, TlsError> {
-        let build = |roots| WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider)).build();
+    fn with_roots(roots: RootCertStore, trusted: Vec<CertificateDer<'static>>) -> Result<Self, TlsError> {
+        let provider = Arc::new(crate::crypto_provider());
+        let build = |roots| WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider)).build();
         let by_cas = (!roots.is_empty()).then(|| build(roots)).transpose();
         let by_cas = by_cas.map_err(|e| TlsError::Refused { reason: e.to_string() })?;
         Ok(Self { by_cas, trusted, algorithms: provider.signature_verification_algorithms, ca_path: None })
@@ -70,7 +61,7 @@ pub fn build_verifier(
     roots: RootCertStore,
     listed: Vec<CertificateDer<'static>>,
 ) -> Result<Arc<dyn ServerCertVerifier>, TlsError> {
-    Ok(Arc::new(Verifier::with_roots(roots, listed, &Arc::new(crate::crypto_provider()))?))
+    Ok(Arc::new(Verifier::with_roots(roots, listed)?))
 }
 
 /// Checks everything but the signature of a certificate that is trusted by itself.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::clock::Moment;
 use runner_core::cluster::Member;
@@ -75,7 +76,7 @@ impl Selection {
     }
 
     async fn node(&self, name: &str, max_age: Duration) -> Answer {
-        let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
+        let answers = || self.answers.lock();
         answers().retain(|_, (at, _)| at.elapsed() < MAX_REPORTED_NODE_AGE);
         if let Some((_, answer)) = answers().get(name).filter(|(at, _)| at.elapsed() < max_age) {
             return answer.clone();

@@ -2,8 +2,9 @@
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use runner_config::kubeadm::{Documents, NodeDocument, NodeFile, NodeKind, Notice};
 use runner_core::pipeline::Failure;
 use runner_core::runner;
@@ -90,7 +91,7 @@ impl KubeadmArgs {
             documents.notices.extend(warning.map(|text| Notice { text, hints: Vec::new() }));
         }
 
-        let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut told = self.told.lock();
         for notice in documents.notices.iter().filter(|notice| !told.contains(notice)) {
             context.print_warning(&notice.to_string());
             notice.hints.iter().for_each(|hint| context.printer.say(&format!("hint: {hint}")));

@@ -10,6 +10,7 @@ use runner_devkit::scenario::{Report, Scenario, Subject};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::output_file;
+use runner_core::human::count_noun;
 
 /// Arguments about the scenarios of a test.
 #[derive(Clone, Debug, clap::Args)]
@@ -117,9 +118,10 @@ fn show_summary(reports: &[Report], context: &Context) {
         }
         Output::Text => {
             let took: Duration = reports.iter().map(|r| r.took).sum();
-            let scenarios = if reports.len() == 1 { "scenario" } else { "scenarios" };
             let ms = took.as_millis();
-            context.printer.data(&format!("{} {scenarios}: {passed} passed, {failed} failed ({ms} ms)", reports.len()))
+            context
+                .printer
+                .data(&format!("{}: {passed} passed, {failed} failed ({ms} ms)", count_noun(reports.len(), "scenario")))
         }
     };
 }

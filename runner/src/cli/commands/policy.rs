@@ -33,6 +33,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirmed;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::policy_status::OwnPolicy;
+use runner_core::human::count_noun;
 
 mod apply;
 mod delete;
@@ -270,10 +271,7 @@ impl CheckedPlugin {
 
 impl Checked {
     fn text(&self) -> String {
-        let count = match self.plugins.len() {
-            1 => "1 plugin".to_owned(),
-            n => format!("{n} plugins"),
-        };
+        let count = count_noun(self.plugins.len(), "plugin");
         let mut lines = vec![format!("policy {} can be used: {count}", self.policy)];
         for plugin in &self.plugins {
             let mode = if plugin.mode == Mode::Monitor { ", monitored" } else { "" };

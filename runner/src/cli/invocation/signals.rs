@@ -5,8 +5,9 @@
 //! One listener serves the whole command, however many runs it has. A handler stays once it is installed, so a signal
 //! between two runs must be handled, too, and a signal for a finished run must not count for the next.
 
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::Once;
 
+use parking_lot::Mutex;
 use runner_core::pipeline::{Failure, Interrupt};
 use runner_report::Printer;
 use rustix::process::{Signal as Stop, getpid, kill_process};
@@ -76,13 +77,13 @@ pub(crate) fn listen_for_demo(printer: Printer) -> Interrupt {
 
 /// Ends a run within a command that goes on. [`between`] reports the signals that come from now on.
 pub(crate) fn over() {
-    let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut now = NOW.lock();
     (now.run, now.heard) = (None, 0);
 }
 
 /// Like [`over`], for a command that goes on only if nothing interrupted the run: fails if a signal came during it.
 pub(crate) fn over_undisturbed() -> Result<(), Failure> {
-    let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut now = NOW.lock();
     let heard = std::mem::take(&mut now.heard);
     now.run = None;
     if heard > 0 { Err(Failure::interrupted()) } else { Ok(()) }
@@ -90,7 +91,7 @@ pub(crate) fn over_undisturbed() -> Result<(), Failure> {
 
 /// Fails if a signal came since the last part of the command ended.
 pub(crate) fn between() -> Result<(), Failure> {
-    let now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+    let now = NOW.lock();
     if now.run.is_none() && now.heard > 0 { Err(Failure::interrupted()) } else { Ok(()) }
 }
 
@@ -107,14 +108,14 @@ pub(crate) async fn stop_requested() {
 
 /// Stops handling signals: the member's supervisor handles them from now on.
 pub(crate) fn hand_over() {
-    let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut now = NOW.lock();
     (now.run, now.quiet) = (None, true);
 }
 
 fn for_a_run(printer: Printer, words: [&'static str; 2]) -> Interrupt {
     let interrupt = Interrupt::default();
     {
-        let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut now = NOW.lock();
         // A signal that came while this run was prepared is meant for it.
         let heard = if now.run.is_none() { now.heard } else { 0 };
         if heard > 0 {
@@ -151,7 +152,7 @@ async fn hear(mut signals: Vec<(SignalKind, Signal)>) {
     loop {
         let next = signals.iter_mut().map(|(_, signal)| Box::pin(signal.recv()));
         let index = futures::future::select_all(next).await.1;
-        let mut now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut now = NOW.lock();
         // A closed terminal sends SIGHUP twice, from the shell and from the kernel, and nobody is
         // left to resume the run: it must not cut off an undo.
         if now.heard > 0 && signals[index].0 == SignalKind::hangup() {
@@ -172,7 +173,7 @@ async fn hear(mut signals: Vec<(SignalKind, Signal)>) {
 /// Ignores Ctrl-Z while there is a run, and says so. At other times it stops the program, as usual.
 async fn keep_going(mut stop: Signal) {
     while stop.recv().await.is_some() {
-        let now = NOW.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = NOW.lock();
         match &now.run {
             Some((_, _, printer)) => {
                 printer.say("Ctrl-Z is ignored: a stopped runner could hold up the cluster; Ctrl-C ends the run")

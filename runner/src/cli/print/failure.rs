@@ -1,10 +1,11 @@
 //! Prints why a command has failed: words on stderr, and with `--output json` its code and its suggested commands on stdout.
 
 use std::ffi::OsString;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{Failure, Outcome, Severity};
@@ -109,7 +110,7 @@ impl EventSink for FailureObserver {
     }
 
     fn emit(&self, event: Event) {
-        let mut refusal = self.refusal.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refusal = self.refusal.lock();
         match &event.kind {
             EventKind::Finding { source, severity: Severity::Error, code, .. } if source == "runner" => {
                 *refusal = Code::from_name(code);
@@ -117,7 +118,7 @@ impl EventSink for FailureObserver {
             EventKind::RunFinished { outcome, exit_status: 1.., message, hints, .. } => {
                 let code = refusal.take().filter(|_| *outcome == Outcome::CheckRefused).map_or(outcome.name(), Code::name);
                 let fields = FailureFields { code, commands: self.commands.list_suggested(message, hints) };
-                *self.fields.lock().unwrap_or_else(PoisonError::into_inner) = Some(fields);
+                *self.fields.lock() = Some(fields);
             }
             _ => {}
         }

@@ -1,10 +1,11 @@
 //! The readers of a run's events: the terminal or a log, JSON for machines, and the run's record.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{Finding, Outcome, Severity};
 use runner_core::summary::RunSummary;
@@ -117,7 +118,7 @@ impl EventSink for StartFirst {
             self.warnings.fetch_add(1, Ordering::Relaxed);
         }
         // The lock is held while events are passed on, so that no event overtakes the early ones. Readers do not block.
-        let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut early = self.early.lock();
         let starts = matches!(event.kind, EventKind::RunStarted { .. });
         match early.as_mut() {
             Some(early) if !starts => early.push(event),

@@ -1,6 +1,6 @@
 //! Talks to the proxy of a grant: its credentials, and tunnels through it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use base64::Engine as _;
 use bytes::Bytes;
@@ -9,6 +9,7 @@ use hyper::StatusCode;
 use hyper::client::conn::http1;
 use hyper::header::{HOST, HeaderValue, PROXY_AUTHORIZATION};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio_util::task::AbortOnDropHandle;
 use url::Url;
@@ -43,12 +44,12 @@ pub(crate) fn check_login(text: Result<String, HostError>) -> Result<String, Str
 
 impl Logins {
     pub(crate) fn find(&self, source: &SecretSource) -> Option<String> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         known.iter().find(|(known, _)| known == source).map(|(_, login)| login.clone())
     }
 
     pub(crate) fn add(&self, source: &SecretSource, login: &str) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((source.clone(), login.to_owned()));
+        self.0.lock().push((source.clone(), login.to_owned()));
     }
 
     /// Returns the way through the grant's proxy, or `None` if it has none.

@@ -24,11 +24,7 @@ impl Trust {
             listed.extend(files::add_authorities(&mut roots, grant).map_err(unusable)?);
         }
         let verifier = runner_tls::build_verifier(roots, listed).map_err(|e| HostError::new("failed", e.to_string()))?;
-        // The provider is named here, so that nothing depends on a process-wide default.
-        let builder = ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(|e| HostError::new("failed", format!("TLS cannot be set up: {e}")))?;
-        let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
+        let builder = runner_tls::start_client_config().dangerous().with_custom_certificate_verifier(verifier);
         let mut config = match grants.first().map_or(Ok(None), |grant| files::read_identity(grant)).map_err(unusable)? {
             Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))),
             None => builder.with_no_client_auth(),

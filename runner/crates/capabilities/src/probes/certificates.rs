@@ -1,7 +1,7 @@
 //! Reads certificates and describes them. Keys in the same file are skipped.
 
 use std::fs::File;
-use std::io::Read as _;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use rustix::fs::OFlags;
@@ -11,6 +11,7 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use super::beneath;
 use runner_config::capabilities::{Certificate, HostError};
+use runner_core::user_file;
 
 /// The largest file that is read, in bytes: a bundle of all public CAs is a fifth of it.
 const LARGEST: u64 = 1 << 20;
@@ -24,11 +25,10 @@ pub(super) fn in_file(root: &Path, path: &str) -> Result<Vec<Certificate>, HostE
     if !kind.is_file() {
         return Err(HostError::invalid(format!("{path:?} is not a file")));
     }
-    let mut text = Vec::new();
-    file.take(LARGEST + 1).read_to_end(&mut text).map_err(|e| failed(format!("cannot be read: {e}")))?;
-    if text.len() as u64 > LARGEST {
-        return Err(HostError::new("too-large", format!("{path:?} is larger than {LARGEST} bytes")));
-    }
+    let text = user_file::read_open(file, LARGEST).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => HostError::new("too-large", format!("{path:?} is larger than {LARGEST} bytes")),
+        _ => failed(format!("cannot be read: {error}")),
+    })?;
     // The reader skips other blocks, such as keys.
     let blocks: Vec<_> = CertificateDer::pem_slice_iter(&text).collect();
     if blocks.is_empty() {

@@ -1,8 +1,9 @@
 //! Reads the certificates that a server presents. They are recorded, not trusted: no data is ever sent over such a
 //! connection.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::Resumption;
@@ -57,12 +58,9 @@ fn config(files: Option<&ClientTls>, witness: &Arc<Witness>) -> Result<ClientCon
             config.dangerous().set_certificate_verifier(verifier);
             config
         }
-        None => ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(|e| HostError::new("failed", e.to_string()))?
-            .dangerous()
-            .with_custom_certificate_verifier(verifier)
-            .with_no_client_auth(),
+        None => {
+            runner_tls::start_client_config().dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth()
+        }
     };
     config.alpn_protocols.clear();
     // A resumed handshake transfers no certificates.
@@ -83,7 +81,7 @@ impl Witness {
     }
 
     fn take(&self) -> Vec<CertificateDer<'static>> {
-        std::mem::take(&mut *self.seen.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.seen.lock())
     }
 }
 
@@ -97,7 +95,7 @@ impl ServerCertVerifier for Witness {
         _: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let shown = std::iter::once(own).chain(others).map(|c| c.clone().into_owned()).collect();
-        *self.seen.lock().unwrap_or_else(PoisonError::into_inner) = shown;
+        *self.seen.lock() = shown;
         Ok(ServerCertVerified::assertion())
     }
 

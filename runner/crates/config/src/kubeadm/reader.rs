@@ -1,6 +1,5 @@
 //! Decodes kubeadm's documents, and says where in the file something is wrong.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -12,7 +11,8 @@ use super::version::{DocumentVersion, is_v1};
 use crate::document::{Content, Diagnostic, Node};
 
 /// Something in a file that the operator should know of.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct Notice {
     /// The message, with its place in the file.
     pub text: String,
@@ -141,11 +141,5 @@ impl Notice {
     /// Turns a diagnostic into a notice.
     pub(super) fn of(diagnostic: Diagnostic) -> Self {
         Self { text: diagnostic.to_string(), hints: diagnostic.hints }
-    }
-}
-
-impl fmt::Display for Notice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }

@@ -1,12 +1,12 @@
 //! The versions of kubeadm's documents and of Kubernetes.
 
-use std::fmt;
 use std::str::FromStr;
 
 use crate::document::Node;
 
 /// The version of a document's format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{}", self.name())]
 pub enum DocumentVersion {
     /// `kubeadm.k8s.io/v1beta3`: Kubernetes 1.22 to 1.36, deprecated since 1.31.
     V1Beta3,
@@ -35,12 +35,6 @@ impl DocumentVersion {
             Self::V1Beta3 => "v1beta3",
             Self::V1Beta4 => "v1beta4",
         }
-    }
-}
-
-impl fmt::Display for DocumentVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

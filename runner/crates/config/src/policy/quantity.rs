@@ -1,7 +1,6 @@
 //! Durations and amounts of bytes in the notation of Kubernetes: `1h30m`, `500ms`, `128Mi`.
 
 use std::borrow::Cow;
-use std::fmt;
 use std::time::Duration;
 
 use crate::text_value::deserialize_from_text;
@@ -10,7 +9,8 @@ use serde::de::{self, Deserializer, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
 /// A duration: numbers with units, for example `500ms`, `1.5s`, `1h30m`. Units are `ms`, `s`, `m`, `h` and `d`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema, derive_more::Display)]
+#[display("{}", humantime::format_duration(*_0))]
 #[schemars(extend("pattern" = r"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d) ?)+$"))]
 pub struct HumanDuration(#[schemars(with = "String")] pub Duration);
 
@@ -77,12 +77,6 @@ impl std::str::FromStr for Quantity {
 }
 
 deserialize_from_text!(HumanDuration);
-
-impl fmt::Display for HumanDuration {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(&humantime::format_duration(self.0), f)
-    }
-}
 
 impl Serialize for HumanDuration {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -13,7 +13,8 @@ use crate::text::{is_plain_name, one_line};
 const MAX_LABEL_CHARS: usize = 253;
 
 /// An etcd member id. Displayed, stored and parsed as etcd writes it: lower-case hex without leading zeros.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, derive_more::Display)]
+#[display("{:x}", self.0)]
 pub struct MemberId(pub u64);
 
 /// One member of the cluster's member list.
@@ -168,12 +169,6 @@ pub fn leads_here(url: &str) -> bool {
 /// Returns how many of `voters` voters must agree: more than half.
 pub fn quorum(voters: usize) -> usize {
     voters / 2 + 1
-}
-
-impl fmt::Display for MemberId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:x}", self.0)
-    }
 }
 
 impl fmt::Debug for MemberId {

@@ -1,10 +1,9 @@
 //! etcd's version numbers.
 
-use std::fmt;
-
 /// An etcd release by its three numbers. A suffix such as `-rc.0` is ignored: a release candidate behaves like its
 /// release.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{major}.{minor}.{patch}")]
 pub struct Version {
     /// The major version: 3, so far.
     pub major: u32,
@@ -40,12 +39,6 @@ impl Version {
                  applied, and no member begins with a copy"
             )
         })
-    }
-}
-
-impl fmt::Display for Version {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}.{}", self.major, self.minor, self.patch)
     }
 }
 

@@ -122,7 +122,7 @@ impl View {
         };
         let leader_endpoint = view.membership_endpoint()?.to_owned();
         // The alarms as the leader has applied them. Asking etcd for them would write an entry with every observation.
-        let leader = view.leader_view().and_then(|m| m.status.as_ref().ok());
+        let leader = view.get_leader_status();
         let committed = leader.map_or(0, |status| status.raft_index);
         view.alarms = leader.map(MemberStatus::alarms).unwrap_or_default();
         let voters = view.members.iter_mut().filter(|m| m.member.voter());
@@ -172,6 +172,12 @@ impl View {
     /// Returns the leader's entry.
     pub fn leader_view(&self) -> Option<&MemberView> {
         self.leader.and_then(|id| self.get(id))
+    }
+
+    /// Returns the leader's status, if the leader has answered.
+    #[doc(hidden)]
+    pub fn get_leader_status(&self) -> Option<&MemberStatus> {
+        self.leader_view()?.status.as_ref().ok()
     }
 
     /// Returns the endpoint for membership calls: the leader's own. A follower that forwards a call may retry for

@@ -65,7 +65,7 @@ async fn is_working(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Op
     }
     let takes_part = surely_takes_part(cluster, view, seen).await.ok()?;
     // Only the leader hears from every member that works.
-    (takes_part || view.leader_view().is_some_and(|leader| leader.status.is_ok())).then_some(takes_part)
+    (takes_part || view.get_leader_status().is_some()).then_some(takes_part)
 }
 
 fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>) -> Cause {

@@ -2,11 +2,12 @@
 //! allows only one by default, and voters that are lost.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -206,7 +207,7 @@ impl Returns {
         let task = AbortOnDropHandle::new(tokio::spawn(unchecked::collect(async move {
             first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
             while !runs(&*cluster, &endpoints, &member).await {
-                *now.lock().unwrap_or_else(PoisonError::into_inner) = Moment::present();
+                *now.lock() = Moment::present();
                 sleep(EVERY).await;
             }
         })));
@@ -220,7 +221,7 @@ impl Returns {
 
     /// Whether it may have run since, if only for a moment: it was seen to, or nobody has looked for a while.
     pub(super) fn possible(&self) -> bool {
-        let looked = *self.looked.lock().unwrap_or_else(PoisonError::into_inner);
+        let looked = *self.looked.lock();
         self.task.is_finished() || looked.elapsed() >= FORGETS
     }
 }

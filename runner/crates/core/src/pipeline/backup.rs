@@ -1,8 +1,9 @@
 //! The backup that a policy may ask for before the members change. The steps and the checks use it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::adoption::Adoption;
@@ -96,7 +97,7 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
     }
     let (source, sink, told) = (source(run, &view)?, Arc::clone(&run.services.sink), Mutex::new(Instant::now()));
     let tell = |bytes, all| {
-        let mut told = told.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut told = told.lock();
         if told.elapsed() >= TELL_EVERY {
             *told = Instant::now();
             let reason = format!("saved {} from {}", human::bytes_of(bytes, all), source.name);

@@ -226,7 +226,7 @@ fn add_refused(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &
 /// Checks that the new member's quota is larger than the database. With a smaller quota it joins and votes without an
 /// error, but raises NOSPACE at the next write, and then no member of the cluster accepts writes any more.
 fn quota_below_database(view: &View, quota: Option<u64>, findings: &mut Vec<Finding>) {
-    let size = view.leader_view().and_then(|m| m.status.as_ref().ok()).map(|status| status.db_size);
+    let size = view.get_leader_status().map(|status| status.db_size);
     let (Some(quota), Some(size)) = (quota, size) else { return };
     let severity = match size {
         _ if size >= quota => Severity::Error,
@@ -245,7 +245,7 @@ fn quota_below_database(view: &View, quota: Option<u64>, findings: &mut Vec<Find
 /// Checks that the database fits on the new member's disk. Otherwise the leader sends all of it again and again, to a member
 /// that can never store it.
 fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Finding>) {
-    let size = view.leader_view().and_then(|m| m.status.as_ref().ok()).map(|status| status.db_size);
+    let size = view.get_leader_status().map(|status| status.db_size);
     let (Some(room), Some(size)) = (room, size) else { return };
     let (severity, needed, rest) = match size {
         _ if room < least_room(size) => (Severity::Error, least_room(size), "for the database and for etcd's log"),
@@ -269,7 +269,7 @@ fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Findin
 /// Only for a check: a member must not be defragmented while a join copies its database. And only if the cluster serves
 /// clients while one member does not.
 fn half_empty_database(view: &View, findings: &mut Vec<Finding>) {
-    let Some(status) = view.leader_view().and_then(|m| m.status.as_ref().ok()) else { return };
+    let Some(status) = view.get_leader_status() else { return };
     if !half_empty(status) || !can_defragment(view) {
         return;
     }

@@ -98,7 +98,7 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
     let began = Instant::now();
     loop {
         let failure = match View::read(cluster, endpoints).await {
-            Ok(view) if view.leader_view().is_some_and(|leader| leader.status.is_ok()) => return Ok(view),
+            Ok(view) if view.get_leader_status().is_some() => return Ok(view),
             Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached").hint(format!(
                 "{} names it: add a URL that leads to it to --endpoints, or run the command on its node",
                 runner!("status")

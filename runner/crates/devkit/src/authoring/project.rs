@@ -1,6 +1,5 @@
 //! The project file, `runner-plugin.toml`: the plugin's name, the language it is written in, and what it promises.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -46,7 +45,8 @@ struct Keys {
 }
 
 /// A language that plugins are written in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum, derive_more::Display)]
+#[display("{}", self.name())]
 #[serde(rename_all = "kebab-case")]
 pub enum Language {
     /// Rust.
@@ -92,12 +92,6 @@ impl Language {
             Self::Python => "Python",
             Self::C => "C",
         }
-    }
-}
-
-impl fmt::Display for Language {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -1,9 +1,10 @@
 //! Asks a plugin again what it was asked in a run.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::read::Recorded;
@@ -51,7 +52,7 @@ impl ReplayProvider {
         let written = |ask: &HostRequest| serde_json::to_value(ask).unwrap_or_default();
         let mut asked = written(ask);
         self.secrets.redact(&mut asked);
-        let mut exchanges = self.exchanges.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut exchanges = self.exchanges.lock();
         match exchanges.iter_mut().find(|(exchange, used)| !used && written(&exchange.ask) == asked) {
             Some((exchange, used)) => {
                 *used = true;

@@ -4,11 +4,12 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{self, Receiver, SyncSender};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustix::fs::OFlags;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -65,8 +66,8 @@ impl FileRecorder {
     /// Ends the recording, and waits at most `timeout` until it is written. Returns the reason if the recording is
     /// incomplete.
     pub fn finish(&self, timeout: Duration) -> Option<String> {
-        drop(self.queue.lock().unwrap_or_else(PoisonError::into_inner).take());
-        match self.ended.lock().unwrap_or_else(PoisonError::into_inner).recv_timeout(timeout) {
+        drop(self.queue.lock().take());
+        match self.ended.lock().recv_timeout(timeout) {
             Ok(error) => error,
             Err(_) => Some("the disk is too slow".to_owned()),
         }
@@ -75,7 +76,7 @@ impl FileRecorder {
 
 impl Recorder for FileRecorder {
     fn call(&self, call: CallRecord) {
-        let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let queue = self.queue.lock();
         if queue.as_ref().is_none_or(|queue| queue.try_send(call).is_err()) {
             self.lost.fetch_add(1, Relaxed);
         }

@@ -1,6 +1,5 @@
 //! What a scenario expects of a plugin.
 
-use std::fmt;
 use std::str::FromStr;
 
 use serde::Deserialize;
@@ -43,7 +42,8 @@ pub struct Expect {
 }
 
 /// What a policy decides about a change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 #[serde(rename_all = "kebab-case")]
 pub enum Decision {
     /// No plugin stops or delays it.
@@ -110,16 +110,6 @@ pub struct ProblemFields {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(transparent)]
 pub struct ExpectedProblem(#[serde(deserialize_with = "text_or_map")] pub ProblemFields);
-
-impl fmt::Display for Decision {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Allowed => "allowed",
-            Self::Refused => "refused",
-            Self::Waiting => "waiting",
-        })
-    }
-}
 
 impl FromStr for ExpectedVerdict {
     type Err = String;

@@ -1,8 +1,7 @@
 //! Answers what a plugin asks of the world, as a scenario says.
 
-use std::sync::{Mutex, PoisonError};
-
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngCore as _, SeedableRng as _};
 use serde::{Deserialize, Deserializer};
@@ -74,7 +73,8 @@ fn once() -> u32 {
 }
 
 /// An expected question.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, derive_more::Display)]
+#[display("{name} {}", Value::Object(fields.clone()))]
 pub struct RequestPattern {
     name: &'static str,
     reply: &'static str,
@@ -134,12 +134,6 @@ impl RequestPattern {
 impl<'de> Deserialize<'de> for RequestPattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::of(Value::deserialize(deserializer)?).map_err(serde::de::Error::custom)
-    }
-}
-
-impl std::fmt::Display for RequestPattern {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {}", self.name, Value::Object(self.fields.clone()))
     }
 }
 
@@ -339,7 +333,7 @@ impl HostCalls {
 
     /// Returns the differences from what was expected, one sentence each.
     pub(super) fn differences(&self) -> Vec<String> {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.state.lock();
         let missing = self.calls.iter().zip(&state.used).filter(|(call, used)| call.times > **used);
         let missing = missing.map(|(call, used)| match call.times {
             1 => format!("missing host call: {}", call.ask),
@@ -363,7 +357,7 @@ impl HostCalls {
 #[async_trait]
 impl CapabilityProvider for HostCalls {
     async fn answer(&self, _plugin: &str, _grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if let Some(i) = self.find(&state, ask) {
             state.used[i] += 1;
             let HostCall { reply, refused, .. } = &self.calls[i];

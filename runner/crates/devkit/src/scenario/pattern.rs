@@ -1,12 +1,10 @@
 //! Text patterns with `*`.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// A pattern for a whole text, in which `*` stands for any number of characters, including none. A text that contains a
 /// star matches itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(transparent)]
 pub struct Pattern(pub String);
 
@@ -26,12 +24,6 @@ impl Pattern {
     /// Whether the pattern matches a part of the text.
     pub fn is_in(&self, text: &str) -> bool {
         Self(format!("*{}*", self.0)).fits(text)
-    }
-}
-
-impl fmt::Display for Pattern {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

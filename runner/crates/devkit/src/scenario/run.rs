@@ -1,8 +1,9 @@
 //! Runs a scenario against a component.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::compare;
@@ -226,14 +227,14 @@ pub(super) struct Heard(Mutex<Vec<String>>);
 
 impl Heard {
     pub(super) fn lines(&self) -> Vec<String> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 
 impl EventSink for Heard {
     fn emit(&self, event: Event) {
         if let EventKind::PluginLog { level, message, .. } = event.kind {
-            self.0.lock().unwrap_or_else(PoisonError::into_inner).push(format!("{level}: {message}"));
+            self.0.lock().push(format!("{level}: {message}"));
         }
     }
 }

@@ -2,10 +2,11 @@
 
 #![allow(unreachable_pub, reason = "the generated bindings re-export the resources, so they have to be `pub`")]
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use http::uri::Authority;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use wasmtime::Result;
 use wasmtime::component::Resource;
@@ -216,7 +217,7 @@ impl HostOutgoingBody for Ctx {
         {
             return Ok(Err(ErrorCode::InternalError(Some("runner sends no trailers".to_owned()))));
         }
-        let written = std::mem::take(&mut *body.written.lock().unwrap_or_else(PoisonError::into_inner));
+        let written = std::mem::take(&mut *body.written.lock());
         // The guest may have dropped the request.
         let _ = body.finished.send(written);
         Ok(Ok(()))
@@ -236,7 +237,7 @@ impl Pollable for BodyStream {
 impl OutputStream for BodyStream {
     fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
         self.meter.take(bytes.len()).map_err(|hit| StreamError::Trap(hit.into()))?;
-        self.written.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(&bytes);
+        self.written.lock().extend_from_slice(&bytes);
         Ok(())
     }
 

@@ -1,10 +1,9 @@
 //! A Lease in memory with the API's rules, for tests: every write gets a new `resourceVersion`, and calls can be made
 //! to fail.
 
-use std::sync::{Mutex, PoisonError};
-
 use async_trait::async_trait;
 use k8s_openapi::api::coordination::v1::Lease;
+use parking_lot::Mutex;
 
 use super::LeaseStore;
 use crate::ApiError;
@@ -53,8 +52,8 @@ impl MemoryLease {
         state.lease = Some(versioned(lease, state.version));
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, State> {
+        self.state.lock()
     }
 
     fn call<T>(&self, work: impl FnOnce(&mut State) -> Result<T, ApiError>) -> Result<T, ApiError> {

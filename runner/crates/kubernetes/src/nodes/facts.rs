@@ -15,7 +15,8 @@ const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 const PRESSURES: [&str; 4] = ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
 
 /// A minor version of Kubernetes: `1.33`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{_0}.{_1}")]
 pub(super) struct Minor(pub(super) u32, pub(super) u32);
 
 impl Minor {
@@ -24,12 +25,6 @@ impl Minor {
         let mut parts = text.trim_start_matches('v').split('.');
         let digits = |part: &str| part.chars().take_while(char::is_ascii_digit).collect::<String>().parse().ok();
         Some(Self(digits(parts.next()?)?, digits(parts.next()?)?))
-    }
-}
-
-impl std::fmt::Display for Minor {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}.{}", self.0, self.1)
     }
 }
 

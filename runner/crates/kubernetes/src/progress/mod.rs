@@ -3,12 +3,13 @@
 //! and not long.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::events::v1::Event as NodeEvent;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
@@ -97,9 +98,9 @@ impl ProgressReporter {
     /// Writes what is left, for no longer than `time_limit`. `unfinished`: the node's entry stays, and says how the run
     /// was left.
     pub(super) async fn close(&self, unfinished: bool, time_limit: Duration) {
-        self.shared.lock().end = Some(unfinished);
+        self.shared.inbox.lock().end = Some(unfinished);
         self.shared.changed.notify_one();
-        let task = self.task.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let task = self.task.lock().take();
         let Some(mut task) = task else { return };
         if timeout(time_limit, &mut task).await.is_err() {
             task.abort();
@@ -112,7 +113,7 @@ impl ProgressReporter {
 impl EventSink for ProgressReporter {
     fn emit(&self, event: Event) {
         let note = events::of(&event, &self.shared.node);
-        let mut inbox = self.shared.lock();
+        let mut inbox = self.shared.inbox.lock();
         let news = inbox.progress.take(&event);
         inbox.news |= news;
         if let Some(note) = note {
@@ -129,12 +130,8 @@ impl EventSink for ProgressReporter {
 }
 
 impl Shared {
-    fn lock(&self) -> MutexGuard<'_, Inbox> {
-        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn ending(&self) -> bool {
-        self.lock().end.is_some()
+        self.inbox.lock().end.is_some()
     }
 
     /// Waits for this time, or until the run ends.
@@ -180,7 +177,7 @@ impl Writer {
         }
         if written.is_err() {
             // The entry is written again later, unless there is a newer one by then.
-            self.shared.lock().news = true;
+            self.shared.inbox.lock().news = true;
         }
         written.map(|()| true)
     }
@@ -188,7 +185,7 @@ impl Writer {
     /// Writes the Events that are waiting.
     async fn write_notes(&mut self) -> Result<(), ApiError> {
         while !self.events_refused {
-            let note = self.shared.lock().events.pop_front();
+            let note = self.shared.inbox.lock().events.pop_front();
             let Some(note) = note else { break };
             let written = match self.api.create(Some(events::NAMESPACE), &note).await {
                 // An earlier try has arrived after all.
@@ -198,7 +195,7 @@ impl Writer {
             if self.judge(&written, "the join's Events cannot be written to Kubernetes") {
                 self.events_refused = true;
             } else if written.is_err() {
-                self.shared.lock().events.push_front(note);
+                self.shared.inbox.lock().events.push_front(note);
                 return written;
             }
         }
@@ -207,7 +204,7 @@ impl Writer {
 
     /// What to write now, if anything: the entry's text, or an inner `None` to remove the entry.
     fn next_entry(&self) -> Option<Option<String>> {
-        let mut inbox = self.shared.lock();
+        let mut inbox = self.shared.inbox.lock();
         if self.progress_refused {
             return None;
         }

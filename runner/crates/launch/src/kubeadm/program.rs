@@ -1,6 +1,5 @@
 //! The kubeadm program: its version, and the etcd image that it chooses.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
@@ -27,7 +26,8 @@ pub struct Program {
 }
 
 /// A version of kubeadm, such as `v1.33.2`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct Version {
     /// The version as kubeadm prints it.
     pub text: String,
@@ -136,11 +136,5 @@ impl Version {
         let minor = parts.next()?.parse().ok()?;
         parts.next()?;
         Some(Self { text, minor })
-    }
-}
-
-impl fmt::Display for Version {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }

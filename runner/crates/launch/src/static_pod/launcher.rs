@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::folder::{Folder, Found};
@@ -269,7 +269,7 @@ impl StaticPodLauncher {
 
     /// Records whether a started etcd has ended (`away`), and returns whether that has lasted for [`AWAY`].
     fn stays_away(&self, away: bool) -> bool {
-        let mut since = self.away.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut since = self.away.lock();
         if !away {
             *since = None;
             return false;

@@ -1,7 +1,6 @@
 //! Which certificates of registries are trusted.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use tokio_rustls::rustls::{CertificateError, ClientConfig, Error, RootCertStore};
 
@@ -19,9 +18,7 @@ pub(super) fn configure(ca: Option<&Path>) -> Result<ClientConfig, SupplyError> 
     }
 
     let verifier = runner_tls::build_verifier(roots, listed).map_err(|e| unusable(&e))?;
-    let builder = ClientConfig::builder_with_provider(Arc::new(runner_tls::crypto_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(|e| unusable(&e))?;
-    Ok(builder.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
+    Ok(runner_tls::start_client_config().dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
 }
 
 /// Explains the errors for an untrusted certificate, for which rustls has only a type's name.

@@ -34,9 +34,7 @@ pub fn is_server_of_ca(cas: Vec<Vec<u8>>, address: &str) -> io::Result<bool> {
     for ca in cas {
         roots.add(CertificateDer::from(ca)).map_err(io::Error::other)?;
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(crate::crypto_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?;
-    is_accepted(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()), address)
+    is_accepted(Arc::new(crate::start_client_config().with_root_certificates(roots).with_no_client_auth()), address)
 }
 
 fn is_accepted(config: Arc<ClientConfig>, address: &str) -> io::Result<bool> {

@@ -1,9 +1,10 @@
 //! A client that writes continuously, and counts failures and pauses.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{Client, GetOptions};
+use parking_lot::Mutex;
 use runner_report::human;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -56,7 +57,7 @@ impl Writer {
 
     /// Returns the results since the last call, or since the start.
     pub(super) fn stretch(&self) -> Tally {
-        let mut shared = lock(&self.shared);
+        let mut shared = self.shared.lock();
         shared.pause();
         std::mem::take(&mut shared.stretch)
     }
@@ -65,7 +66,7 @@ impl Writer {
     pub(super) async fn stop(self) -> Tally {
         self.stop.cancel();
         let _ = self.task.await;
-        lock(&self.shared).total.clone()
+        self.shared.lock().total.clone()
     }
 }
 
@@ -114,13 +115,9 @@ async fn write(client: Client, shared: Arc<Mutex<Shared>>, stop: CancellationTok
             Ok(Err(error)) => Err(error.to_string()),
             Err(_) => Err(format!("no answer within {}", human::duration(LIMIT))),
         };
-        lock(&shared).take(result);
+        shared.lock().take(result);
         tokio::time::sleep(PAUSE).await;
     }
-}
-
-fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

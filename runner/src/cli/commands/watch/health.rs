@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::header::{CONTENT_TYPE, HeaderValue};
@@ -11,6 +11,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use runner_core::pipeline::Failure;
 use runner_telemetry::WatchMetrics;
 use tokio::net::TcpListener;
@@ -47,7 +48,7 @@ impl Health {
     }
 
     pub(super) fn set(&self, state: State) {
-        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = (state, Instant::now());
+        *self.last.lock() = (state, Instant::now());
     }
 
     /// Keeps the cluster watched for as long as a run takes, which has its own time limits.
@@ -62,7 +63,7 @@ impl Health {
     }
 
     fn state(&self) -> State {
-        let (state, at) = *self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let (state, at) = *self.last.lock();
         if state != State::Ended && at.elapsed() > HANGS { State::Hangs } else { state }
     }
 

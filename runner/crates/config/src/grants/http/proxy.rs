@@ -1,12 +1,11 @@
 //! The proxy of a grant.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 /// The address of an HTTP proxy: `http://host:port`. It has no credentials, so it may be shown.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
+#[display("{}", super::origin(_0))]
 #[serde(try_from = "String", into = "String")]
 pub struct Proxy(Url);
 
@@ -39,11 +38,5 @@ impl TryFrom<String> for Proxy {
 impl From<Proxy> for String {
     fn from(proxy: Proxy) -> Self {
         proxy.to_string()
-    }
-}
-
-impl fmt::Display for Proxy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&super::origin(&self.0))
     }
 }

@@ -53,7 +53,7 @@ impl Situation {
     /// not check that it is running. A voter that answers but is not healthy counts as down, too: etcd may
     /// see its connection, but no quorum can rely on it.
     pub fn of(view: &View) -> Self {
-        let leader_index = view.leader_view().and_then(|m| Some(m.status.as_ref().ok()?.raft_index)).unwrap_or(0);
+        let leader_index = view.get_leader_status().map_or(0, |status| status.raft_index);
         let peer = |m: &crate::cluster::MemberView| {
             let status = m.status.as_ref().ok();
             Peer {

@@ -2,10 +2,11 @@
 //!
 //! This is the part of a join that takes long and may fail. If it fails, the cluster has not been touched.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::check;
@@ -334,7 +335,7 @@ struct Progress {
 
 impl Teller {
     fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     fn tell(&self, bytes: u64, bytes_total: u64) {

@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 
 use crate::cluster::{Class, Reason};
+use crate::human::count_noun;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
@@ -50,9 +51,8 @@ impl Action for Discover {
         findings::tell_all(run, &unusable.collect::<Vec<_>>(), &mut Counts::default());
         let leader = view.leader_view().map_or_else(|| "none".to_owned(), |m| m.member.label());
         let learners = view.list().learners().count();
-        let counted = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
-        let learners = if learners == 0 { String::new() } else { format!(", {}", counted(learners, "learner")) };
-        let voters = counted(view.voters().count(), "voter");
+        let learners = if learners == 0 { String::new() } else { format!(", {}", count_noun(learners, "learner")) };
+        let voters = count_noun(view.voters().count(), "voter");
         Ok(format!("cluster {:x}: {voters}{learners}, leader {leader}", view.cluster_id))
     }
 }

@@ -1,7 +1,6 @@
 //! Builds a project into a component: runs the language's build, then checks the result against the project file and
 //! the contract.
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -33,7 +32,8 @@ pub struct Job<'a> {
 }
 
 /// A finished component.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, derive_more::Display)]
+#[display("{description}")]
 #[serde(rename_all = "camelCase")]
 pub struct Built {
     /// The description of the component.
@@ -167,10 +167,4 @@ fn source_of(project: &Project, path: &str) -> Result<PathBuf, Problem> {
         "run {} in another directory to see which files a project has",
         runner!("plugin new {} --lang {}", project.name, project.language)
     )))
-}
-
-impl fmt::Display for Built {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.description)
-    }
 }

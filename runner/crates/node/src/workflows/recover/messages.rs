@@ -1,7 +1,6 @@
 //! Reports a recovery's progress.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
+use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::cluster::MemberList;
 use runner_core::milestone::{Milestone, Milestones};
@@ -36,26 +35,22 @@ impl<'a> Messages<'a> {
             Ok(()) => (0, Problem::new(format!("the recovery of {} is over: {outcome}", recovery.plan.name))),
             Err(failure) => (failure.outcome.exit_status(), self.host.complete_problem(failure)),
         };
-        let mut milestones = self.lock_milestones();
+        let mut milestones = self.milestones.lock();
         milestones.finish(outcome, exit_status, problem);
         self.host.keep_record(self.state, &milestones, recovery.phase != Phase::RolledBack);
         milestones.clone()
-    }
-
-    fn lock_milestones(&self) -> MutexGuard<'_, Milestones> {
-        self.milestones.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl runner_recovery::Host for Messages<'_> {
     fn begin_step(&self, name: &'static str, text: &str) {
-        self.lock_milestones().start_step(name, text);
+        self.milestones.lock().start_step(name, text);
         self.host.say_cleaned(&format!("{name}: {text}"));
     }
 
     fn warn(&self, text: &str) {
         let text = self.host.complete(text);
-        self.lock_milestones().emit(Milestone::Warning { message: text.clone() });
+        self.milestones.lock().emit(Milestone::Warning { message: text.clone() });
         self.host.warn(&text);
     }
 
