@@ -17,7 +17,7 @@ use self::commands::{
     alerts, certs, check, demo, explain, history, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile,
     promote, rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
 };
-use self::help::short_help;
+use self::help::{long_help, short_help};
 use self::invocation::context::{CommandResult, Context, Global};
 use self::invocation::printed_commands::PrintedCommands;
 use self::invocation::telemetry::{self, Telemetry};
@@ -68,11 +68,11 @@ enum Command {
     Promote(Box<promote::Args>),
     /// Promote learners as soon as they are ready, until it is stopped
     Watch(Box<watch::Args>),
-    /// Remove a member from the cluster for good, unless the cluster would stop
+    /// Remove a member from the cluster permanently, unless the cluster would stop
     Remove(Box<remove::Args>),
-    /// Take this node out of its cluster: remove its member, stop its etcd for good and move its data aside
+    /// Take this node out of its cluster: remove its member, stop its etcd permanently and move its data aside
     Leave(Box<leave::Args>),
-    /// Join this node's member in the place of another one, which leaves for good
+    /// Join this node's member in the place of another one, which leaves permanently
     Replace(Box<replace::Args>),
     /// Check whether a join would be accepted now; changes nothing
     Check(Box<check::Args>),
@@ -80,6 +80,7 @@ enum Command {
     /// nothing
     Plan(plan::Args),
     /// Save the cluster's database in a file, for `etcdutl snapshot restore`
+    #[command(alias = "backup")]
     Snapshot(snapshot::Args),
     /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]
@@ -90,7 +91,7 @@ enum Command {
     Explain(explain::Args),
     /// Start this node's member from its existing data after a reboot or a power cut; needs no quorum
     Start(start::Args),
-    /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is lost for good
+    /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is permanently lost
     Recover(Box<recover::Args>),
     /// Resume an interrupted run
     Resume(resume::ResumeArgs),
@@ -111,7 +112,9 @@ enum Command {
     Alerts(alerts::Args),
     /// Print a script that completes this program's commands and flags in a shell
     Completion(reference::CompletionArgs),
-    /// Write the manual pages of all commands to a folder, for packages
+    /// Print the version
+    Version,
+    /// Write the manual pages of all commands to a directory, for packages
     Man(reference::ManArgs),
     /// Create, build, test, accept and publish plugins
     #[command(subcommand)]
@@ -176,6 +179,8 @@ fn run(distribution: Distribution) -> ExitCode {
     let mut command = command(&helpful);
     if short_help::is_requested() {
         command = short_help::shorten(command);
+    } else if let Some(detail) = long_help::find_request() {
+        command = long_help::arrange(command, detail);
     }
     let words = kubeadm_line::respell_verbosity(words);
     let matches = command.try_get_matches_from_mut(&words).unwrap_or_else(|error| {
@@ -273,6 +278,7 @@ impl Command {
             Self::Rbac(args) => rbac::run(args, context).await?,
             Self::Alerts(args) => alerts::run(&args, context)?,
             Self::Completion(args) => reference::completion(&args, command(&context.defaults), context)?,
+            Self::Version => reference::version(&command(&context.defaults), context),
             Self::Man(args) => reference::man(&args, command(&context.defaults))?,
             Self::Plugin(command) => plugin::run(command, context).await?,
             Self::Policy(command) => policy::run(command, context).await?,

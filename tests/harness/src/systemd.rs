@@ -95,7 +95,7 @@ serve() {
 case $verb in
   daemon-reload) reload;;
   enable) need; ln -sf "$loaded/$unit" "$state/$unit.enabled"; [ "$1" = --no-reload ] || reload;;
-  disable) rm -f "$state/$unit.enabled"; [ "$1" = --no-reload ] || reload;;
+  disable) rm -f "$state/$unit.enabled"; [ "$1" = --no-reload ] || reload; [ "$1" != --now ] || exec "$0" stop "$unit";;
   is-system-running)
     for file in "$state"/*.enabled; do unit=$(basename "$file" .enabled); is_unready && { echo starting; exit; }; done
     echo running;;

@@ -148,7 +148,7 @@ impl Site {
         };
         eventually("the removal", PATIENCE, removed).await;
         running::ended(&gone.data_dir).await;
-        fs::remove_dir_all(gone.data_dir.parent().context("a folder of its own")?)?;
+        fs::remove_dir_all(gone.data_dir.parent().context("a directory of its own")?)?;
         Ok(())
     }
 

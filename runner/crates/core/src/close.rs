@@ -190,7 +190,8 @@ fn ask_for_certificate(cause: &str, possible_voter: Option<MemberId>) -> Failure
         .hint("restore the file from a backup or another control-plane node, and run the same command again");
     if let Some(id) = possible_voter {
         failure = failure.hint(format!(
-            "its member {id} may have a vote: check with `etcdctl member list` on another control-plane node; {}",
+            "its member {id} may have a vote: check with {} on another control-plane node; {}",
+            runner!("status").elsewhere(),
             Remedy::remove(id, Only::GoneForGood)
         ));
     }
@@ -206,8 +207,9 @@ fn describe_leftover_learner(state: &JournalState, plan: &JoinPlan) -> Option<St
             Remedy::remove(id, Only::Learner)
         )),
         None if state.add_intents > 0 => Some(format!(
-            "this node cannot tell whether its member was added: run `etcdctl member list` on another control-plane \
+            "this node cannot tell whether its member was added: run {} on another control-plane \
              node, and if it shows a learner with the peer URL {}, remove that learner",
+            runner!("status").elsewhere(),
             plan.peer_urls.join(", ")
         )),
         None => None,

@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(folder.read("x", 3).unwrap(), b"two");
         assert_eq!((mode(&path), mode(&path.join("x"))), (0o700, 0o600));
         assert_eq!(folder.names().unwrap().iter().filter(|n| is_draft(n)).count(), 0);
-        assert!(folder.read("x", 2).unwrap_err().to_string().contains("too large"));
+        assert!(folder.read("x", 2).unwrap_err().kind() == io::ErrorKind::FileTooLarge);
 
         fs::write(scratch.path().join("aside"), "theirs").unwrap();
         symlink(scratch.path().join("aside"), path.join("y")).unwrap();

@@ -119,7 +119,7 @@ impl Requirement {
         let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
         let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
         Some(Failure::refusal(Code::PolicyRequired, format!("the cluster requires {self}, and this node has {own}")).hint(
-            format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as \
+            format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or pass it as \
              --policy; {} prints a file's digest", runner!("policy check FILE")),
         ))
     }
@@ -163,10 +163,10 @@ mod tests {
         hint: omit --max-lag
 
         the cluster requires the policy prod (old) or prod (new), and this node has prod (other) from policy.yaml [policy-required]
-        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as --policy; `runner policy check FILE` prints a file's digest
+        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or pass it as --policy; `runner policy check FILE` prints a file's digest
 
         the cluster requires the policy prod (old) or prod (new), and this node has no policy [policy-required]
-        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or give it as --policy; `runner policy check FILE` prints a file's digest
+        hint: copy the required policy and its plugins from a node that has them, and make it this node's policy or pass it as --policy; `runner policy check FILE` prints a file's digest
         ");
     }
 }

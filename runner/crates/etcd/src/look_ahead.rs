@@ -18,6 +18,12 @@ const LISTEN_DELAY: Duration = Duration::from_millis(400);
 const POLL_INTERVAL: Duration = silence::OWN_TRY_TIME.saturating_mul(2);
 
 impl EtcdCluster {
+    /// Tells the client who the members probably are, so that its first wait for one of them is used, too.
+    #[doc(hidden)]
+    pub fn expect_members(&self, members: Vec<Member>) {
+        *self.members.lock() = members;
+    }
+
     /// Runs beside a call to this endpoint. The answers stay in [`silence`] and [`hearing`].
     pub(super) async fn look_ahead(&self, endpoint: &str) -> Infallible {
         // An earlier call may have used up a part of the wait.

@@ -82,7 +82,7 @@ impl LoadError {
                 "find out who changed it; if the change is intended, check it with {} and pin its new digest",
                 runner!("plugin inspect")
             )),
-            Self::NotWasm => one("give a WebAssembly component; a folder is searched for *.wasm only"),
+            Self::NotWasm => one("give a WebAssembly component; a directory is searched for *.wasm only"),
             Self::TextForm => one("convert it to the binary format: `wasm-tools parse plugin.wat -o plugin.wasm`"),
             Self::CoreModule => vec![
                 "in Rust, set `linker = \"wasm-component-ld\"` for the target wasm32-unknown-unknown and build again"

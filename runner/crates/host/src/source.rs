@@ -88,7 +88,7 @@ pub fn find(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Problem> {
             continue;
         }
         let unreadable = |e: std::io::Error| Problem {
-            message: format!("the plugin folder {} cannot be read: {e}", path.display()),
+            message: format!("the plugin directory {} cannot be read: {e}", path.display()),
             hints: Vec::new(),
         };
         let mut inside = Vec::new();
@@ -100,7 +100,7 @@ pub fn find(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Problem> {
         }
         if inside.is_empty() {
             return Err(Problem {
-                message: format!("the plugin folder {} has no plugin in it", path.display()),
+                message: format!("the plugin directory {} has no plugin in it", path.display()),
                 hints: vec!["put components (*.wasm) into it, or omit it".to_owned()],
             });
         }

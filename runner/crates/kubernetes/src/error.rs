@@ -72,7 +72,7 @@ impl ApiError {
     /// What to do about the error, in one sentence.
     pub fn hint(&self) -> &'static str {
         match self {
-            Self::NoWay { .. } => "give --kubeconfig, or --kubernetes off to run without the Kubernetes API",
+            Self::NoWay { .. } => "pass --kubeconfig, or --kubernetes off to run without the Kubernetes API",
             Self::Unusable { .. } => "check the kubeconfig with `kubectl --kubeconfig FILE version`, or give another one",
             Self::Unreachable { reason } if reason.starts_with(BUSY_PREFIX) => {
                 "try again later; membership changes need only etcd"
@@ -81,7 +81,7 @@ impl ApiError {
                 "check the address in the kubeconfig and that the API server is running; membership changes need only etcd"
             }
             Self::Denied { .. } => {
-                intern(format!("apply the permissions that {} prints, or give another --kubeconfig", runner!("rbac")))
+                intern(format!("apply the permissions that {} prints, or pass another --kubeconfig", runner!("rbac")))
             }
             Self::Conflict { .. } => "find out which other client changes it; retrying is safe",
             Self::NotFound { .. } => "check that the kubeconfig leads to the cluster that this etcd belongs to",

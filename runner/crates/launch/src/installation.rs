@@ -14,8 +14,10 @@ use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
 use runner_core::runner;
 
 pub use bootstrap::PodRestart;
+pub use exit_log::ExitLog;
 
 mod bootstrap;
+mod exit_log;
 mod lost_starter;
 mod unapplied;
 
@@ -224,7 +226,7 @@ impl OwnFile {
         if !self.uses(data_dir) {
             return Problem::new(format!("{path} starts another member of this node, with another data directory"))
                 .hint("if that member stays, give the new one another --unit-name or --launcher")
-                .hint(format!("if it is to leave its cluster for good, run {} first", runner!("leave")));
+                .hint(format!("if it is to leave its cluster permanently, run {} first", runner!("leave")));
         }
         Problem::new(format!("{path} still starts the etcd of an earlier member in {}", data_dir.display()))
             .hint("if a disk of this node is not mounted, mount it")
@@ -232,7 +234,7 @@ impl OwnFile {
                 "if that member was removed or has lost its data, run {} here, and then join this node",
                 runner!("leave")
             ))
-            .hint(format!("if runner's state folder is lost, too: {manual_stop}"))
+            .hint(format!("if runner's state directory is lost, too: {manual_stop}"))
     }
 }
 

@@ -41,7 +41,7 @@ pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -
         let text = format!("--endpoints is not given, and Kubernetes knows {others} (component=etcd,tier=control-plane)");
         let mut failure = Failure::new(Outcome::Unreachable, text);
         failure.hints = passed_over;
-        return Err(failure.hint("give --endpoints: an etcd that runs outside of Kubernetes has no pods"));
+        return Err(failure.hint("pass --endpoints: an etcd that runs outside of Kubernetes has no pods"));
     }
     found.notes.push(Finding::info(
         "endpoints-discovered",
@@ -77,7 +77,7 @@ fn explain_missing_api() -> Failure {
             }
         }
     };
-    failure.hint("give --endpoints, or --kubeconfig to find etcd as kubeadm does")
+    failure.hint("pass --endpoints, or --kubeconfig to find etcd as kubeadm does")
 }
 
 fn not_found(error: &ApiError) -> Failure {
@@ -86,5 +86,5 @@ fn not_found(error: &ApiError) -> Failure {
         format!("--endpoints is not given, and etcd cannot be found through Kubernetes: {error}"),
     )
     .hint(error.hint())
-    .hint("give --endpoints: then Kubernetes is not needed")
+    .hint("pass --endpoints: then Kubernetes is not needed")
 }

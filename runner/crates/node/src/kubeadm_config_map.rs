@@ -7,7 +7,7 @@ use runner_kubernetes::{Api, ApiError, cluster_configuration, cluster_configurat
 /// Where kubeadm keeps the cluster's configuration, for messages.
 pub const CONFIG_MAP: &str = "ConfigMap kube-system/kubeadm-config";
 
-const WITHOUT_API_HINT: &str = "to join without the ConfigMap, give --kubernetes off and --endpoints, omit --kubeconfig, \
+const WITHOUT_API_HINT: &str = "to join without the ConfigMap, pass --kubernetes off and --endpoints, omit --kubeconfig, \
      and give the cluster's etcd settings with --config or --etcd-arg";
 
 /// Returns the cluster's configuration, or `None` if the API says that there is none.
@@ -37,7 +37,7 @@ pub async fn warn_if_unused(api: &Api) -> Option<Finding> {
             "kubeadm-setting-ignored",
             format!("the {CONFIG_MAP} sets {}, but is not used with --endpoints alone", keys.join(", ")),
         )
-        .with_remedy("if this is that cluster's etcd, give --config, or omit --endpoints and ETCDCTL_ENDPOINTS")
+        .with_remedy("if this is that cluster's etcd, pass --config, or omit --endpoints and ETCDCTL_ENDPOINTS")
     })
 }
 

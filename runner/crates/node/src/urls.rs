@@ -10,7 +10,7 @@ pub fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
         return Err(Failure::bad_input(format!(
             "--endpoints: {text:?} is a Unix socket, and runner reaches members over TCP"
         ))
-        .hint("give a client URL that `etcdctl member list` shows, such as https://10.0.0.1:2379"));
+        .hint("give a member's client URL, such as https://10.0.0.1:2379"));
     }
     let scheme = if insecure { "http" } else { "https" };
     let url = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };

@@ -184,7 +184,7 @@ impl<'a> Case<'a> {
             let flag = highest.map(|highest| format!(" with --bump-revision={}", choose_bump_above(highest)));
             failure = failure
                 .hint(format!(
-                    "if this node's data is the one that counts, stop etcd for good on the node of {} and on the other nodes of its \
+                    "if this node's data is the one that counts, stop etcd permanently on the node of {} and on the other nodes of its \
                      cluster, and move their data aside; then run the same command again{}",
                     working.label(),
                     flag.unwrap_or_default()
@@ -192,7 +192,7 @@ impl<'a> Case<'a> {
                 .hint(format!(
                     "if the cluster was recovered there, run {}, and join again", runner!("leave --after-recovery --endpoints {endpoints}")));
         } else if self.request.snapshot.is_some() {
-            failure = failure.hint(STOP_OTHERS_HINT);
+            failure.hints.insert(0, STOP_OTHERS_HINT.to_owned());
         }
         if working.is_listed || is_own_source {
             return Err(failure);
@@ -203,12 +203,13 @@ impl<'a> Case<'a> {
     fn check_majority_is_gone(self) -> Result<(), Failure> {
         let Self { situation, request } = self;
         let is_voter = |survivor: &&Survivor| survivor.is_listed && survivor.member.voter();
+        let voters = situation.list_all().filter(is_voter).count();
         let is_left = |voter: &&Survivor| match situation.is_own(voter) {
-            // With a snapshot, the data of this node is given up, and so is its vote.
-            true => voter.is_alive() || request.snapshot.is_none(),
+            // With a snapshot, the data of this node is given up, and so is its vote. A stopped only voter may be unable to
+            // start, and then has no other way on.
+            true => voter.is_alive() || (request.snapshot.is_none() && voters > 1),
             false => voter.is_alive() && voter.shares_log != Fact::No,
         };
-        let voters = situation.list_all().filter(is_voter).count();
         let left: Vec<_> = self.list_counted().filter(is_voter).filter(is_left).collect();
         if left.len() < quorum(voters) || self.is_going_back_alone() {
             return Ok(());
@@ -222,7 +223,10 @@ impl<'a> Case<'a> {
         );
         let failure = match (situation.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
-            (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))),
+            (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))).hint(format!(
+                "if that member cannot start, run {} on the node of a member that runs",
+                runner!("status").elsewhere()
+            )),
             (true, None) => failure.hint(format!(
                 "{} says why they have no leader; check their peer ports and certificates",
                 runner!("status")

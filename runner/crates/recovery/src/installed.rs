@@ -23,8 +23,9 @@ use runner_seed::stored::Recoveries;
 use runner_seed::{Contents, ContentsError, stored};
 use tokio::sync::Mutex;
 
-use crate::node::{GivenPrograms, Node, StoredData};
+use crate::node::{Age, GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
+use runner_seed::read_last_renewal;
 
 pub(crate) struct InstalledNode {
     installation: Installation,
@@ -61,8 +62,16 @@ pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
             members: Contents::read_members(file)?,
             alarms: stored::read_alarms(file)?,
             users: stored::read_users(file)?,
+            age: read_age(file),
         })
     })
+}
+
+fn read_age(file: &File) -> Option<Age> {
+    match read_last_renewal(file) {
+        Some(time) => Some(Age::Written(time)),
+        None => Some(Age::Unchanged(file.metadata().ok()?.modified().ok()?.try_into().ok()?)),
+    }
 }
 
 /// Reads something from a database or a snapshot. An error names the file.

@@ -9,7 +9,9 @@ pub use local::{LocalMember, read_holdings};
 pub use members::Clues;
 pub use node::GivenPrograms;
 pub use proposal::Proposal;
-pub use restored::{EarlierCluster, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded};
+pub use restored::{
+    EarlierCluster, RestoredData, check_is_given_up, check_not_dropped, check_restored, check_superseded, find_successor,
+};
 pub use restored_policies::describe_restored_policies;
 pub use settling::settle;
 pub use snapshot::Snapshot;
@@ -26,6 +28,7 @@ mod neighbours;
 mod node;
 mod preparation;
 mod proposal;
+mod question;
 mod restored;
 mod restored_policies;
 mod separation;

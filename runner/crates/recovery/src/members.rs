@@ -15,8 +15,6 @@ pub struct Clues {
     pub mentioned: Vec<Member>,
     /// Further client URLs, from journals and from Kubernetes.
     pub endpoints: Vec<String>,
-    /// A sentence for each source that could not be read.
-    pub silent_sources: Vec<String>,
 }
 
 /// Everybody who may be a member of the old cluster.

@@ -110,7 +110,10 @@ impl StoredMember<'_> {
                 return Err(self
                     .refuse(code, &format!("the cluster at {place} works without this member"))
                     .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
-                    .hint(format!("if that cluster was restored by hand, {}", self.describe_next_step(list, endpoint))));
+                    .hint(format!(
+                        "if that cluster was restored by hand, {}",
+                        self.describe_next_step(list, endpoint, code)
+                    )));
             }
             (Verdict::Refuse(code @ Code::RecoveredWithoutMember), _) => {
                 (code, format!("the cluster at {place} was recovered without this member"))
@@ -135,12 +138,12 @@ impl StoredMember<'_> {
                 "if the two clusters are meant for different clients, stop neither; keep a copy in a separate network",
             );
         }
-        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint)));
+        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint, code)));
         refusal = refusal.hint(match code == Code::RecoveredWithoutMember {
             true => format!("if this node has newer writes, {} shows them, and the way back to them", runner!("status")),
             false => {
                 "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
-                      for good, and move their data aside"
+                      permanently, and move their data aside"
                     .to_owned()
             }
         });
@@ -180,8 +183,11 @@ impl StoredMember<'_> {
     }
 
     /// Names a command that compares the two clusters before this node's data is given up.
-    fn describe_next_step(&self, list: &MemberList, endpoint: Option<&str>) -> String {
+    fn describe_next_step(&self, list: &MemberList, endpoint: Option<&str>, code: Code) -> String {
         match (list.using_peer_url(&self.plan.peer_urls), endpoint) {
+            (None, Some(url)) if code == Code::RecoveredWithoutMember => {
+                format!("clean this node for a new join with {}", runner!("leave --endpoints={}", quote_for_shell(url)))
+            }
             (None, Some(url)) => format!(
                 "clean this node for a new join with {}",
                 runner!("leave --after-recovery --endpoints={}", quote_for_shell(url))

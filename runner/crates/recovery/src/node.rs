@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jiff::Timestamp;
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId};
 use runner_core::diagnosis::{Fence, Position};
@@ -34,6 +35,16 @@ pub(crate) struct StoredData {
     pub(crate) alarms: Vec<Alarm>,
     /// `None` if etcd asks for no login.
     pub(crate) users: Option<Vec<String>>,
+    pub(crate) age: Option<Age>,
+}
+
+/// What is known of the time of a database's last write.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Age {
+    /// Kubernetes has written to it at this time.
+    Written(Timestamp),
+    /// Its file has not changed since this time. A start of etcd or a copy changes the file, so the data may be older.
+    Unchanged(Timestamp),
 }
 
 /// A node with a member. Every action can be repeated.

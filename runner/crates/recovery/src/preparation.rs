@@ -14,6 +14,7 @@ use crate::node::StoredData;
 use crate::separation;
 use crate::situation::{Inquiry, Situation};
 use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal};
+use runner_core::runner;
 
 /// One attempt to prepare a recovery's data.
 pub(crate) struct Preparation<'a> {
@@ -181,7 +182,7 @@ impl Preparation<'_> {
         );
         let ran = self.unless_interrupted(ran).await?.map_err(|_| {
             Failure::new(Outcome::TimedOut, "etcd has not started from the copy in time")
-                .hint(format!("see {}; if it was still loading, give a longer --start-timeout", log_file.display()))
+                .hint(format!("see {}; if it was still loading, pass a longer --start-timeout", log_file.display()))
         })?;
         let discarded =
             ran.map_err(
@@ -197,7 +198,10 @@ impl Preparation<'_> {
     }
 
     fn offer_own_database(&self, mut failure: Failure) -> Failure {
-        failure.hints.extend(self.recovery.request.snapshot.is_none().then(|| suggest_own_database(self.local)));
+        if self.recovery.request.snapshot.is_none() {
+            failure.hints.push(suggest_own_database(self.local));
+            failure.hints.push(format!("if you have a newer backup, run {}", runner!("recover --snapshot FILE")));
+        }
         failure
     }
 }

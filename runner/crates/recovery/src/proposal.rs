@@ -6,16 +6,19 @@ use runner_core::pipeline::Failure;
 use runner_core::{Problem, clock};
 use runner_seed::stored::Recoveries;
 
-use crate::advice::{LOGIN_HINT, describe_risks, describe_separation};
+use crate::advice::LOGIN_HINT;
 use crate::decision::Case;
+use crate::question::Question;
 use crate::separation::{self, Past};
 use crate::situation::{Inquiry, Situation};
 use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request, Snapshot};
 
 /// A recovery that has passed its checks, and has changed nothing yet.
 pub struct Proposal {
-    /// The lines that say what is left, what would be lost, and what to do first.
-    pub risks: Vec<String>,
+    /// What is unusual about it.
+    pub warnings: Vec<String>,
+    /// The lines that say what would be lost, and what to do first.
+    pub summary: Vec<String>,
     situation: Situation,
     separation: Separation,
     request: Request,
@@ -55,9 +58,10 @@ impl Proposal {
         let can_restore = programs.is_ok_and(|programs| programs.can_restore());
         let past = read_past(local, &request, journal);
         let (separation, gap) = separation::plan(&situation, &request, &past, can_restore);
-        let mut risks = describe_risks(&situation, &request, clues, can_restore);
-        risks.extend(describe_separation(&situation, &separation, gap));
-        Ok(Self { risks, situation, separation, request, given, can_restore })
+        let question =
+            Question { situation: &situation, request: &request, separation: &separation, gap, is_bumped: can_restore };
+        let (warnings, summary) = (question.list_warnings(), question.summarize());
+        Ok(Self { warnings, summary, situation, separation, request, given, can_restore })
     }
 
     /// Writes the journal of the new recovery. `setup` is what the command needs to describe this member again.

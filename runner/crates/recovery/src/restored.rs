@@ -1,10 +1,11 @@
 //! The two sides of a recovery that another command meets: data that was restored by hand, and an
 //! old member whose cluster was recovered on another node.
 
+use futures::future::join_all;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{
-    Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Verdict, decide,
-    suggest_recovery_above,
+    Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Verdict, decide,
+    relate, suggest_recovery_above,
 };
 use runner_core::pipeline::{Failure, Identity, JoinPlan};
 use runner_core::refusal::Code;
@@ -71,7 +72,7 @@ pub async fn check_superseded(
 ) -> Result<Option<String>, Failure> {
     if endpoints.is_empty() {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
-            .hint(format!("give the --endpoints that {} has printed", runner!("recover").mentioned())));
+            .hint(format!("pass the --endpoints that {} has printed", runner!("recover").mentioned())));
     }
     let (ours, mut sides) = (member.describe(), None);
     for endpoint in endpoints {
@@ -88,10 +89,33 @@ pub async fn check_superseded(
         // A cluster keeps every acknowledged write of a member that it removes.
         if verdict != Verdict::Own || comparison.has_more == Fact::Yes {
             check_no_loss(member, &comparison, &encounter.theirs, verdict, ignores_newer)?;
-            sides.get_or_insert(comparison.description);
+            sides.get_or_insert(match comparison.has_more {
+                Fact::No => format!("the recovered cluster has all writes of {}", member.plan.name),
+                Fact::Yes | Fact::Unknown => {
+                    let writes = comparison.describe_writes();
+                    format!("{} {writes} that the recovered cluster lacks: {}", member.plan.name, comparison.description)
+                }
+            });
         }
     }
     Ok(sides)
+}
+
+/// Returns the first of these endpoints whose cluster has a record of a recovery that has left this member behind.
+pub async fn find_successor(
+    cluster: &dyn RecoveryClient,
+    endpoints: &[String],
+    member: &StoredMember<'_>,
+) -> Option<String> {
+    let ours = member.describe();
+    let encounters = join_all(endpoints.iter().map(|endpoint| Encounter::read(cluster, &ours, endpoint))).await;
+    let is_successor = |encounter: &Encounter| {
+        let is_recovered =
+            matches!(relate(&ours, &encounter.theirs), Relation::Descendant(origin) if !origin.separation.is_copy);
+        is_recovered && encounter.list.get(member.identity.member_id).is_none()
+    };
+    let mut answers = endpoints.iter().zip(encounters);
+    answers.find(|(_, encounter)| encounter.as_ref().is_ok_and(is_successor)).map(|(endpoint, _)| endpoint.clone())
 }
 
 /// Checks that this member may be given up with the cluster that the recovery `run` has made. Returns the step that follows.

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::Path;
 
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::requirement::Requirement;
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
@@ -18,7 +18,8 @@ const DATABASE_PATHS: [&str; 2] = ["member/snap/db", "snap/db"];
 /// Returns one warning about the requirement, and one for each difference in the stored policies.
 pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
     let is_restore = recovery.request.snapshot.is_some();
-    compare(keys, is_restore, is_restore.then(|| read_old_ids(recovery)).flatten())
+    let before = if is_restore { read_old_keys(recovery) } else { None };
+    compare(keys, is_restore, before.as_ref())
 }
 
 /// Returns the warnings about the policies in data that was restored by hand.
@@ -29,7 +30,12 @@ pub fn describe_restored_policies(installation: &Installation) -> Vec<String> {
     }
 }
 
-fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<Vec<PolicyId>>) -> Vec<String> {
+fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<&PolicyKeys>) -> Vec<String> {
+    // Most clusters never have a policy.
+    if !keys.has_policy() && !before.is_some_and(PolicyKeys::has_policy) {
+        return Vec::new();
+    }
+    let before = before.map(PolicyKeys::list_stored_ids);
     let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
     let data = if is_restore { "the restored data" } else { "the survivor's data" };
     let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
@@ -67,9 +73,9 @@ fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<Vec<PolicyId>>) -
     warnings
 }
 
-fn read_old_ids(recovery: &Recovery) -> Option<Vec<PolicyId>> {
+fn read_old_keys(recovery: &Recovery) -> Option<PolicyKeys> {
     let mut paths = recovery.old_data.iter().flat_map(|folder| DATABASE_PATHS.map(|path| folder.join(path)));
-    Some(read_keys(&paths.find(|path| path.is_file())?)?.list_stored_ids())
+    read_keys(&paths.find(|path| path.is_file())?)
 }
 
 fn read_keys(database: &Path) -> Option<PolicyKeys> {

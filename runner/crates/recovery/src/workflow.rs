@@ -233,7 +233,7 @@ async fn check_none_works(local: &LocalMember, recovery: &Recovery) -> Result<()
         runner!("leave --after-recovery --endpoints {endpoints}")
     ))
     .hint(format!(
-        "to keep this node's data instead, stop etcd for good on the nodes of that cluster, and run {}",
+        "to keep this node's data instead, stop etcd permanently on the nodes of that cluster, and run {}",
         runner!("resume")
     )))
 }

@@ -9,7 +9,7 @@ use console::Term;
 
 use runner_core::printed_command::render_plainly;
 
-use super::text::{sanitize, to_ascii};
+use super::text::{fit_lines, sanitize, to_ascii};
 
 /// A process has one stdout, however many printers write to it.
 static HAS_PRINTED_DATA: AtomicBool = AtomicBool::new(false);
@@ -147,8 +147,13 @@ impl Printer {
         line(&mut io::stdout().lock(), text)
     }
 
-    /// Writes a message and a line break to stderr. Ignores errors, as there is nowhere left to report them.
+    /// Writes a message and a line break to stderr, wrapped if that is a terminal. Ignores errors, as there is nowhere left to report them.
     pub fn say(&self, text: &str) {
+        self.say_verbatim(&fit_lines(&render_plainly(text), self.stderr.width));
+    }
+
+    /// Like [`say`](Self::say), but never wraps: for lines of shell, and for the output of other programs.
+    pub fn say_verbatim(&self, text: &str) {
         let mut stderr = io::stderr().lock();
         let _ = match self.cluster {
             Some(cluster) => text.lines().try_for_each(|text| line(&mut stderr, &format!("[{cluster}] {text}"))),

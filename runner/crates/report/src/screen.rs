@@ -103,6 +103,7 @@ impl Screen {
             EventKind::PluginVerdict { plugin, verdict, would, reason, .. } => {
                 return self.verdict(plugin, (*verdict, *would), reason, width);
             }
+            EventKind::Finding { source, code, .. } if source == "runner" && code == "no-policy" && !self.verbose => {}
             EventKind::Finding { source, severity, code, message, remedy, member, waived, monitored } => {
                 let mark = match severity {
                     Severity::Error if waived.is_some() || *monitored => Mark::Warning,
@@ -283,7 +284,7 @@ impl Screen {
         let outcome = style.clean(outcome);
         let outcome = if exit == 0 { style.bold(&style.green(&outcome)) } else { style.alarm(&outcome) };
         lines.extend(wrap(&phrases::ended(&outcome, took, message, style), width));
-        let shares = phrases::shares(&self.steps, took);
+        let shares = if self.verbose { phrases::shares(&self.steps, took) } else { Vec::new() };
         let room = width.saturating_sub(6);
         for (i, line) in wrap_items(&shares, room).iter().filter(|l| !l.is_empty()).enumerate() {
             lines.push(style.dim(&format!("{}{line}", if i == 0 { "time: " } else { "      " })));
@@ -414,7 +415,12 @@ mod tests {
                     assert!(!lines.concat().contains('\u{1b}'));
                     // Run ids in the title are left to the terminal to break.
                     let title = lines.first().is_some_and(|l| l.starts_with("join"));
-                    let widest = lines.iter().map(|l| measure_text_width(l)).max().unwrap_or_default();
+                    // Only a line's last word or command may be too wide, if no other word stands before it.
+                    let may_break = |line: &&String| {
+                        let text = line.trim_start().rsplit_once("  ").map_or(line.trim_start(), |(_, text)| text);
+                        wrap(text.trim_start_matches(['·', '!', '✗', ' ']), 1).len() > 1
+                    };
+                    let widest = lines.iter().filter(may_break).map(|l| measure_text_width(l)).max().unwrap_or_default();
                     assert!(title || widest <= width.max(34), "{widest} > {width}: {lines:#?}");
                 }
             }

@@ -216,7 +216,7 @@ fn summarize(
         text.push_str(&format!(", {out_of_reach} working out of this machine's reach"));
     }
     let (verdict, dress): (String, fn(Style, &str) -> String) = match (has_quorum, spare) {
-        (Some(false), _) => ("the members that answer have no quorum and accept no writes".to_owned(), Style::alarm),
+        (Some(false), _) => ("the members that answer accept no writes".to_owned(), Style::alarm),
         (None, _) => ("it is not known whether the cluster has a quorum".to_owned(), Style::alarm),
         (_, None) => ("a quorum has answered, but too few voters are healthy as seen from here".to_owned(), Style::yellow),
         (_, Some(0)) => ("the cluster loses its quorum if one more voter fails".to_owned(), Style::yellow),

@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_join_that_ends_well() {
-        insta::assert_snapshot!(last(fixture::joined(), UNICODE, 100), @r#"
+        insta::assert_snapshot!(last(fixture::joined(), UNICODE, 100), @r"
         join cp-3  run 0195936e-7c1c-7000-8000-0a1b2c3d4e5f
           · plugin version-window (health-check) sha256:9f86d081884c
           · plugin run-summary (notifier) sha256:9f86d081884c
@@ -166,13 +166,12 @@ mod tests {
             3 members, quorum 2
 
         joined after 16.4 s: cp-3 is a voter of the cluster
-        time: sync 11.6 s (71 %), lock 4.0 s (25 %), start-member 640 ms (4 %), 6 more 128 ms
-        "#);
+        ");
     }
 
     #[test]
     fn a_join_that_is_refused() {
-        insta::assert_snapshot!(last(fixture::refused(), UNICODE, 100), @r#"
+        insta::assert_snapshot!(last(fixture::refused(), UNICODE, 100), @r"
         join cp-3  run 0195936e-7c1c-7000-8000-0a1b2c3d4e5f
           · plugin version-window (health-check) sha256:9f86d081884c
         ✓ discover        12 ms  2 members, leader cp-1, etcd 3.6.4
@@ -182,14 +181,13 @@ mod tests {
           ✓ version-window: passes
 
         check-refused after 52 ms: the join was refused before anything was changed
-        time: check 40 ms (77 %), discover 12 ms (23 %)
         hint: fix what the checks found, then join again
-        "#);
+        ");
     }
 
     #[test]
     fn a_join_that_is_rolled_back_on_a_narrow_terminal() {
-        insta::assert_snapshot!(last(fixture::rolled_back(), UNICODE, 60), @r#"
+        insta::assert_snapshot!(last(fixture::rolled_back(), UNICODE, 60), @r"
         join cp-3  run 0195936e-7c1c-7000-8000-0a1b2c3d4e5f
           · plugin version-window (health-check) sha256:9f86d081884c
           · plugin run-summary (notifier) sha256:9f86d081884c
@@ -224,18 +222,16 @@ mod tests {
 
         plugin-refused after 16.3 s: steady-sync refused cp-3;
         everything was undone and the cluster is as it was
-        time: sync 11.2 s (69 %), lock 4.0 s (25 %),
-              start-member 640 ms (4 %), 3 more 66 ms
         hint: ask whoever owns the plugin steady-sync, or join a
         node of another zone
-        "#);
+        ");
     }
 
     #[test]
     fn a_join_that_is_stuck_in_ascii() {
         let screen = last(fixture::stuck(), Style::PLAIN, 100);
         assert!(screen.is_ascii(), "{screen}");
-        insta::assert_snapshot!(screen, @r#"
+        insta::assert_snapshot!(screen, @r"
         join cp-3  run 0195936e-7c1c-7000-8000-0a1b2c3d4e5f
           -  plugin version-window (health-check) sha256:9f86d081884c
           -  plugin run-summary (notifier) sha256:9f86d081884c
@@ -257,9 +253,8 @@ mod tests {
             do this: bring back a quorum, then `etcdctl member remove 8e9e05c52164694d`
 
         stuck after 1 m 11 s: the learner 8e9e05c52164694d is still in the member list
-        time: sync 1 m 01 s (86 %), lock 4.0 s (6 %), 4 more 706 ms
         hint: when the cluster has a leader again: `runner rollback`
-        "#);
+        ");
     }
 
     #[test]

@@ -47,11 +47,10 @@ pub fn to_ascii(text: &str) -> String {
     ascii
 }
 
-/// Breaks text at spaces into lines of at most `width` columns. A word that is wider is broken anywhere.
+/// Breaks text at spaces into lines of at most `width` columns.
 ///
-/// A command with flags, in backquotes, is never broken: a shell would run its first line without them.
+/// A word and a command in backquotes are never broken, so that they can be copied. One that is too wide gets a line of its own.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
-    let width = width.max(8);
     let mut lines = vec![String::new()];
     let mut column = 0;
     for word in split_words(text) {
@@ -64,43 +63,59 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
             push(&mut lines, " ");
             column += 1;
         }
-        if wide <= width || word.contains(' ') {
-            push(&mut lines, word);
-            column += wide;
-            continue;
-        }
-        for c in word.chars() {
-            let mut buffer = [0; 4];
-            let c = c.encode_utf8(&mut buffer);
-            let wide = measure_text_width(c);
-            if column + wide > width {
-                lines.push(String::new());
-                column = 0;
-            }
-            push(&mut lines, c);
-            column += wide;
-        }
+        push(&mut lines, word);
+        column += wide;
     }
     lines
 }
 
-/// Splits text at spaces, except within a command with flags.
+/// Wraps each line that is wider than `width`. The further lines of an indented line, or of an item of a list, are indented, too.
+/// Without a width, the text stays as it is.
+pub fn fit_lines(text: &str, width: Option<usize>) -> String {
+    let Some(width) = width else { return text.to_owned() };
+    let mut lines = Vec::new();
+    for line in text.split('\n') {
+        if measure_text_width(line) <= width {
+            lines.push(line.to_owned());
+            continue;
+        }
+        let (margin, rest) = line.split_at(measure_margin(line));
+        let wrapped = wrap(rest, width.saturating_sub(margin.len()));
+        lines.push(format!("{margin}{}", wrapped.join(&format!("\n{}", " ".repeat(margin.len())))));
+    }
+    lines.join("\n")
+}
+
+/// Returns the length of the indentation, with a list's mark such as `- ` or `1. `, or with a label such as `Lost:` that is aligned.
+fn measure_margin(line: &str) -> usize {
+    let text = line.trim_start_matches(' ');
+    let (first, rest) = text.split_once(' ').unwrap_or_default();
+    let is_indented = text.len() < line.len();
+    let is_mark = first.is_ascii() && (first == "-" || first.ends_with(['.', ':']));
+    let body = if is_indented && is_mark { rest.trim_start_matches(' ') } else { text };
+    line.len() - body.len()
+}
+
+/// Splits text at the spaces that are not between backquotes.
 fn split_words(text: &str) -> Vec<&str> {
     let mut words = Vec::new();
-    let mut rest = text.trim_start_matches(' ');
-    while !rest.is_empty() {
-        let quoted = rest.strip_prefix('`').and_then(|after| after.split_once('`'));
-        let command = quoted.map(|(command, _)| command).filter(|command| command.contains(" --"));
-        let from = command.map_or(0, |command| command.len() + 1);
-        let end = rest[from..].find(' ').map_or(rest.len(), |space| from + space);
-        words.push(&rest[..end]);
-        rest = rest[end..].trim_start_matches(' ');
+    let (mut start, mut is_quoted) = (0, false);
+    for (at, character) in text.char_indices() {
+        match character {
+            '`' => is_quoted = !is_quoted && text[at + 1..].contains('`'),
+            ' ' if !is_quoted => {
+                words.push(&text[start..at]);
+                start = at + 1;
+            }
+            _ => {}
+        }
     }
+    words.push(&text[start..]);
+    words.retain(|word| !word.is_empty());
     words
 }
 
-/// Joins the items by commas and breaks them into lines. A break falls between items, or within one only if it is wider
-/// than a line.
+/// Joins the items by commas and breaks them into lines. A break falls only between items.
 pub fn wrap_items(items: &[String], width: usize) -> Vec<String> {
     // Spaces within an item are made non-breaking until the lines are made.
     let glued: Vec<String> = items.iter().map(|item| item.replace(' ', "\u{a0}")).collect();
@@ -152,7 +167,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_with_flags_stays_on_one_line() {
+    fn a_wrapped_line_keeps_its_margin_and_a_pipe_gets_no_wrapping() {
+        let text = "one two three\n  1. four five six\n  Lost: a b c d\nx  y";
+        assert_eq!(
+            fit_lines(text, Some(12)),
+            "one two\nthree\n  1. four\n     five\n     six\n  Lost: a b\n        c d\nx  y"
+        );
+        assert_eq!(fit_lines(text, None), text);
+    }
+
+    #[test]
+    fn a_command_stays_on_one_line() {
+        assert_eq!(wrap("then (`runner remove 1f`) or ` a b", 9), ["then", "(`runner remove 1f`)", "or ` a b"]);
         let lines = wrap("run `runner promote a --plugins='b  c'`, and wait", 12);
         assert_eq!(lines, ["run", "`runner promote a --plugins='b  c'`,", "and wait"]);
     }
@@ -194,12 +220,12 @@ mod tests {
     }
 
     #[test]
-    fn lines_break_at_spaces_and_long_words_break_anywhere() {
+    fn lines_break_only_at_spaces() {
         assert_eq!(wrap("one two three four", 9), ["one two", "three", "four"]);
-        assert_eq!(wrap("abcdefghijkl mn", 8), ["abcdefgh", "ijkl mn"]);
+        assert_eq!(wrap("abcdefghijkl mn", 8), ["abcdefghijkl", "mn"]);
         assert_eq!(wrap("", 20), [""]);
         assert_eq!(wrap_items(&["a b".to_owned(), "c d".to_owned(), "e f".to_owned()], 9), ["a b, c d,", "e f"]);
-        assert_eq!(wrap("表表表表表", 8), ["表表表表", "表"]);
+        assert_eq!(wrap("表表表 表表", 8), ["表表表", "表表"]);
     }
 
     proptest! {
@@ -214,7 +240,7 @@ mod tests {
         #[test]
         fn wrapped_lines_fit(text in "[a-z表 ]{0,80}", width in 8usize..40) {
             for line in wrap(&text, width) {
-                prop_assert!(measure_text_width(&line) <= width);
+                prop_assert!(measure_text_width(&line) <= width || !line.contains(' '));
             }
         }
     }

@@ -87,7 +87,7 @@ impl BackupFolder {
     fn cannot(&self, error: &io::Error) -> Problem {
         let folder = self.folder.display();
         let hint = match error.kind() {
-            io::ErrorKind::NotFound => format!("create the folder above {folder}"),
+            io::ErrorKind::NotFound => format!("create the directory above {folder}"),
             io::ErrorKind::PermissionDenied => {
                 format!("{folder} must belong to the user that runs runner, and nobody else may write to it")
             }
@@ -114,7 +114,7 @@ impl Backups for BackupFolder {
             Some(free) if free < needed && self.new_enough(&there, now).is_none() => {
                 let (free, folder, needed) = (human::bytes(free), self.folder.display(), human::bytes(needed));
                 Err(Problem::new(format!("{free} are free for backups in {folder}, and the database has {needed}"))
-                    .hint("free some space, or set another folder in the policy's spec.backup"))
+                    .hint("free some space, or set another directory in the policy's spec.backup"))
             }
             _ => Ok(()),
         }

@@ -6,6 +6,7 @@
 #[doc(hidden)]
 pub mod stored;
 
+mod age;
 mod backups;
 mod bolt;
 mod contents;
@@ -22,6 +23,7 @@ mod stream;
 mod testing;
 mod v2_store;
 
+pub use age::read_last_renewal;
 pub use backups::BackupFolder;
 pub use bolt::{BoltError, ReadAt};
 pub use contents::{Contents, ContentsError};

@@ -26,11 +26,11 @@ struct AlarmMember {
 
 /// A value of the bucket `key` (`mvccpb.KeyValue`).
 #[derive(Message)]
-struct KeyValue {
+pub(super) struct KeyValue {
     #[prost(bytes = "vec", tag = "1")]
-    key: Vec<u8>,
+    pub(super) key: Vec<u8>,
     #[prost(bytes = "vec", tag = "5")]
-    value: Vec<u8>,
+    pub(super) value: Vec<u8>,
 }
 
 /// The recoveries that a database has gone through.

@@ -211,7 +211,7 @@ fn decode_files(part: &[u8]) -> Result<PolicyFiles, String> {
     let encoded: EncodedFiles = serde_json::from_slice(part).map_err(|_| damaged())?;
     let decode = |(path, content): (String, String)| match is_below_folder(Path::new(&path)) {
         true => Ok((path, STANDARD.decode(content).map_err(|_| damaged())?)),
-        false => Err(format!("the policy's file {:?} does not lie below the policy's folder", one_line(&path, 100))),
+        false => Err(format!("the policy's file {:?} does not lie below the policy's directory", one_line(&path, 100))),
     };
     encoded.files.into_iter().map(decode).collect()
 }

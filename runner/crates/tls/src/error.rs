@@ -136,7 +136,7 @@ impl TlsError {
                 return format!("`openssl {command} -inform DER -in {0} -out {0}.pem` converts it", quote(path));
             }
             Self::NoCa => {
-                "give --cacert (or ETCDCTL_CACERT), or the pki folder; on a kubeadm node, the CA certificate is \
+                "pass --cacert (or ETCDCTL_CACERT), or the pki directory; on a kubeadm node, the CA certificate is \
                  /etc/kubernetes/pki/etcd/ca.crt"
             }
             Self::Missing { .. } => "check the path, or on a new node copy the CA's files from a member; kubeadm keeps etcd's files under /etc/kubernetes/pki/etcd",

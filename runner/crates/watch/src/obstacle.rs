@@ -107,7 +107,7 @@ impl fmt::Display for Obstacle {
             Self::Unreadable => f.write_str("the watcher cannot read the cluster"),
             Self::NotEnabled(voter) => write!(
                 f,
-                "the watcher runs without --replace-lost; if the voter is gone for good, {} frees its place",
+                "the watcher runs without --replace-lost; if the voter is permanently lost, {} frees its place",
                 runner!("remove {voter}")
             ),
             Self::Excepted => f.write_str("it is among the exceptions"),

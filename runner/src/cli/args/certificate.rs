@@ -8,11 +8,11 @@ use runner_tls::pki::GivenFiles;
 /// The files of this node's member, in place of those in the pki folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 pub(crate) struct CertificateArgs {
-    /// The CA that this node's member trusts, instead of the one in the pki folder [default: with
+    /// The CA that this node's member trusts, instead of the one in the pki directory [default: with
     /// --cert-file, --cacert]
     #[arg(long, value_name = "FILE")]
     trusted_ca_file: Option<PathBuf>,
-    /// The certificate of this node's member, instead of the one in the pki folder; without --cert,
+    /// The certificate of this node's member, instead of the one in the pki directory; without --cert,
     /// runner connects with it, too
     #[arg(long, value_name = "FILE", requires = "key_file")]
     cert_file: Option<PathBuf>,

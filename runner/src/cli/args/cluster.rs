@@ -24,6 +24,7 @@ use super::certificate::CertificateArgs;
 use super::kubernetes::KubernetesArgs;
 use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
+use runner_node::member::installer::Installer;
 
 /// Arguments about the cluster.
 #[derive(Clone, Debug, clap::Args)]
@@ -46,13 +47,13 @@ pub(crate) struct ClusterArgs {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Certificates")]
 pub(crate) struct TrustArgs {
-    /// The folder with `etcd/ca.crt` and the other certificates, in kubeadm's layout [default: /etc/kubernetes/pki]
+    /// The directory with `etcd/ca.crt` and the other certificates, in kubeadm's layout [default: /etc/kubernetes/pki]
     #[arg(long, value_name = "DIR")]
     pub(crate) pki_dir: Option<PathBuf>,
-    /// The CA that signed the members' server certificates, instead of the one in the pki folder
+    /// The CA that signed the members' server certificates, instead of the one in the pki directory
     #[arg(long, env = unless_empty("ETCDCTL_CACERT"), value_name = "FILE")]
     pub(crate) cacert: Option<PathBuf>,
-    /// The client certificate, instead of the one in the pki folder
+    /// The client certificate, instead of the one in the pki directory
     #[arg(long, env = unless_empty("ETCDCTL_CERT"), value_name = "FILE", requires = "key")]
     pub(crate) cert: Option<PathBuf>,
     /// The client certificate's key
@@ -174,7 +175,7 @@ impl ClusterArgs {
         let Local { members, own } =
             Local::find(&folder, settings.as_ref(), self.trust.plain().clients, &connection, context).await?;
         if let [only] = members.as_slice() {
-            only.supervisor().into_iter().for_each(|supervisor| context.commands.defer_to(supervisor));
+            context.commands.defer_to(Installer::of(only, defaults));
         }
         if let Some(mut own) = own {
             self.trust.fall_back_to(&own.config.trust);
@@ -245,7 +246,7 @@ impl TrustArgs {
             return Err(Failure::bad_input(
                 "--insecure-skip-tls-verify is not supported: runner always verifies the members",
             )
-            .hint("give --cacert with the members' CA, or with their own certificates if those are self-signed"));
+            .hint("pass --cacert with the members' CA, or with their own certificates if those are self-signed"));
         }
         if self.plain().all() && self.member_files.is_given() {
             return Err(Failure::bad_input("--insecure cannot be used with certificates for the member")

@@ -65,7 +65,7 @@ pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
 pub(crate) fn warn_unsupervised(args: &JoinArgs, context: &Context) {
     if args.launcher.is_process_by_default(&context.defaults) {
         context.print_warning(
-            "etcd will run as a plain process, so nothing restarts this voter after a reboot; give --launcher systemd or static-pod, or \
+            "etcd will run as a plain process, so nothing restarts this voter after a reboot; pass --launcher systemd or static-pod, or \
              --launcher process if that is meant",
         );
     }
@@ -119,9 +119,12 @@ impl JoinArgs {
         }
         // Only now, as the client certificate may be one of those that were just issued.
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
-        let quotas = trust.cluster()?.voter_quotas(&found.endpoints).await;
+        let client = trust.cluster()?;
+        let (quotas, voter_arguments) =
+            tokio::join!(client.voter_quotas(&found.endpoints), client.read_any_command_line(&found.endpoints));
         notes.extend(found.notes);
         notes.extend(launcher.find_unapplied_flags());
+        notes.extend(voter_arguments.and_then(|arguments| launcher.compare_timings(&arguments)));
         notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
             notes.extend(kubeadm_config_map::warn_if_unused(&api).await);

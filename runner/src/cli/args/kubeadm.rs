@@ -32,7 +32,7 @@ pub(crate) struct KubeadmArgs {
     /// --endpoints, and `init` needs no address
     #[arg(long)]
     pub(crate) kubeadm_defaults: bool,
-    /// A folder with kubeadm's patches for static pods, instead of `patches.directory` in --config
+    /// A directory with kubeadm's patches for static pods, instead of `patches.directory` in --config
     #[arg(long, value_name = "DIR", conflicts_with = "config")]
     pub(crate) patches: Option<PathBuf>,
     /// The notices that were printed. A command may read the same documents twice.

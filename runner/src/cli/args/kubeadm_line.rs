@@ -122,7 +122,7 @@ impl JoinLine {
         }
         if self.last_value("rootfs").is_some() {
             return Err(Failure::bad_input("--rootfs is not supported: runner would not find kubeadm's files")
-                .hint("run the whole command in that folder with chroot"));
+                .hint("run the whole command in that directory with chroot"));
         }
         if has_config {
             return match CONFIGURATION_FLAGS.iter().find(|(name, ..)| self.values(name).next().is_some()) {

@@ -80,7 +80,7 @@ impl KubernetesArgs {
             }
             None if self.kubernetes == Use::Require || mark => {
                 let flag = if mark { "--mark-control-plane" } else { "--kubernetes require" };
-                Err(Failure::bad_input(format!("{flag}: no kubeconfig was found")).hint("give --kubeconfig"))
+                Err(Failure::bad_input(format!("{flag}: no kubeconfig was found")).hint("pass --kubeconfig"))
             }
             None => Ok(None),
         }

@@ -32,17 +32,17 @@ pub(crate) struct LauncherArgs {
     /// The version of etcd that will be started, if neither the program nor the image's tag shows it
     #[arg(long, value_name = "VERSION")]
     etcd_version: Option<String>,
-    /// The folder in which the kubelet looks for static pods [default: what the kubelet's configuration says, or
+    /// The directory in which the kubelet looks for static pods [default: what the kubelet's configuration says, or
     /// /etc/kubernetes/manifests]
     #[arg(long, value_name = "DIR")]
     manifests_dir: Option<PathBuf>,
-    /// The kubelet's configuration, read for its folders [default: /var/lib/kubelet/config.yaml]
+    /// The kubelet's configuration, read for its directories [default: /var/lib/kubelet/config.yaml]
     #[arg(long, value_name = "FILE")]
     kubelet_config: Option<PathBuf>,
     /// The name of the systemd unit [default: etcd]
     #[arg(long, value_name = "NAME")]
     unit_name: Option<String>,
-    /// The folder for the systemd unit [default: /etc/systemd/system]
+    /// The directory for the systemd unit [default: /etc/systemd/system]
     #[arg(long, value_name = "DIR")]
     unit_dir: Option<PathBuf>,
 }

@@ -255,7 +255,7 @@ fn hostname() -> Result<String, Failure> {
     let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
     // kubeadm lower-cases node names and uses them as the members' names.
     if name.is_empty() {
-        Err(Failure::bad_input("this host has no name").hint("give --name"))
+        Err(Failure::bad_input("this host has no name").hint("pass --name"))
     } else {
         Ok(name.to_lowercase())
     }

@@ -14,7 +14,7 @@ use super::store::StoreArgs;
 #[command(next_help_heading = "Plugins")]
 pub(crate) struct PluginArgs {
     /// WebAssembly plugins: health checks, promotion criteria and notifiers; each is `builtin:NAME`, a `.wasm` component, a
-    /// folder of them, an accepted plugin by name or as oci://…, or a policy file (`.yaml`); may be given several times
+    /// directory of them, an accepted plugin by name or as oci://…, or a policy file (`.yaml`); may be given several times
     #[arg(long, value_name = "PATH", num_args = 1.., value_delimiter = ',')]
     plugins: Vec<PathBuf>,
     #[command(flatten)]

@@ -13,7 +13,7 @@ pub(crate) struct PurposeArgs {
     /// Leave the member a learner, which keeps up and has no vote. The node's API server works once the member has one
     #[arg(long, conflicts_with_all = ["mark_control_plane", "replace"])]
     pub(crate) standby: bool,
-    /// Join in the place of this member (a name or an id), which leaves the cluster for good: see `runner replace`
+    /// Join in the place of this member (a name or an id), which leaves the cluster permanently: see `runner replace`
     #[arg(long, value_name = "MEMBER")]
     pub(crate) replace: Option<String>,
     /// Do not ask before a member is replaced

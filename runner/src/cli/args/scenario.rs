@@ -35,8 +35,8 @@ impl ScenarioArgs {
         self.junit.iter().try_for_each(|path| output_file::JUNIT.check_replaceable(path))?;
         if given.is_empty() && !default.is_dir() {
             let after = if subject == Subject::Policy { "policy" } else { "plugin" };
-            return Err(Failure::bad_input(format!("there are no scenarios: {} is not a folder", default.display()))
-                .hint(format!("give scenario files as arguments after the {after}, or put them into that folder")));
+            return Err(Failure::bad_input(format!("there are no scenarios: {} is not a directory", default.display()))
+                .hint(format!("give scenario files as arguments after the {after}, or put them into that directory")));
         }
         let mut found = Vec::new();
         for path in given.iter().chain(given.is_empty().then_some(&default)) {
@@ -135,7 +135,7 @@ fn list_files(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     let is_yaml = |path: &PathBuf| path.extension().is_some_and(|e| e == "yaml" || e == "yml");
     let mut inside: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).filter(is_yaml).collect();
     if inside.is_empty() {
-        return Err(Failure::bad_input(format!("the folder {} has no scenario (*.yaml) in it", path.display())));
+        return Err(Failure::bad_input(format!("the directory {} has no scenario (*.yaml) in it", path.display())));
     }
     inside.sort();
     Ok(inside)

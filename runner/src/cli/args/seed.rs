@@ -35,7 +35,7 @@ impl SeedArgs {
         match (seed, launcher) {
             (Seed::Never, _) if self.copy_rate.is_some() => {
                 Err(Failure::bad_input("--copy-rate needs a copy, but --seed is never")
-                    .hint("omit --copy-rate, or give --seed auto"))
+                    .hint("omit --copy-rate, or pass --seed auto"))
             }
             (Seed::Auto, ChosenLauncher::External(_)) if self.copy_rate.is_some() => {
                 Err(Failure::bad_input("--copy-rate needs a copy, but runner makes none with --launcher external")
@@ -43,7 +43,7 @@ impl SeedArgs {
             }
             (Seed::Always, ChosenLauncher::External(_)) => {
                 Err(Failure::bad_input("--seed always needs a copy, but runner makes none with --launcher external")
-                    .hint("give --seed never: the leader sends the new learner what it needs"))
+                    .hint("pass --seed never: the leader sends the new learner what it needs"))
             }
             _ => Ok(()),
         }

@@ -18,7 +18,7 @@ const STORE_VARIABLE: &str = "RUNNER_PLUGIN_DIR";
 /// Arguments about the plugin store.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct StoreArgs {
-    /// The folder for accepted plugins and their lock [default: /var/lib/runner/plugins, or
+    /// The directory for accepted plugins and their lock [default: /var/lib/runner/plugins, or
     /// ~/.local/share/runner/plugins if not root]
     #[arg(long = "store", visible_alias = "plugin-store", value_name = "DIR", env = STORE_VARIABLE)]
     folder: Option<PathBuf>,

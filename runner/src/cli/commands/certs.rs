@@ -38,7 +38,7 @@ pub(crate) struct RenewArgs {
     /// List when each certificate ends and what would be done; changes nothing
     #[arg(long)]
     dry_run: bool,
-    /// The folder with the certificates [default: that of this node's member, else as for `join`]
+    /// The directory with the certificates [default: that of this node's member, else as for `join`]
     #[arg(long, value_name = "DIR")]
     pki_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -62,7 +62,7 @@ pub(crate) async fn run(Command::Renew(args): Command, context: &Context) -> Com
     let is_changed = entries.iter().any(|entry| entry.action == Action::Renewed);
     print_entries(&entries, &ca_files, is_changed, context);
     if is_changed && !has_urls {
-        context.printer.print_warning("no handshake was checked: the state folder has no member that serves these files");
+        context.printer.print_warning("no handshake was checked: the state directory has no member that serves these files");
     }
     let has_problems = print_problems(&entries, args.dry_run, context);
     Ok(match (has_problems && !args.dry_run, is_changed) {
@@ -92,7 +92,7 @@ fn find_certificates(
     }
     if certificates.is_empty() {
         let text = format!("there is no certificate {}", folders[0].server().0.display());
-        return Err(Failure::bad_input(text).hint("give --pki-dir, or the --state-dir that the member was started with"));
+        return Err(Failure::bad_input(text).hint("pass --pki-dir, or the --state-dir that the member was started with"));
     }
     Ok(certificates)
 }

@@ -17,10 +17,14 @@ use crate::cli::args::member::MemberArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::print::output::print_dry_run;
 
 /// Arguments of `runner init`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
+    /// Only run the checks; change nothing
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     kubeadm: KubeadmArgs,
     #[command(flatten)]
@@ -42,7 +46,7 @@ pub(crate) struct Args {
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     if args.launcher.kind(&context.defaults) == LauncherKind::External {
         return Err(Failure::bad_input("runner must start the first member of a cluster itself")
-            .hint("give --launcher process, static-pod or systemd"));
+            .hint("pass --launcher process, static-pod or systemd"));
     }
     let defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
     args.trust.check()?;
@@ -68,8 +72,12 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         limits: RunLimits::of(&defaults),
         start_timeout: args.start_timeout,
         current_data: args.from_data,
+        is_dry_run: args.dry_run,
     };
     let is_started = init::run(founding, context).await?;
+    if args.dry_run {
+        return Ok(print_dry_run("the checks would accept this node now; nothing was changed", context));
+    }
 
     let data = match context.global.output {
         Output::Text => planned.client_urls.first().cloned().unwrap_or_default(),

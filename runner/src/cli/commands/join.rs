@@ -10,6 +10,7 @@ use runner_node::setup::launcher::ChosenLauncher;
 use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
+use crate::cli::wiring::trial::try_plan;
 
 /// Arguments of `runner join`.
 #[derive(Debug, clap::Args)]
@@ -22,6 +23,9 @@ pub(crate) struct Args {
     /// Leave the member a learner, which keeps up and has no vote until `runner promote`
     #[arg(long, help_heading = "Member", conflicts_with = "mark_control_plane")]
     standby: bool,
+    /// Only run the checks and the policy; change nothing, and call no notifier
+    #[arg(long)]
+    dry_run: bool,
 }
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
@@ -30,12 +34,15 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
     }
     warn_insecure(&args.join, context);
-    let mut prepared = args.join.prepare(true, context).await?;
+    let mut prepared = args.join.prepare(!args.dry_run, context).await?;
     if !args.supervise {
         warn_unsupervised(&args.join, context);
     }
     if args.standby {
         prepared.plan = plan_standby(prepared.plan);
+    }
+    if args.dry_run {
+        return Ok(try_plan(prepared.plan, &prepared.run_config, None, context).await?.into());
     }
     let outcome = prepared.join(context).await?;
     if let (Outcome::Joined | Outcome::StandingBy, true, ChosenLauncher::Process(config)) =

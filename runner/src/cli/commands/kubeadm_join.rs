@@ -29,6 +29,7 @@ use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::trial::{NodeRole, check};
+use runner_node::member::installer::Installer;
 
 mod printing;
 
@@ -60,6 +61,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
 async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
     args.line.check(args.join.kubeadm.config.is_some())?;
     args.join.is_for_kubeadm = true;
+    context.commands.defer_to(Installer::Kubeadm);
     let mut implied = args.line.apply_to(&mut args.join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     args.join.cluster.trust.check_user()?;

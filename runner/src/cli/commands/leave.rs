@@ -27,10 +27,13 @@ pub(crate) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
+    /// Only run the checks and the policy; change nothing, and call no notifier
+    #[arg(long)]
+    dry_run: bool,
     /// Remove no member: fail unless this node's member is out of its cluster already
     #[arg(long, conflicts_with_all = ["after_recovery", "only_here", "give_up_recovery"])]
     after_removal: bool,
-    /// The cluster was recovered without this node: ask only the given --endpoints, and none of the old members
+    /// The cluster was restored by hand without this node: ask only the given --endpoints, and none of the old members
     #[arg(long)]
     after_recovery: bool,
     /// This machine is a copy of the member's: clean it, and keep the member, which must be running on the original
@@ -53,7 +56,7 @@ pub(crate) struct Args {
 }
 
 const EXAMPLES: &str = "\
-On the node that leaves, or whose member was removed or replaced:
+On the node that leaves, or whose member was removed, replaced, or left behind by a recovery:
   runner leave
 
 If the member is still listed, it is removed as by `runner remove`. Only then does runner stop its \
@@ -86,6 +89,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.trust.fall_back_to(leaving.trust());
     let has_endpoints = args.cluster.has_endpoints();
     let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.is_dry_run = args.dry_run;
     cluster.apply_waiver(args.departure);
     let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
     Ok(leaving.run(&mut cluster, parting, context).await?.into())
@@ -109,6 +113,10 @@ impl Departure for NamedCluster<'_> {
         self.cluster.has_policy()
     }
 
+    fn is_dry_run(&self) -> bool {
+        self.cluster.is_dry_run
+    }
+
     async fn find(&mut self) -> Result<Vec<String>, Failure> {
         self.cluster.find().await.map(|()| self.cluster.endpoints.clone())
     }
@@ -120,10 +128,11 @@ impl Departure for NamedCluster<'_> {
     }
 
     fn confirm(&self, question: &str, name: &str) -> Result<(), Failure> {
-        if self.yes { Ok(()) } else { confirm_departure(question, name, "remove") }
+        if self.yes || self.is_dry_run() { Ok(()) } else { confirm_departure(question, name, "remove") }
     }
 
     fn report_gone(&self, message: String) {
-        print_result(Outcome::Removed, message, true, self.context);
+        let message = if self.is_dry_run() { format!("dry run: {message}") } else { message };
+        print_result(Outcome::Removed, message, !self.is_dry_run(), self.context);
     }
 }

@@ -10,6 +10,7 @@ use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
+use runner_report::text::fit_lines;
 
 /// Arguments of `runner plan`.
 #[derive(Debug, clap::Args)]
@@ -74,7 +75,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
         *fix = commands.complete(fix);
     }
     let shown = match context.global.output {
-        Output::Text => plan::text(&forecasts, context.printer.stdout.style),
+        Output::Text => fit_lines(&plan::text(&forecasts, context.printer.stdout.style), context.printer.stdout.width),
         Output::Json => format!("{:#}", plan::json(&forecasts)),
     };
     // It is not an error if nothing reads stdout any more.

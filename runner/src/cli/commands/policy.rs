@@ -58,6 +58,7 @@ pub(crate) enum Command {
     /// Store a policy in the cluster, where it applies to every change by any node or watcher
     Apply(Box<apply::Args>),
     /// List the policies that the cluster stores, or print one
+    #[command(visible_alias = "list")]
     Get(Box<get::Args>),
     /// Delete a policy that the cluster stores
     Delete(Box<delete::Args>),
@@ -147,7 +148,7 @@ fn confirm(question: &str, yes: bool) -> Result<(), Failure> {
         Some(true) => Ok(()),
         Some(false) => Err(Failure::bad_input("nothing was changed")),
         None => Err(Failure::bad_input(format!("nothing was changed, because there is no terminal to ask on: {question}"))
-            .hint("if so, give --yes")),
+            .hint("if so, pass --yes")),
     }
 }
 

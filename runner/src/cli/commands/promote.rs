@@ -19,13 +19,13 @@ use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
 pub(crate) struct Args {
     /// The learner, by name or id
     member: String,
-    /// Promote it in the place of this voter (a name or an id), which is down, and leaves the cluster for good right before
+    /// Promote it in the place of this voter (a name or an id), which is down, and leaves the cluster permanently right before
     #[arg(long, value_name = "MEMBER")]
     replace: Option<String>,
     /// Do not ask before a voter is replaced
     #[arg(long, short, requires = "replace")]
     yes: bool,
-    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    /// Only run the checks and the policy; change nothing, and call no notifier
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -85,7 +85,7 @@ async fn choose_lost_voter(
         promotions.print_policy_notes(ChangeKind::Replace, context);
         let label = seen.member.label();
         let question =
-            format!("{label} ({}) is down. Remove it for good, right before {new} gets its vote?", seen.member.id);
+            format!("{label} ({}) is down. Remove it permanently, right before {new} gets its vote?", seen.member.id);
         confirm_departure(&question, &label, "replace")?;
     }
     Ok(seen.member.clone())

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
+use runner_node::host::Host as _;
+use runner_node::member::installer::Installer;
 use runner_node::paths::absolute;
 use runner_node::workflows::recover;
 use runner_node::workflows::recover::Order;
@@ -14,6 +16,7 @@ use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirmed;
+use crate::cli::print::output::print_dry_run;
 use crate::cli::print::recovery::print_ending;
 
 /// Arguments of `runner recover`.
@@ -42,6 +45,9 @@ pub(crate) struct Args {
     /// Do not ask; this accepts none of the risks that the other flags do
     #[arg(long, short)]
     yes: bool,
+    /// Only run the checks, and show what would be lost; change nothing
+    #[arg(long)]
+    dry_run: bool,
     /// The member's name; needed only if this node has several members
     #[arg(long)]
     name: Option<String>,
@@ -65,7 +71,7 @@ pub(crate) struct Args {
 }
 
 const EXAMPLES: &str = "\
-Only if a majority of the voters has lost its data for good, and on one node only:
+Only if a majority of the voters has permanently lost its data, and on one node only:
   runner recover
   runner recover --snapshot backup.db
 
@@ -80,6 +86,9 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));
     args.trust.check()?;
+    if let Some(kubeadm @ Installer::Kubeadm) = Installer::detect(&context.defaults) {
+        context.commands.defer_to(kubeadm);
+    }
     let order = Order {
         name: args.name,
         request: Request {
@@ -94,19 +103,22 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
         start_timeout: args.start_timeout,
         connection: &|stored| args.trust.merge(stored, &context.defaults),
-        confirm: &|proposal| confirm(proposal, args.yes, context),
+        is_dry_run: args.dry_run,
+        confirm: &|proposal| confirm(proposal, args.yes || args.dry_run, context),
     };
-    print_ending(recover::run(&folder, order, context).await?, context)
+    match recover::run(&folder, order, context).await? {
+        Some(ending) => print_ending(ending, context),
+        None => Ok(print_dry_run("the checks would accept the recovery now; nothing was changed", context)),
+    }
 }
 
 fn confirm(proposal: &Proposal, yes: bool, context: &Context) -> Result<(), Failure> {
-    for line in &proposal.risks {
-        context.printer.say(&context.printer.stderr.style.clean(line));
-    }
+    proposal.warnings.iter().for_each(|warning| context.warn(warning));
+    proposal.summary.iter().for_each(|line| context.say_cleaned(line));
     match yes.then_some(true).or_else(|| confirmed("Make the new cluster?")) {
         Some(true) => Ok(()),
         Some(false) => Err(Failure::bad_input("not recovered; nothing was changed")),
         None => Err(Failure::bad_input("not recovered: there is no terminal to ask on")
-            .hint("if all of the above is meant, give --yes")),
+            .hint("if all of the above is meant, pass --yes")),
     }
 }

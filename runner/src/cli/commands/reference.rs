@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap_complete::Shell;
 use runner_core::pipeline::Failure;
 
-use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 
 #[cfg(test)]
@@ -24,7 +24,7 @@ pub(crate) struct CompletionArgs {
 /// Arguments of `runner man`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ManArgs {
-    /// The folder for the pages; it is created if it does not exist
+    /// The directory for the pages; it is created if it does not exist
     folder: PathBuf,
 }
 
@@ -35,6 +35,16 @@ pub(crate) fn completion(args: &CompletionArgs, mut command: clap::Command, cont
     clap_complete::generate(args.shell, &mut command, name, &mut script);
     let _ = context.printer.data(String::from_utf8_lossy(&script).trim_end());
     Ok(ExitStatus::Success)
+}
+
+/// Prints what `--version` prints.
+pub(crate) fn version(command: &clap::Command, context: &Context) -> ExitStatus {
+    let text = match context.global.output {
+        Output::Text => command.render_version().trim_end().to_owned(),
+        Output::Json => serde_json::json!({ "name": command.get_name(), "version": command.get_version() }).to_string(),
+    };
+    let _ = context.printer.data(&text);
+    ExitStatus::Success
 }
 
 /// Writes one page for each command, named as `man` looks for it (`runner-join.1`). Pages of that name are replaced.

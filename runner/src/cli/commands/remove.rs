@@ -14,9 +14,9 @@ use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::plugin::PluginArgs;
 use crate::cli::args::state::StateArgs;
-use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::signals;
-use crate::cli::print::confirm::confirm_departure;
+use crate::cli::print::confirm::{can_ask, confirm_departure};
 use crate::cli::print::output::print_result;
 use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
 
@@ -32,7 +32,7 @@ pub(crate) struct Args {
     /// Succeed if there is no such member
     #[arg(long)]
     if_present: bool,
-    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    /// Only run the checks and the policy; change nothing, and call no notifier
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -50,7 +50,7 @@ To shrink the cluster:
   runner remove cp-2
   runner leave                         afterwards, on the node of cp-2
 
-After a recovery, the command also takes an old member whose data is gone for good off the cluster's list.
+After a recovery, the command also takes an old member whose data is permanently lost off the cluster's list.
 
 To put another node in its place, use `runner replace`, which checks that node first.
 
@@ -95,7 +95,7 @@ async fn take_off_old_member(
 ) -> Result<bool, Failure> {
     let client = cluster.trust.cluster()?;
     let old = read_old_members(&*client, view, context).await;
-    let Some(member) = old.choose_gone(&*client, who).await? else { return Ok(false) };
+    let Some(member) = old.choose_gone(&*client, who, |text| context.warn(text)).await? else { return Ok(false) };
     let label = describe_old(member);
     if cluster.is_dry_run {
         print_result(Outcome::Removed, format!("{label} would be taken off the list of old members"), false, context);
@@ -103,7 +103,7 @@ async fn take_off_old_member(
     }
     if !yes {
         let question =
-            format!("A recovery has left {label} behind. Is its data gone for good? Nobody will watch its address.");
+            format!("A recovery has left {label} behind. Is its data permanently lost? Nobody will watch its address.");
         confirm_departure(&question, &label, "remove")?;
     }
     old.take_off(&*client, member)
@@ -157,19 +157,25 @@ async fn remove_seen(
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
-    if cluster.has_policy() && !cluster.is_dry_run {
-        printer.say("runner asks the policy before it removes the member");
-    }
+    let make_plan = || plan_removal(cluster.new_plan(), seen.member.clone(), condition);
     if !yes && !cluster.is_dry_run {
-        cluster.print_policy_notes(ChangeKind::Remove, context);
+        // Nobody should answer a question, and be refused afterwards. A script that reads JSON expects a single run.
+        if can_ask() && context.global.output == Output::Text {
+            let checked = cluster.try_removal(make_plan(), context).await?;
+            if checked.exit_status() != 0 {
+                return Ok(checked);
+            }
+            signals::exit_at_signal();
+        } else {
+            cluster.print_policy_notes(ChangeKind::Remove, context);
+        }
         let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
-        let question = format!("Remove {label} ({id}){running} for good? Its data can never be used again.");
+        let question = format!("Remove {label} ({id}){running} permanently? Its data can never be used again.");
         confirm_departure(&question, &label, "remove")?;
     }
 
     if !cluster.is_dry_run {
         old.take_off_succeeded(&*client).await;
     }
-    let plan = plan_removal(cluster.new_plan(), seen.member.clone(), condition);
-    cluster.remove(plan, || signals::listen_for_removal(printer), context).await
+    cluster.remove(make_plan(), || signals::listen_for_removal(printer), context).await
 }

@@ -26,7 +26,7 @@ pub(crate) struct Args {
     /// Only join if that member has left already; the command can then be repeated
     #[arg(long)]
     if_present: bool,
-    /// Only ask the checks and the policy; change nothing, and tell no notifier
+    /// Only run the checks and the policy; change nothing, and call no notifier
     #[arg(long)]
     dry_run: bool,
     /// With --dry-run, ask about the node that --name and --advertise-address, or --config, describe. That machine is not checked
@@ -100,7 +100,7 @@ pub(crate) async fn agreed(
     };
     let when =
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
-    let question = format!("{label} ({id}) {state_of_it}. Remove it for good, {when}?");
+    let question = format!("{label} ({id}) {state_of_it}. Remove it permanently, {when}?");
     if !agrees(&replaced) {
         print_policy_notes(&prepared.run_config, ChangeKind::Replace, context);
         confirm_departure(&question, &label, "replace")?;

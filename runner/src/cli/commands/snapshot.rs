@@ -25,8 +25,11 @@ const TELL_EVERY: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// The new file
+    /// The new file; as with etcdctl, the word `save` may stand before it
     file: PathBuf,
+    /// The new file, after `save`
+    #[arg(hide = true, value_name = "FILE")]
+    file_after_save: Option<PathBuf>,
     /// Save nothing and exit with 13 if no member has a quorum; for timers that rotate backups
     #[arg(long)]
     require_quorum: bool,
@@ -37,13 +40,22 @@ pub(crate) struct Args {
 }
 
 const EXAMPLES: &str = "\
-Example:
-  runner snapshot before-the-upgrade.db
-
 The database comes from a healthy follower, or from the leader if there is none. Without a quorum it comes from the member \
 with the newest data that answers, and may lack writes. `etcdutl snapshot restore` reads the file, which holds every secret of the cluster.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let file = match args.file_after_save {
+        None => args.file,
+        Some(file) if args.file.as_os_str() == "save" => file,
+        Some(_) => {
+            return Err(Failure::bad_input(format!(
+                "{} is no action of this command, which only saves",
+                args.file.display()
+            ))
+            .hint(format!("to save a snapshot, run {}", runner!("snapshot FILE")))
+            .hint(format!("to see what a restore would do, run {}", runner!("recover --snapshot FILE --dry-run"))));
+        }
+    };
     signals::begin();
     let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, context).await?;
     let chosen = choose_snapshot_source(&*cluster, &known).await?;
@@ -59,7 +71,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             source.name
         ));
     }
-    let (printer, file, began) = (context.printer, absolute(args.file), Instant::now());
+    let (printer, file, began) = (context.printer, absolute(file), Instant::now());
     let told = Mutex::new(began);
     let tell = |bytes: u64, all: u64| {
         if let Ok(mut told) = told.lock()

@@ -25,7 +25,7 @@ pub(crate) struct Args {
     /// A member, by name or id, that is not asked; use it only under the condition in a refusal's hint; may be repeated
     #[arg(long, value_name = "NAME")]
     ignore_member: Vec<String>,
-    /// The folder with the member's current data
+    /// The directory with the member's current data
     #[arg(long, value_name = "DIR", help_heading = "A lost unit or manifest")]
     from_data: Option<PathBuf>,
     /// The etcd image for the new manifest, if etcd was upgraded since the join
@@ -46,7 +46,7 @@ After a power cut of all nodes, run this on each of them:
 It needs no quorum, and changes nothing in the cluster. It refuses if the member was replaced, or if \
 another member's node runs a different cluster.
 
-If a majority of the voters has lost its data for good, see `runner recover`.";
+If a majority of the voters has permanently lost its data, see `runner recover`.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;

@@ -15,7 +15,6 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::inquiry::Inquiry;
 
-mod kubeadm_steps;
 mod list;
 mod reading;
 mod watch;
@@ -28,7 +27,7 @@ pub(crate) struct Args {
     #[arg(long)]
     check: bool,
     /// Keep looking until Ctrl-C: redraw on a terminal, and otherwise print each change
-    #[arg(long, conflicts_with = "check")]
+    #[arg(long, short, conflicts_with = "check")]
     watch: bool,
     /// Show one line for each cluster in this file of `runner watch --clusters`, the worst first
     #[arg(
@@ -44,7 +43,7 @@ pub(crate) struct Args {
 }
 
 const EXIT_STATUS: &str = "\
-It needs no quorum, changes nothing, and names the next step for each problem.
+It needs no quorum, changes nothing, and ends with the next step. With -v, it shows the steps for each problem.
 
 Exit status: 0 if the endpoints lead to one cluster with a quorum, whatever else is wrong; otherwise 13. With --check: 0 if \
 nothing is wrong, 4 if there are warnings, 5 if there is an error such as a lost quorum, and 13 if no member can be read. \
@@ -76,14 +75,16 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     })?;
     let reading = Reading::take(&inquiry, runs, true, context).await;
     let has_members = reading.diagnosis.view.is_some();
+    if let Some(warning) = reading.describe_kubernetes_error() {
+        context.printer.print_warning(&warning);
+    }
     // It is not an error if nothing reads stdout any more.
     if is_json {
         let _ = context.printer.data(&format!("{:#}", reading.render_json()));
     } else if has_members {
         let _ = context.printer.data(&reading.render_text(context.printer.stdout, context));
-    }
-    if let Some(warning) = reading.describe_kubernetes_error() {
-        context.printer.print_warning(&warning);
+    } else {
+        context.printer.say(&reading.render_text(context.printer.stderr, context));
     }
 
     if args.check && has_members {
@@ -93,7 +94,12 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             Some(Severity::Info) | None => ExitStatus::Success,
         });
     }
-    reading.failure.map_or(Ok(ExitStatus::Success), Err)
+    match reading.failure {
+        None => Ok(ExitStatus::Success),
+        Some(failure) if is_json => Err(failure),
+        // The text has the cause already.
+        Some(failure) => Ok(failure.outcome.into()),
+    }
 }
 
 fn describe_run(Run { member, run, is_recovery, .. }: &Run) -> String {

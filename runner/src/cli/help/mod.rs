@@ -9,6 +9,7 @@ use humantime::format_duration;
 use runner_core::terms::LauncherKind;
 use runner_node::defaults::Defaults;
 
+pub(crate) mod long_help;
 pub(crate) mod short_help;
 
 /// The command that starts etcd as a static pod by default, whatever a profile says.

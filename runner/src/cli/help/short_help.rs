@@ -9,35 +9,39 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("After an outage", &["start", "resume", "rollback", "recover"]),
     ("Look after a node", &["runs", "report", "certs"]),
     ("Plugins and policy", &["plugin", "policy", "profile"]),
-    ("Other", &["demo", "rbac", "alerts", "completion", "man"]),
+    ("Other", &["demo", "rbac", "alerts", "completion", "man", "version"]),
 ];
 
-const JOIN_FLAGS: &str = "endpoints advertise-address launcher pki-dir policy plugins";
+const JOIN_FLAGS: &str = "endpoints advertise-address launcher policy plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 56] = [
+const PAGES: [(&str, &str, &str); 57] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
-    ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir pki-dir"),
+    ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir dry-run"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
-    ("join", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
+    (
+        "join",
+        "--launcher systemd --endpoints https://10.0.0.1:2379",
+        "endpoints advertise-address launcher policy plugins dry-run",
+    ),
     (
         "kubeadm-join",
         "10.0.0.1:6443 --token TOKEN --control-plane \\\n    --discovery-token-ca-cert-hash HASH --certificate-key KEY",
-        "config policy print",
+        "config replace policy print",
     ),
     ("kubeadm", "join --config join.yaml", ""),
     ("promote", "cp-4", "replace endpoints policy"),
-    ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes if-present endpoints launcher policy"),
-    ("remove", "cp-2", "yes if-present endpoints policy"),
-    ("leave", "", "yes endpoints policy"),
+    ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes dry-run endpoints launcher policy"),
+    ("remove", "cp-2", "yes dry-run endpoints policy"),
+    ("leave", "", "yes dry-run endpoints policy"),
     ("watch", "--all --voters 3", "all voters endpoints policy"),
-    ("status", "", "check watch endpoints pki-dir kubeconfig"),
+    ("status", "", "check watch endpoints"),
     ("history", "", "snapshot endpoints pki-dir"),
     ("plan", "--remove cp-2 --join", "remove promote join down endpoints"),
     ("snapshot", "before-the-upgrade.db", "endpoints pki-dir"),
     ("explain", "quorum-at-risk", ""),
-    ("start", "", "restored name state-dir"),
-    ("recover", "", "snapshot yes ignore-newer survivor state-dir"),
+    ("start", "", "name"),
+    ("recover", "", "snapshot copy dry-run yes"),
     ("resume", "", "name state-dir endpoints"),
     ("rollback", "", "name state-dir endpoints"),
     ("runs", "", "state-dir"),
@@ -48,6 +52,7 @@ const PAGES: [(&str, &str, &str); 56] = [
     ("rbac", "", ""),
     ("alerts", "", ""),
     ("completion", "bash", ""),
+    ("version", "", ""),
     ("man", "/usr/local/share/man/man1", ""),
     ("plugin", "inspect builtin:cel-rules", ""),
     ("plugin new", "caught-up --lang go --role promotion", "lang role"),
@@ -92,7 +97,10 @@ pub(crate) fn group_commands(program: Command) -> Command {
             .help_template("{subcommands}");
         groups += &format!("{title}:\n{}\n", group.render_help());
     }
-    program.help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}Options:\n{{options}}{{after-help}}"))
+    let example = format_example(program.get_name(), "");
+    program.help_template(format!(
+        "{example}{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}Options:\n{{options}}{{after-help}}"
+    ))
 }
 
 /// Whether this invocation prints the short help, if it prints any.
@@ -107,7 +115,7 @@ pub(crate) fn shorten(program: Command) -> Command {
 }
 
 fn shorten_command(command: Command, program: &str, path: &str) -> Command {
-    let Some((_, example, flags)) = PAGES.iter().find(|(name, ..)| *name == path) else { return command };
+    let Some((_, _, flags)) = PAGES.iter().find(|(name, ..)| *name == path) else { return command };
     let names: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
     let body = match (path, names.len()) {
         ("", _) => GROUPS.map(|(title, names)| format!("  {title:20}{}", names.join(", "))).join("\n"),
@@ -115,16 +123,21 @@ fn shorten_command(command: Command, program: &str, path: &str) -> Command {
         _ => format!("Commands:\n  {}", names.chunks(5).map(|row| row.join(", ")).collect::<Vec<_>>().join(",\n  ")),
     };
     let full_name = format!("{program} {path}").trim_end().to_owned();
-    let example = format!("{full_name} {example}").trim_end().to_owned();
+    let example = format_example(program, path);
     command
-        .help_template(format!(
-            "Example:\n  {example}\n\n{{about}}\n\n{{usage-heading}} {{usage}}\n\n{body}\n\nMore: {full_name} --help"
-        ))
+        .help_template(format!("{example}{{about}}\n\n{{usage-heading}} {{usage}}\n\n{body}\n\nMore: {full_name} --help"))
         .mut_args(|argument| shorten_argument(argument, flags))
         .mut_subcommands(|inner| {
             let path = format!("{path} {}", inner.get_name());
             shorten_command(inner, program, path.trim_start())
         })
+}
+
+/// Returns the paragraph with which the help of this command begins.
+pub(super) fn format_example(program: &str, path: &str) -> String {
+    let Some((_, arguments, _)) = PAGES.iter().find(|(name, ..)| *name == path) else { return String::new() };
+    let words: Vec<_> = [program, path, arguments].into_iter().filter(|words| !words.is_empty()).collect();
+    format!("Example:\n  {}\n\n", words.join(" "))
 }
 
 /// Hides an unusual flag, and keeps the first clause of the others' help.

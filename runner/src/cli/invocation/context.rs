@@ -20,7 +20,7 @@ pub(crate) struct Global {
     /// When to use colour
     #[arg(long, value_enum, default_value_t, global = true)]
     pub(crate) color: ColorChoice,
-    /// Show more: plugins' debug lines and passing verdicts; give it twice to see runner's own trace, too
+    /// Show more: every next step, the steps' times and plugins' debug lines; pass it twice for runner's own trace
     #[arg(long, short, action = clap::ArgAction::Count, global = true)]
     pub(crate) verbose: u8,
 }

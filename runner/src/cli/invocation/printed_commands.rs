@@ -14,7 +14,7 @@ use runner_core::printed_command::{PrintedCommand, Program};
 use runner_core::summary::RunSummary;
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, printed_command};
-use runner_node::member::supervisor::Supervisor;
+use runner_node::member::installer::Installer;
 use runner_node::paths::absolute;
 use runner_node::policy::request::{choose_files, displaces, is_policy};
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
@@ -28,7 +28,7 @@ const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume
 const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
-const DROPPED_FLAGS: [&str; 16] = [
+const DROPPED_FLAGS: [&str; 17] = [
     "yes",
     "dry-run",
     "for-other-node",
@@ -45,6 +45,7 @@ const DROPPED_FLAGS: [&str; 16] = [
     "lift",
     "go-back",
     "file",
+    "filename",
 ];
 /// The key of the flags in a journal's set-up.
 const SETUP_KEY: &str = "flags";
@@ -62,8 +63,8 @@ pub(crate) struct PrintedCommands {
     etcdctl_flags: Vec<Flag>,
     /// The flags of each completed subcommand.
     accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
-    /// The program that runs the nodes of the cluster. It becomes known only when the cluster is looked for.
-    supervisor: Arc<OnceLock<Supervisor>>,
+    /// What sets up the nodes of the cluster. It becomes known only when the cluster is looked for.
+    installer: Arc<OnceLock<Installer>>,
 }
 
 impl PrintedCommands {
@@ -104,18 +105,18 @@ impl PrintedCommands {
             node_policy: None,
             etcdctl_flags: Vec::new(),
             accepted: Arc::new(accepted.collect()),
-            supervisor: Arc::default(),
+            installer: Arc::default(),
         }
     }
 
-    /// Prints the supervisor's commands from now on, in place of those that refuse on its nodes.
-    pub(crate) fn defer_to(&self, supervisor: Supervisor) {
-        self.supervisor.get_or_init(|| supervisor);
+    /// Prints the commands for this kind of node from now on. The first call counts.
+    pub(crate) fn defer_to(&self, installer: Installer) {
+        self.installer.get_or_init(|| installer);
     }
 
-    /// Returns the program that runs the cluster's nodes, if that is k3s or RKE2.
-    pub(crate) fn supervisor(&self) -> Option<Supervisor> {
-        self.supervisor.get().copied()
+    /// Returns what sets up the cluster's nodes, if that is known.
+    pub(crate) fn get_installer(&self) -> Option<&Installer> {
+        self.installer.get()
     }
 
     /// Returns the commands for a node with this policy, which none of them displaces.
@@ -168,7 +169,7 @@ impl PrintedCommands {
         ]));
         flags.extend(entry.user.iter().map(|user| flag("user", user)));
         flags.extend(entry.endpoints.iter().map(|url| flag("endpoints", url)));
-        Self { flags, node_policy: None, supervisor: Arc::default(), ..self.clone() }
+        Self { flags, node_policy: None, installer: Arc::default(), ..self.clone() }
     }
 
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
@@ -208,14 +209,16 @@ impl PrintedCommands {
 
     /// Returns the supervisor's line of shell for a command that does not work on its nodes.
     fn translate(&self, command: &PrintedCommand) -> Option<String> {
-        self.supervisor()?.translate(command.words.split(' ').next().unwrap_or_default())
+        self.get_installer()?.translate(command)
     }
 
     fn spell(&self, command: &PrintedCommand) -> String {
-        match self.translate(command) {
-            Some(line) => format!("`{line}`"),
-            None => command.spell(&self.program, &self.choose_flags(command)),
+        if let Some(line) = self.translate(command) {
+            return format!("`{line}`");
         }
+        let adapted = self.get_installer().and_then(|installer| installer.adapt(command));
+        let command = adapted.as_ref().unwrap_or(command);
+        command.spell(&self.program, &self.choose_flags(command))
     }
 
     fn choose_flags(&self, command: &PrintedCommand) -> String {
@@ -263,7 +266,7 @@ impl PrintedCommands {
         for command in texts.flat_map(printed_command::list_commands).filter(|command| command.is_suggested) {
             let lines = match self.translate(&command) {
                 Some(line) => line.split(" && ").map(str::to_owned).collect(),
-                None => vec![self.spell(&command.bare())],
+                None => vec![self.spell(&command).trim_matches('`').to_owned()],
             };
             for arguments in lines.iter().filter_map(|line| shell_words::split(line).ok()) {
                 if !suggested.contains(&arguments) {

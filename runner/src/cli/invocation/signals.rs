@@ -8,14 +8,14 @@
 use std::sync::Once;
 
 use parking_lot::Mutex;
-use runner_core::pipeline::{Failure, Interrupt};
+use runner_core::pipeline::{Failure, Interrupt, Outcome};
 use runner_report::Printer;
 use rustix::process::{Signal as Stop, getpid, kill_process};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::Notify;
 
 /// How the next signal is handled.
-static NOW: Mutex<Answers> = Mutex::new(Answers { run: None, heard: 0, quiet: false });
+static NOW: Mutex<Answers> = Mutex::new(Answers { run: None, heard: 0, quiet: false, exits: false });
 
 /// Wakes [`stop_requested`] at each signal.
 static HEARD: Notify = Notify::const_new();
@@ -30,6 +30,8 @@ struct Answers {
     heard: usize,
     /// Whether signals are ignored here, because the member's supervisor handles them.
     quiet: bool,
+    /// Whether a signal ends the program, because it waits for an answer and has changed nothing.
+    exits: bool,
 }
 
 /// Starts to listen before the first run of a command that has several parts. [`between`] reports a signal that comes
@@ -81,6 +83,11 @@ pub(crate) fn over() {
     (now.run, now.heard) = (None, 0);
 }
 
+/// Ends a run that has changed nothing, before a question. Until the next run, a signal ends the program.
+pub(crate) fn exit_at_signal() {
+    *NOW.lock() = Answers { run: None, heard: 0, quiet: false, exits: true };
+}
+
 /// Like [`over`], for a command that goes on only if nothing interrupted the run: fails if a signal came during it.
 pub(crate) fn over_undisturbed() -> Result<(), Failure> {
     let mut now = NOW.lock();
@@ -124,7 +131,7 @@ fn for_a_run(printer: Printer, words: [&'static str; 2]) -> Interrupt {
         if heard > 1 {
             interrupt.leave.cancel();
         }
-        *now = Answers { run: Some((interrupt.clone(), words, printer)), heard, quiet: false };
+        *now = Answers { run: Some((interrupt.clone(), words, printer)), heard, quiet: false, exits: false };
     }
     begin();
     interrupt
@@ -157,6 +164,10 @@ async fn hear(mut signals: Vec<(SignalKind, Signal)>) {
         // left to resume the run: it must not cut off an undo.
         if now.heard > 0 && signals[index].0 == SignalKind::hangup() {
             continue;
+        }
+        if now.exits {
+            #[expect(clippy::exit, reason = "the command's own thread is blocked until it has read an answer")]
+            std::process::exit(Outcome::Interrupted.exit_status().into());
         }
         now.heard += 1;
         HEARD.notify_waiters();

@@ -3,6 +3,8 @@
 use std::io::{self, BufRead, IsTerminal, Write};
 
 use runner_core::pipeline::Failure;
+use runner_report::text::fit_lines;
+use runner_report::{ColorChoice, Printer};
 
 use crate::cli::invocation::stopwatch;
 
@@ -13,21 +15,26 @@ pub(crate) fn confirm_departure(question: &str, label: &str, verb: &str) -> Resu
         Some(true) => Ok(()),
         Some(false) => Err(Failure::bad_input(format!("{label} was not {verb}d; nothing was changed"))),
         None => Err(Failure::bad_input(format!("{label} was not {verb}d: there is no terminal to ask on"))
-            .hint(format!("give --yes to {verb} it without a question"))),
+            .hint(format!("pass --yes to {verb} it without a question"))),
     }
 }
 
 /// Asks a question that is answered with yes or no. Returns `None` if there is no terminal to ask on.
 pub(crate) fn confirmed(question: &str) -> Option<bool> {
-    // The printer does not count `TERM=dumb` as a terminal, but a question needs no cursor movement.
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    if !can_ask() {
         return None;
     }
+    let question = fit_lines(&format!("{question} [y/N]"), Printer::detect(ColorChoice::Never).stderr.width);
     let mut stderr = io::stderr().lock();
-    let _ = write!(stderr, "{question} [y/N] ");
+    let _ = write!(stderr, "{question} ");
     let _ = stderr.flush();
     drop(stderr);
     let mut answer = String::new();
     let read = stopwatch::pause(|| io::stdin().lock().read_line(&mut answer));
     Some(read.is_ok() && matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
+/// Whether there is a terminal to ask on. The printer does not count `TERM=dumb` as one, but a question needs no cursor movement.
+pub(crate) fn can_ask() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
 }

@@ -13,6 +13,7 @@ use runner_report::{Background, Fanout, Json, RunRecord};
 
 use super::failure::FailureObserver;
 use crate::cli::invocation::context::{Context, Output};
+use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::printed_commands::PrintedCommands;
 
 /// How long a stuck reader may delay the end of the command.
@@ -80,6 +81,16 @@ pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, 
             duration: Duration::ZERO,
         }));
     }
+}
+
+/// Reports a dry run of a command whose JSON is one document.
+pub(crate) fn print_dry_run(message: &str, context: &Context) -> ExitStatus {
+    context.printer.say(message);
+    if context.global.output == Output::Json {
+        let document = serde_json::json!({ "outcome": Outcome::Accepted, "message": message, "changed": false });
+        let _ = context.printer.data(&document.to_string());
+    }
+    ExitStatus::Success
 }
 
 /// Reports findings that belong to no run. In JSON they are the same events as a run's.

@@ -11,6 +11,7 @@ pub(crate) fn print_policy_notes(config: &RunConfig, change: ChangeKind, context
     let printer = context.printer;
     for note in config.list_policy_notes(change, &context.defaults.distribution) {
         match note.severity {
+            Severity::Info if note.code == "no-policy" && context.global.verbose == 0 => {}
             Severity::Info => printer.say(&printer.stderr.style.clean(&note.message)),
             Severity::Warning | Severity::Error => printer.print_warning(&note.message),
         }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
-use runner_core::text::quote_for_shell;
+use runner_node::member::installer::list_join_flags;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::run_config::RunConfig;
 use runner_node::workflows::recover::Ending;
@@ -44,7 +44,7 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
         say(&format!("undone: {name} has its old data, and {state}"));
     } else {
         let config = RunConfig::read(&recovery.setup)?;
-        let flags = list_join_flags(&config, recovery);
+        let flags = list_join_flags(&config.launcher, &recovery.plan.peer_urls, &recovery.plan.client_urls);
         let is_kubeadm = matches!(config.launcher, ChosenLauncher::StaticPod(_)) && Path::new(KUBEADM_ADMIN_CONFIG).exists();
         let method = match config.launcher {
             ChosenLauncher::ForeignUnit(_) => JoinMethod::OtherTool,
@@ -70,21 +70,4 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
         let _ = printer.data(&result.to_string());
     }
     Ok(())
-}
-
-/// Returns the flags with which another node's member is started like this one, each after a space.
-fn list_join_flags(config: &RunConfig, recovery: &Recovery) -> String {
-    let launcher = match &config.launcher {
-        ChosenLauncher::StaticPod(pod) => format!("static-pod --image {}", quote_for_shell(&pod.image)),
-        ChosenLauncher::Systemd(_) => "systemd".to_owned(),
-        _ => "process".to_owned(),
-    };
-    let is_plain = |urls: &[String]| urls.iter().all(|url| url.starts_with("http://"));
-    let insecure = match (is_plain(&recovery.plan.peer_urls), is_plain(&recovery.plan.client_urls)) {
-        (true, true) => " --insecure",
-        (true, false) => " --insecure=peers",
-        (false, true) => " --insecure=clients",
-        (false, false) => "",
-    };
-    format!(" --launcher {launcher}{insecure}")
 }

@@ -48,8 +48,8 @@ pub(crate) async fn execute_until(
         Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
         None => readers.sink.clone(),
     };
-    let mut services =
-        run_config.services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say(&text))?;
+    let mut services = run_config
+        .services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say_verbatim(&text))?;
     let for_notifiers = commands.clone();
     services.complete_event = Arc::new(move |event| for_notifiers.complete_event(event));
     let interrupt = begins(&mut services);

@@ -42,7 +42,7 @@ impl Host for Context {
 
     fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync> {
         let printer = self.printer;
-        Box::new(move |text| printer.say(&text))
+        Box::new(move |text| printer.say_verbatim(&text))
     }
 
     fn complete(&self, text: &str) -> String {

@@ -6,7 +6,8 @@ use runner_core::diagnosis::{CertificateFile, Known};
 use runner_core::pipeline::{Failure, Outcome};
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::KubernetesSettings;
-use runner_node::member::faults::find_faults;
+use runner_node::member::faults::{find_faults, find_stop};
+use runner_node::member::installer::Installer;
 use runner_node::setup::trust::Trust;
 use runner_tls::pki;
 use runner_tls::pki::renew::{advise_renewal, list_certificates};
@@ -24,8 +25,6 @@ pub(crate) struct Inquiry {
     /// The names of the members that are set up on this node.
     pub(crate) local_members: Vec<String>,
     pub(crate) kubernetes: Option<KubernetesSettings>,
-    /// Whether kubeadm sets up the members' nodes.
-    pub(crate) is_kubeadms: bool,
     /// Why there are no endpoints, on a node whose members serve no clients. Their peer ports may still answer.
     pub(crate) unreached: Option<Failure>,
 }
@@ -46,8 +45,9 @@ impl Inquiry {
         };
 
         let is_discovered = args.own.is_none() && !args.has_endpoints();
-        let has_api_server = defaults.kubeconfig.with_file_name("manifests").join("kube-apiserver.yaml").exists();
-        let is_kubeadms = is_discovered || (args.own.is_some() && has_api_server);
+        if is_discovered {
+            context.commands.defer_to(Installer::Kubeadm);
+        }
         let trust = args.trust.trust(defaults);
         let mut files = vec![(trust.ca.clone(), true), (trust.cert.clone(), false)];
         let mut folders: Vec<_> = members.iter().filter_map(|member| member.locate_pki(defaults)).collect();
@@ -57,7 +57,7 @@ impl Inquiry {
             files.extend([(Some(certificate.path), false), (Some(certificate.ca), true)]);
         }
         let (client, known) = match args.own {
-            Some(own) => (own.config.cluster()?, own.describe_cluster()),
+            Some(own) => (own.config.cluster()?, Known { stopped: find_stop(&own).await, ..own.describe_cluster() }),
             None => (args.trust.reader(defaults)?, Known::default()),
         };
         let mut faults = Vec::new();
@@ -73,6 +73,6 @@ impl Inquiry {
         });
         let known = Known { endpoints, is_discovered, faults, certificates: certificates.collect(), ..known };
         let local_members = members.into_iter().map(|member| member.plan.name).collect();
-        Ok(Self { client, trust, known, local_members, kubernetes, is_kubeadms, unreached })
+        Ok(Self { client, trust, known, local_members, kubernetes, unreached })
     }
 }

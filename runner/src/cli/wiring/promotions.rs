@@ -200,6 +200,11 @@ impl Promotions {
         self.execute(plan, &run_config, begins, context).await
     }
 
+    /// Runs only the checks of a removal.
+    pub(crate) async fn try_removal(&self, plan: JoinPlan, context: &Context) -> Result<Outcome, Failure> {
+        try_plan(plan, &self.configure(None), None, context).await
+    }
+
     /// Executes a removal.
     pub(crate) async fn remove(
         &self,
@@ -208,7 +213,7 @@ impl Promotions {
         context: &Context,
     ) -> Result<Outcome, Failure> {
         if self.is_dry_run {
-            return try_plan(plan, &self.configure(None), None, context).await;
+            return self.try_removal(plan, context).await;
         }
         // A removal may be urgent. Without the folder, the run warns that it has no record.
         let _ = self.state.create();

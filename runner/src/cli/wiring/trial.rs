@@ -37,7 +37,7 @@ pub(crate) async fn try_plan(
     let session = run_config.session(&plan, false, readers.sink.clone());
     let services =
         run_config.services(&plan, &context.defaults, readers.sink.clone(), None, session.as_ref(), move |text| {
-            printer.say(&text)
+            printer.say_verbatim(&text)
         })?;
     let interrupt = signals::listen(printer);
     let conclusion = match role {

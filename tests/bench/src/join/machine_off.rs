@@ -21,8 +21,9 @@ const OFF_TIME: Duration = Duration::from_secs(10);
 const DEAD_NAME: &str = "dead";
 
 /// The work, its name, and the most seconds that runner should take.
-const ROWS: [(Work, &str, f64); 4] = [
+const ROWS: [(Work, &str, f64); 5] = [
     (Work::Status, "status", 2.5),
+    (Work::OwnStatus, "status on a member's node", 2.5),
     (Work::Remove, "remove", 5.0),
     (Work::Replace, "replace", 6.0),
     (Work::Promote, "promote --replace", 6.0),
@@ -31,6 +32,8 @@ const ROWS: [(Work, &str, f64); 4] = [
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Work {
     Status,
+    /// Without any flag, so that the command first has to find its cluster.
+    OwnStatus,
     Remove,
     Replace,
     Promote,
@@ -82,7 +85,7 @@ pub(crate) async fn measure(
                 if is_by_hand { " by hand" } else { "" }
             );
             times[usize::from(is_by_hand)].push(seconds);
-            if work == Work::Status {
+            if matches!(work, Work::Status | Work::OwnStatus) {
                 dead_url = Some(url);
                 continue;
             }
@@ -141,6 +144,7 @@ async fn run_command(runner: &Path, work: Work, site: &Site<'_>, dead_url: &str)
     let mut command = Command::new(runner);
     match work {
         Work::Status => command.arg("status"),
+        Work::OwnStatus => return run_own_status(command, site).await,
         Work::Remove => command.args(["remove", DEAD_NAME, "--yes"]),
         Work::Promote => command.args(["promote", &site.newcomer.name, "--replace", DEAD_NAME, "--yes"]),
         Work::Replace => {
@@ -151,9 +155,20 @@ async fn run_command(runner: &Path, work: Work, site: &Site<'_>, dead_url: &str)
     finish(command, site, dead_url, 0).await
 }
 
+/// The profile only says where the first voter has its files.
+async fn run_own_status(mut command: Command, site: &Site<'_>) -> Result<()> {
+    let (scratch, member) = (&site.cluster.scratch, &site.cluster.members[0]);
+    let paths = format!("data = {:?}\nstate = {:?}\n", member.data_dir, scratch.join("own-state"));
+    let profile = format!("apiVersion = \"runner.dev/v1alpha1\"\nname = \"bench\"\n[paths]\n{paths}");
+    command.arg("status").env("RUNNER_PROFILE", scratch.write("own.toml", profile));
+    let ended = Spawned::start(command).finish(SOON).await;
+    ensure!(ended.code() == Some(0) && ended.stdout.contains("[member-down]"), "{}{}", ended.stdout, ended.stderr);
+    Ok(())
+}
+
 /// The changes are the calls of `etcdctl member remove` and `promote`, and kubeadm's order of calls for the join.
 async fn work_by_hand(work: Work, site: &mut Site<'_>, dead_url: &str) -> Result<()> {
-    if work == Work::Status {
+    if matches!(work, Work::Status | Work::OwnStatus) {
         let mut command = Command::new(runner_harness::etcdctl());
         command.args(["endpoint", "status"]);
         return finish(command, site, dead_url, 1).await;
@@ -167,7 +182,7 @@ async fn work_by_hand(work: Work, site: &mut Site<'_>, dead_url: &str) -> Result
             let standby = find_id(&mut client, &site.newcomer.name).await?;
             kubeadm::poll("MemberPromote", async || Ok(client.member_promote(standby).await.map(drop)?)).await
         }
-        Work::Status | Work::Remove => Ok(()),
+        Work::Status | Work::OwnStatus | Work::Remove => Ok(()),
     }
 }
 

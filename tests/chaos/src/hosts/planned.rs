@@ -154,7 +154,7 @@ impl Hurt {
             Self::Slow(_) => "voter slow",
             Self::KillVoter(Who::Leader) => "leader killed",
             Self::KillVoter(_) => "voter killed",
-            Self::LoseVoter(_) => "voter lost for good",
+            Self::LoseVoter(_) => "voter permanently lost",
             Self::Freeze(Who::Leader) => "leader frozen",
             Self::Freeze(_) => "voter frozen",
             Self::MoveLeader => "leader moved",

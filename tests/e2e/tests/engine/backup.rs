@@ -60,7 +60,7 @@ async fn nothing_changes_without_the_backup() {
     check.args(["--plugins", &missing]);
     for ended in [Spawned::start(check).finish(SOON).await, stage.joined_with(&["--plugins", &missing]).await] {
         let said = ended.expect_code(10);
-        assert!((said.stdout + &said.stderr).contains("create the folder above"), "no way out");
+        assert!((said.stdout + &said.stderr).contains("create the directory above"), "no way out");
     }
     let relative = policy(&stage, "{folder: backups}");
     let said = stage.joined_with(&["--plugins", &relative]).await.expect_code(2).stderr;

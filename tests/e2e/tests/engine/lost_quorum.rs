@@ -153,7 +153,7 @@ async fn two_of_three_are_destroyed_under_writes_and_the_printed_steps_bring_bac
     })
     .await;
     let etcd_before = running_on(&survivor.data_dir);
-    assert_ends(recover(&survivor, &[]).await, 2, "cannot come back with their old data");
+    assert_ends(recover(&survivor, &[]).await, 2, "Removed: a, b");
     assert_eq!(running_on(&survivor.data_dir), etcd_before);
 
     let recovered = recover(&survivor, &["--yes"]).await.expect_code(0);

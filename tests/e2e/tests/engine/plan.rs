@@ -49,7 +49,7 @@ async fn what_if_a_voter_were_down_is_what_is_the_case_when_it_is() {
             assert!(
                 is[0]["fix"]
                     .as_str()
-                    .is_some_and(|f| f.contains(&format!("bring {name} back")) && f.contains("`runner remove "))
+                    .is_some_and(|f| f.contains(&format!("if {name} still has its data")) && f.contains("`runner remove "))
             );
             // The fix asks for this order, which is accepted.
             assert!(changes(&stage, &["--remove", &name, "--join"], 0).await.len() == 3);

@@ -72,7 +72,7 @@ async fn an_alarm() {
         "etcdctl alarm disarm",
     );
     let checked = Spawned::start(stage.node.check(&stage.cluster.endpoints())).finish(SOON).await;
-    Refusal::of(checked, 10, "check-refused").expect("an alarm is raised", "etcdctl alarm disarm");
+    Refusal::of(checked, 10, "check-refused").expect("an alarm is raised", "`runner status");
     stage.assert_baseline().await;
 }
 
@@ -85,8 +85,7 @@ async fn a_dead_voter_of_three() {
         let refusal = refused(&stage, &[], 10, "check-refused").await;
         refusal.expect(
             "if the new voter fails, 2 of 4 voters remain healthy and 3 are needed; silent now: m3",
-            "bring the silent voter back; if the member's machine or data is permanently lost, not just unreachable from \
-             this host: `runner remove ",
+            "`runner replace m3 ",
         );
         stage.assert_baseline().await;
     }
@@ -185,7 +184,7 @@ async fn a_peer_url_or_a_name_that_is_taken() {
     let mut namesake = stage;
     namesake.node.name = "m1".to_owned();
     let refusal = refused(&namesake, &[], 10, "check-refused").await;
-    refusal.expect("the name m1 is taken by member ", "give another --name");
+    refusal.expect("the name m1 is taken by member ", "pass another --name");
     namesake.assert_baseline().await;
 }
 
@@ -196,7 +195,7 @@ async fn a_data_directory_with_somebody_elses_files() {
     fs::create_dir_all(&stage.node.data_dir).expect("a folder");
     fs::write(&file, "dear").expect("a file");
     let refusal = refused(&stage, &[], 10, "check-refused").await;
-    refusal.expect("wedding.jpg", "give another --data-dir");
+    refusal.expect("wedding.jpg", "pass another --data-dir");
     assert_eq!(fs::read(&file).expect("it is still there"), b"dear");
     fs::remove_dir_all(&stage.node.data_dir).expect("it was made");
 
@@ -207,7 +206,7 @@ async fn a_data_directory_with_somebody_elses_files() {
     let refusal = refused(&stage, &[], 10, "check-refused").await;
     refusal.expect(
         "holds the data of member ",
-        "follow its steps; otherwise give another --data-dir; or, if no etcd runs from it: move ",
+        "follow its steps; otherwise pass another --data-dir; or, if no etcd runs from it: move ",
     );
     assert_eq!(processes_of(&stage.node.data_dir), Vec::<String>::new());
     stage.node.data_dir = clean;
@@ -328,7 +327,7 @@ async fn an_add_that_etcd_can_never_accept() {
     stage.cluster.kill(dead);
     let refusal = refused(&stage, &[], 10, "check-refused").await;
     let reason = format!("adds a member only while all voters have been connected for 5 s; not connected: {name}");
-    refusal.expect(&reason, &format!("bring {name} back"));
+    refusal.expect(&reason, &format!("`runner replace {name} "));
     let checked = Spawned::start(stage.node.check(&stage.cluster.endpoints())).finish(SOON).await;
     Refusal::of(checked, 10, "check-refused").expect(&format!("not connected: {name}"), "`runner remove ");
     stage.assert_baseline().await;

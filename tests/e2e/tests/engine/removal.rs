@@ -101,7 +101,7 @@ async fn a_removal_is_a_run_with_a_backup_notifiers_and_a_record() {
         command.args(["--output", "json", "--plugins"]).arg(&file);
         Spawned::start(command).finish(SOON).await
     };
-    assert!(removed().await.expect_refusal(Code::BackupFailed).stdout.contains("create the folder above"));
+    assert!(removed().await.expect_refusal(Code::BackupFailed).stdout.contains("create the directory above"));
     assert_eq!(names(&stage.cluster, 0).await.len(), 2);
 
     std::fs::create_dir(stage.cluster.scratch.join("disk")).expect("there is room");

@@ -148,3 +148,18 @@ async fn nobody_joins_a_member_that_is_forced_at_each_start() {
     let shown = super::unwell::run(&stage, "status", &["--check", "--output=json"]).await.expect_code(5).stdout;
     assert!(shown.contains("member-forced"), "{shown}");
 }
+
+#[tokio::test]
+async fn a_voters_timings_that_the_new_member_lacks_are_named() {
+    let extra = vec!["--heartbeat-interval=200".to_owned(), "--election-timeout=2000".to_owned()];
+    let options = runner_harness::ClusterOptions { members: 1, binary: newest(), tls: Tls::Off, extra };
+    let cluster = runner_harness::RealCluster::start_at(std::net::Ipv4Addr::LOCALHOST.into(), options).await;
+    let node = runner_harness::Node::plan(&cluster.scratch, "new", &newest(), Tls::Off);
+    let is_warned = async |flags: &[&str]| {
+        let mut check = node.check(&cluster.endpoints());
+        check.args(flags);
+        Spawned::start(check).finish(SOON).await.expect_code(0).stderr.contains("[timings-differ]")
+    };
+    assert!(is_warned(&[]).await);
+    assert!(!is_warned(&["--etcd-arg=--heartbeat-interval=200", "--etcd-arg=--election-timeout=2000"]).await);
+}

@@ -72,7 +72,7 @@ async fn a_cluster_decays_until_nothing_answers() {
 
     cluster.raise_nospace(0).await;
     let shown = expect_problems(|| status(&cluster), &["alarm-nospace", "member-down"], 5).await;
-    assert!(get_step(&shown, 0).contains(&format!("`etcdctl alarm disarm --endpoints={first}`")), "{shown:#}");
+    assert!(get_step(&shown, 2).contains(&format!("`etcdctl alarm disarm --endpoints={first}`")), "{shown:#}");
 
     cluster.kill(1);
     let shown = expect_problems(|| status(&cluster), &["quorum-lost", "alarm-nospace"], 5).await;
@@ -133,7 +133,7 @@ async fn wrong_urls_are_not_taken_for_a_lost_quorum() {
     let mut client = cluster.client_of(0).await;
     client.member_update(id, [format!("http://127.0.0.1:{}", free_port())]).await.expect("a quorum");
     eventually("the wrong peer URL", SOON, async || {
-        let text = run(status(), &[]).await.stdout;
+        let text = run(status(), &["-v"]).await.stdout;
         if text.contains(&format!("`etcdctl member update {id:x} --peer-urls=")) { Ok(()) } else { Err(text) }
     })
     .await;
@@ -154,7 +154,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     }
     // With a fence, etcd itself ends the old members that reach the recovered one.
     let recovered = crate::lost_quorum::survivors::recover_without_fence(&c).await;
-    assert!(recovered.stderr.contains("the restored data requires no policy"));
+    assert!(!recovered.stderr.contains("policy"), "{}", recovered.stderr);
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
 
     // Started without a quorum, etcd answers only at its peer port.
@@ -164,7 +164,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     assert!(run(a.command("status"), &[]).await.stdout.contains("[quorum-lost]"));
 
     start(&c).await;
-    let leave = format!("`runner leave --after-recovery --endpoints={}` on", c.client_url());
+    let leave = format!("`runner leave --endpoints={}` on", c.client_url());
     let on_its_node = leave.replace("` on", &format!(" --state-dir={}` on", a.state_dir.display()));
     for (node, leave) in [(&c, &leave), (&a, &on_its_node)] {
         let shown = expect_problems(|| node.command("status"), &["former-member", "old-members-left"], 4).await;
@@ -174,7 +174,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     }
 
     let refused = start(&b).await.expect_refusal(Code::RecoveredWithoutMember);
-    assert!(refused.suggests(&format!("leave --after-recovery --endpoints={} --state-dir=", c.client_url())), "{refused:?}");
+    assert!(refused.suggests(&format!("leave --endpoints={} --state-dir=", c.client_url())), "{refused:?}");
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
     start(&b).await.expect_code(0);
     run_on(&c, "start", &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0);
@@ -303,4 +303,26 @@ async fn start_after_a_refused_join_advises_a_join_and_no_recovery() {
     let refused = run(namesake.command("start"), &[]).await.expect_code(2);
 
     assert!(refused.suggests("join") && !refused.suggests("recover"), "{refused:?}");
+}
+
+#[tokio::test]
+async fn the_printed_commands_end_the_alarm_of_a_full_database() {
+    let stage = runner_harness::Stage::set(3, &newest(), Tls::Off).await;
+    let mut client = stage.cluster.client().await;
+    for _ in 0..3 {
+        client.put("key", "value", None).await.unwrap();
+    }
+    stage.cluster.raise_nospace(0).await;
+    let status = || stage.node.status(&stage.cluster.endpoints());
+    let shown = expect_problems(status, &["alarm-nospace"], 5).await;
+
+    for number in 0..3 {
+        let step = get_step(&shown, number);
+        let words: Vec<_> = step.split('`').nth(1).unwrap().split(' ').collect();
+        let etcdctl = std::process::Command::new(runner_harness::etcdctl());
+        assert_eq!(words[0], "etcdctl");
+        run(etcdctl, &words[1..]).await.expect_code(0);
+    }
+    client.put("key", "value", None).await.unwrap();
+    expect_problems(status, &[], 0).await;
 }

@@ -58,13 +58,13 @@ async fn two_clusters_with_one_id_are_refused_by_every_command() {
     let file = stage.cluster.scratch.join("backup.db");
     let mut refusals = vec![
         run(&stage, "snapshot", &[&real, file.to_str().unwrap()]).await,
-        run(&stage, "status", &[&real]).await,
+        run(&stage, "status", &[&real, "--output=json"]).await,
         run(&stage, "plan", &[&real]).await,
         run(&stage, "promote", &[&real, "new"]).await,
         run(&stage, "remove", &[&real, "new", "--yes"]).await,
         replace(&stage, &stage.another("third"), &[&real, "new"]).finish(SOON).await,
     ];
-    assert!(refusals[1].stdout.contains("there are two clusters with different data"), "{:?}", refusals[1]);
+    assert!(refusals[1].stdout.contains("split brain: there are two clusters with different data"), "{:?}", refusals[1]);
     let both = [stage.cluster.endpoints().remove(0), stage.node.client_url()];
     refusals.push(Spawned::start(stage.another("fourth").join_for_people(&both)).finish(SOON).await);
     for refused in refusals {

@@ -47,6 +47,8 @@ impl Scene {
         command.args(["--peer-port", &node.peer_port.to_string(), "--client-port", &node.client_port.to_string()]);
         command.arg("--data-dir").arg(&node.data_dir).arg("--etcd").arg(&node.binary.path);
         command.arg("--pki-dir").arg(&node.pki_dir).arg("--kubeconfig").arg(kubeconfig).args(["--output", "json"]);
+        // The timings of the tests' voters.
+        command.args(["--etcd-arg=--heartbeat-interval=50", "--etcd-arg=--election-timeout=500"]);
         command
     }
 
@@ -222,7 +224,7 @@ async fn etcd_is_not_found_without_pods_and_the_hint_says_what_helps() {
     scene.api.take("pods", "kube-system", "etcd-m1");
     let ended = scene.join(&scene.api.kubeconfig).finish(SOON).await.expect_code(13);
     assert!(
-        ended.stderr.contains("Kubernetes knows no etcd pod") && ended.stderr.contains("give --endpoints"),
+        ended.stderr.contains("Kubernetes knows no etcd pod") && ended.stderr.contains("pass --endpoints"),
         "{}",
         ended.stderr
     );
@@ -267,7 +269,7 @@ async fn an_api_that_is_away_is_said_once_and_costs_seconds() {
     assert_eq!(codes(&ended), ["kubernetes-unreachable"], "{}", ended.stdout);
     // If only the API can tell where etcd is, or if the API is required, the join ends before anything is changed.
     let ended = scene.join(&scene.api.kubeconfig).finish(SOON).await.expect_code(13);
-    assert!(ended.stderr.contains("give --endpoints: then Kubernetes is not needed"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("pass --endpoints: then Kubernetes is not needed"), "{}", ended.stderr);
 }
 
 #[tokio::test]

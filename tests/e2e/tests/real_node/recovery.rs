@@ -6,7 +6,7 @@ use std::io::Write;
 
 use etcd_client::GetOptions;
 use runner_core::refusal::Code;
-use runner_harness::{ControlPlane, Finished, Load, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
+use runner_harness::{ControlPlane, Finished, Load, Parts, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
 use rustix::process::Signal;
 
 use crate::guide::{find_join_arguments, read_fenced, type_commands};
@@ -243,4 +243,99 @@ async fn the_guide_to_a_snapshot_works_although_both_old_nodes_come_back() {
     plane.nodes[1].run("mv", &[MANIFEST, away]).await.expect_code(0);
     bring_back_three(&plane, true).await;
     assert!(!paste(&plane.nodes[2], "kubectl get configmaps").await.contains("mistake"));
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_backup_guide_brings_back_a_cluster_whose_nodes_are_all_lost() {
+    const ENCRYPTION_FILE: &str = "/etc/kubernetes/encryption/config.yaml";
+    let mut plane = ControlPlane::of(&Parts::of(NEWEST), 3);
+    let old = &plane.nodes[0];
+    let provider = format!("{{aescbc: {{keys: [{{name: one, secret: '{}='}}]}}}}", "A".repeat(43));
+    let encryption = format!(
+        "{{apiVersion: apiserver.config.k8s.io/v1, kind: EncryptionConfiguration, resources: [{{resources: [secrets], providers: [{provider}]}}]}}"
+    );
+    old.write(ENCRYPTION_FILE, &encryption);
+    let api_server = format!(
+        "apiServer: {{extraArgs: [{{name: encryption-provider-config, value: {ENCRYPTION_FILE}}}], \
+         extraVolumes: [{{name: encryption, hostPath: /etc/kubernetes/encryption, mountPath: /etc/kubernetes/encryption}}]}}\ndns:"
+    );
+    plane.init_with(&plane.init_config().replace("dns:", &api_server)).await;
+    old.kubectl(&["create", "secret", "generic", "kept", "--from-literal=password=swordfish"]).await;
+    let stored = old.etcd().await.unwrap().get("/registry/secrets/default/kept", None).await.unwrap();
+    assert!(stored.kvs()[0].value().starts_with(b"k8s:enc:aescbc:"));
+    old.kubectl(&["create", "serviceaccount", "robot"]).await;
+    let token = paste(old, "kubectl create token robot").await;
+
+    let [save, _] = read_commands(&plane, "back-up.md", "Save a snapshot");
+    let [keys, more_keys] = read_commands(&plane, "back-up.md", "Keep the cluster's keys");
+    type_commands(old, &[save, keys, more_keys].concat()).await;
+    for file in ["/var/lib/backup.db", "/var/lib/cluster-keys.tar"] {
+        std::fs::copy(old.path(file), plane.nodes[1].path(file)).unwrap();
+    }
+    plane.route_endpoint(1);
+    plane.nodes[0].switch_off();
+
+    let (new, last) = (&plane.nodes[1], &plane.nodes[2]);
+    plane.add_default_route(1).await;
+    let [start_etcd, restore, start_rest] = read_commands(&plane, "back-up.md", "All nodes are lost");
+    type_commands(new, &start_etcd).await;
+    paste(new, &format!("'{}' status", runner_bin().display())).await;
+    let recovered = type_with_etcdutl(new, &restore).await;
+    assert!(recovered.contains(", last written "), "{recovered}");
+    type_commands(new, &start_rest).await;
+
+    assert!(paste(new, "kubectl get secret kept -o 'jsonpath={.data.password}' | base64 -d").await.contains("swordfish"));
+    let review = format!("{{apiVersion: authentication.k8s.io/v1, kind: TokenReview, spec: {{token: {}}}}}", token.trim());
+    new.write("/run/review.yaml", &format!("---\n{review}"));
+    assert_eq!(paste(new, "kubectl create -f /run/review.yaml -o 'jsonpath={.status.authenticated}'").await, "true");
+
+    let find = |start: &str| recovered.split('`').find(|text| text.starts_with(start)).expect(start);
+    paste(new, find("kubectl delete ")).await;
+    let uploaded = paste(new, find("kubeadm init ")).await;
+    let line = paste(new, &find("kubeadm token ").replace("KEY", uploaded.lines().last().unwrap())).await;
+    last.write(ENCRYPTION_FILE, &encryption);
+    let arguments = find_join_arguments(&line).unwrap();
+    type_commands(last, &format!("runner kubeadm-join {arguments} --apiserver-advertise-address {}", last.address())).await;
+    plane.assert_voters(&[1, 2]).await;
+}
+
+/// The pod exits at once, so runner cannot take etcd's program from its container.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_damaged_only_node_is_recovered_as_runner_says() {
+    let plane = begun(NEWEST, 1).await;
+    let node = &plane.nodes[0];
+    node.kubectl(&["create", "configmap", "kept"]).await;
+    node.runner(&["snapshot", SNAPSHOT]).await.expect_code(0);
+    // etcd takes a snapshot after 10,000 entries, and then refuses a database from before that snapshot.
+    let client = node.etcd().await.unwrap();
+    let write = async |_| {
+        for _ in 0..330 {
+            client.clone().put("filler", "", None).await.unwrap();
+        }
+    };
+    futures::future::join_all((0..32).map(write)).await;
+    node.break_kubelet().await;
+    node.signal("etcd", Signal::KILL);
+    eventually("etcd to end", SOON, async || node.processes("etcd").is_empty().then_some(()).ok_or("it runs")).await;
+    let bytes = std::fs::read(node.path(SNAPSHOT)).unwrap();
+    std::fs::write(node.path("/var/lib/etcd/member/snap/db"), &bytes[..bytes.len() - 32]).unwrap();
+    node.mend_kubelet();
+
+    eventually("the logged cause", 2 * SOON, async || {
+        let status = node.runner(&["status"]).await;
+        if status.stderr.contains("panic") && status.suggests("recover") { Ok(()) } else { Err(status.stderr) }
+    })
+    .await;
+    assert!(node.runner(&["start"]).await.expect_code(15).stderr.contains("panic"));
+    let refused = node.runner(&["recover", "--yes"]).await.expect_code(2);
+    paste(node, find_printed(&refused, "ctr ")).await;
+    let etcd = refused.stderr.split_whitespace().find(|word| word.starts_with("--etcd=")).unwrap();
+    // The tests' image has no etcdutl.
+    let programs = format!("{etcd} --etcdutl={}", find_etcdutl().display());
+    let failed =
+        node.run("sh", &["-c", &format!("'{}' recover --yes {programs}", runner_bin().display())]).await.expect_code(15);
+    type_commands(node, &format!("{} {programs}", find_printed(&failed, "runner recover"))).await;
+    paste(node, "kubectl label --overwrite configmap kept seen=yes").await;
 }

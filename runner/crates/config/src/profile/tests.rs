@@ -157,7 +157,7 @@ fn values_that_cannot_be() {
     insta::assert_snapshot!(said("[paths]\ndata = \"/var/../etc\"\n"), @r##"profile.toml:4:8: paths.data: "/var/../etc" must be an absolute path without `..`"##);
     insta::assert_snapshot!(said("[paths]\netcd = \"bin/etcd\"\n"), @r##"profile.toml:4:8: paths.etcd: "bin/etcd" is not a program: give its absolute path, or its name on the PATH"##);
     insta::assert_snapshot!(said("[pki]\nserver = \"etcd/server.crt\"\n"), @r##"profile.toml:4:10: pki.server: "etcd/server.crt" has a file extension: write "etcd/server", and runner adds `.crt` and `.key`"##);
-    insta::assert_snapshot!(said("[pki]\nserver = \"/etc/server\"\n"), @r##"profile.toml:4:10: pki.server: "/etc/server" is not a path below the pki folder: write it like `etcd/server`, or use `[certificates]`"##);
+    insta::assert_snapshot!(said("[pki]\nserver = \"/etc/server\"\n"), @r##"profile.toml:4:10: pki.server: "/etc/server" is not a path below the pki directory: write it like `etcd/server`, or use `[certificates]`"##);
     insta::assert_snapshot!(said("[pki]\npeer = \"\"\n"), @r##"profile.toml:4:8: pki.peer: a member needs this certificate: its name cannot be empty"##);
     insta::assert_snapshot!(said("[names]\nlease = \"Runner_Join\"\n"), @r##"profile.toml:4:9: names.lease: "Runner_Join" is not a valid Kubernetes name: use lower-case letters, digits and `-`"##);
     insta::assert_snapshot!(said("[names]\nlock = \"lock\"\n"), @r##"profile.toml:4:8: names.lock: "lock" is not a valid lock prefix: write it like `/acme.example/join-lock/`"##);

@@ -81,7 +81,7 @@ impl FromStr for PkiName {
         match straight(path) && !path.is_absolute() {
             true => Ok(Self(text.to_owned())),
             false => Err(format!(
-                "{text:?} is not a path below the pki folder: write it like `etcd/server`, or use `[certificates]`"
+                "{text:?} is not a path below the pki directory: write it like `etcd/server`, or use `[certificates]`"
             )),
         }
     }

@@ -195,25 +195,27 @@ pub fn advice(reason: Reason) -> Option<&'static str> {
         }
         Reason::NoLeader | Reason::RequestTimedOut => intern(format!(
             "the cluster may have lost its quorum: bring voters back first ({} on their nodes); {} \
-             shows which are missing, and what to do if they are gone for good",
+             shows which are missing, and what to do if they are permanently lost",
             runner!("start").elsewhere(),
             runner!("status")
         )),
-        Reason::NoSpace => {
-            intern(format!("compact and defragment the database, then disarm the alarm: {}", etcdctl!("alarm disarm")))
-        }
+        Reason::NoSpace => intern(format!(
+            "compact and defragment the database, and then disarm the alarm: {} prints the commands",
+            runner!("status")
+        )),
         Reason::Corrupt => intern(format!(
             "a member's data differs from the other members': find that member with etcdctl endpoint hashkv, stop its etcd \
              unless the quorum needs it, remove it, run {}, and join its node again; with only two members, remove neither until you know which one is right",
             etcdctl!("alarm disarm")
         )),
-        Reason::TooManyLearners => {
-            "the cluster already has a learner, which etcdctl member list shows: wait until it has joined, or remove it if no join is in \
-             progress for it"
-        }
-        Reason::UnhealthyCluster | Reason::NotEnoughStarted => {
-            "etcd changes its membership only while its voters are connected: etcdctl endpoint status --cluster shows which voters are not"
-        }
+        Reason::TooManyLearners => intern(format!(
+            "the cluster already has a learner, which {} shows: wait until it has joined, or remove it if no join is in progress for it",
+            runner!("status")
+        )),
+        Reason::UnhealthyCluster | Reason::NotEnoughStarted => intern(format!(
+            "etcd changes its membership only while its voters are connected: {} shows which voters are not",
+            runner!("status")
+        )),
         Reason::ClusterIdMismatch => "give only endpoints of the intended cluster: --endpoints",
         _ => return None,
     })

@@ -4,8 +4,9 @@
 
 use std::fmt;
 
-use super::MemberId;
-use crate::printed_command::render_plainly;
+use super::{Member, MemberId, View, leads_here};
+use crate::printed_command::{PrintedCommand, render_plainly};
+use crate::text::quote_for_shell;
 use crate::{etcdctl, runner};
 
 /// An instruction for the operator.
@@ -22,7 +23,7 @@ pub enum Remedy {
         /// The condition for abandoning the run.
         only: Only,
     },
-    /// `runner remove ID` for a lost member, which may have a vote; otherwise `etcdctl member remove ID`
+    /// `runner remove ID`
     RemoveMember {
         /// The member's id.
         id: MemberId,
@@ -76,10 +77,8 @@ impl Only {
                 "if the member's machine or data is permanently lost, not just unreachable from this host: "
             }
             Self::NobodyJoins => "if no join is in progress for it, and it is still a learner: ",
-            Self::NotStarted => {
-                "if no operator or tool is about to start it, and `etcdctl member list` still shows it as unstarted: "
-            }
-            Self::Learner => "while `etcdctl member list` shows it as a learner: ",
+            Self::NotStarted => "if it has still not started, and no operator or tool is about to start it: ",
+            Self::Learner => "if it is still a learner: ",
             Self::NotInUse => "if no etcd runs from it: ",
             Self::WasReset => "if this node was reset, and the rest of that member's data is gone: ",
             Self::ClusterGone => "if the cluster of this run is permanently lost: ",
@@ -94,8 +93,9 @@ impl Only {
 }
 
 const ABANDON: &str = "`runner rollback --abandon`";
-const REMOVE: &str = "etcdctl member remove ";
-const REMOVE_WITH_PROOF: &str = "`runner remove ";
+const REMOVE: &str = "`runner remove ";
+/// What earlier releases have printed.
+const REMOVE_BY_ETCDCTL: &str = "etcdctl member remove ";
 const MOVE: &str = "move ";
 const ASIDE: &str = " aside";
 
@@ -106,10 +106,7 @@ impl fmt::Display for Remedy {
             Self::Rollback => runner!("rollback").fmt(f),
             Self::Start => runner!("start").fmt(f),
             Self::Abandon { only } => write!(f, "{}{}", only.clause(), runner!("rollback --abandon")),
-            Self::RemoveMember { id, only: only @ (Only::GoneForGood | Only::NobodyJoins) } => {
-                write!(f, "{}{}", only.clause(), runner!("remove {id}"))
-            }
-            Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), etcdctl!("member remove {id}").bare()),
+            Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), runner!("remove {id}")),
             Self::MoveAside { path, only } => write!(f, "{}{MOVE}{path}{ASIDE}", only.clause()),
         }
     }
@@ -135,8 +132,7 @@ impl Remedy {
         for (at, _) in text.match_indices(ABANDON) {
             found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));
         }
-        let with_proof = text.match_indices(REMOVE_WITH_PROOF).filter(|(at, _)| Only::said(&text[..*at]) != Only::Always);
-        for (at, command) in text.match_indices(REMOVE).chain(with_proof) {
+        for (at, command) in text.match_indices(REMOVE).chain(text.match_indices(REMOVE_BY_ETCDCTL)) {
             let rest = &text[at + command.len()..];
             let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
             if let Ok(id) = rest[..end].parse() {
@@ -152,6 +148,63 @@ impl Remedy {
         found.sort_by_key(|(at, _)| *at);
         found.into_iter().map(|(_, remedy)| remedy).collect()
     }
+}
+
+/// The node that would take a lost voter's place.
+#[derive(Clone, Copy)]
+pub enum NewNode<'a> {
+    /// The one on which a join was refused.
+    This,
+    /// Another node, which would join this cluster.
+    Other(Option<&'a View>),
+}
+
+/// Returns what to do about a member that is down, with the step that loses nothing first. `status`, the refusals of a join and
+/// `explain` all print these steps. Without a member, the steps have a placeholder.
+pub fn list_steps_for_down_member(member: Option<&Member>, new_node: NewNode<'_>) -> Vec<String> {
+    let placeholder = || "MEMBER".to_owned();
+    let name = member.map_or_else(|| "the member".to_owned(), Member::label);
+    let argument = member.map_or_else(placeholder, Member::argument);
+    let id = member.map_or_else(placeholder, |member| member.id.to_string());
+
+    let start = format!("if {name} still has its data, run {} on its node", runner!("start").elsewhere());
+    let remove = format!("{}{}", Only::GoneForGood.clause(), runner!("remove {id}"));
+    if member.is_some_and(|member| member.learner) {
+        return vec![start, remove];
+    }
+    let replace = match new_node {
+        NewNode::This => format!("{} on this node instead", runner!("replace {argument}")),
+        NewNode::Other(view) => format!("{} on a new node", suggest_replacement(&argument, view)),
+    };
+    vec![start, format!("if {name} is permanently lost, run {replace}"), format!("without a new node, {remove}")]
+}
+
+/// Returns the command with which another node takes this member's place.
+pub fn suggest_replacement(member: &str, view: Option<&View>) -> PrintedCommand {
+    runner!("replace {member}{}", view.map(format_endpoint).unwrap_or_default()).elsewhere()
+}
+
+/// Returns the command with which a node joins this cluster.
+pub fn suggest_join(view: &View) -> PrintedCommand {
+    runner!("join{}", format_endpoint(view)).elsewhere()
+}
+
+/// Returns the flag with a healthy voter's advertised URL. The URL that this machine has used may lead nowhere from another one.
+fn format_endpoint(view: &View) -> String {
+    let mut voters: Vec<_> = view.voters().filter(|seen| seen.healthy()).map(|seen| &seen.member).collect();
+    voters.sort_by_key(|voter| &voter.name);
+    let url = voters.into_iter().flat_map(|voter| &voter.client_urls).min_by_key(|url| leads_here(url));
+    url.map(|url| format!(" --endpoints={}", quote_for_shell(url))).unwrap_or_default()
+}
+
+/// Returns the steps that end the alarm NOSPACE, for a cluster at this revision. runner has no command for them.
+pub fn list_steps_for_full_database(revision: Option<u64>) -> [String; 3] {
+    let revision = revision.map_or_else(|| "REVISION".to_owned(), |revision| revision.to_string());
+    [
+        format!("discard the old revisions: {}", etcdctl!("compact {revision} --physical --command-timeout=10m")),
+        format!("then free their space, one member after another: {}", etcdctl!("defrag --cluster --command-timeout=10m")),
+        format!("then disarm the alarm: {}", etcdctl!("alarm disarm")),
+    ]
 }
 
 #[cfg(test)]

@@ -46,7 +46,7 @@ impl Reference {
 
         let names = |list: &MemberList| list.voters().map(Member::label).collect::<Vec<_>>().join(", ");
         let text = format!(
-            "two clusters have the id {:x}: the voters are {} at {}, but {} at {endpoint}; one was founded again or restored, \
+            "two clusters have the id {:x}: the voters are {} at {}, but {} at {endpoint}; one was bootstrapped again or restored, \
              and its clients see other data",
             self.list.cluster_id,
             names(&self.list),

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::separation::WayBack;
 use super::{Fact, Lineage, RecoveryClient, Separation};
 use crate::cluster::MemberId;
+use crate::human::count_noun;
 
 /// How far a member's data reaches, as far as that is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -59,10 +60,25 @@ pub struct Holdings {
 pub struct Comparison {
     /// Whether the member has writes that the cluster lacks.
     pub has_more: Fact,
+    /// How many writes those are, if that is known. It is the most that there can be, unless `has_more` is yes.
+    pub writes: Option<u64>,
     /// The steps from the cluster back to the member's data. Empty unless the cluster is known to be recovered from the member's.
     pub steps_back: Vec<String>,
     /// Both sides in words.
     pub description: String,
+}
+
+impl Comparison {
+    /// Returns `has 218 writes`, or as much of that as is known.
+    pub fn describe_writes(&self) -> String {
+        let writes = self.writes.map(|count| count_noun(count as usize, "write"));
+        match (self.has_more, writes) {
+            (Fact::Yes, Some(writes)) => format!("has {writes}"),
+            (Fact::Yes, None) => "has writes".to_owned(),
+            (Fact::No | Fact::Unknown, Some(writes)) => format!("may have up to {writes}"),
+            (Fact::No | Fact::Unknown, None) => "may have writes".to_owned(),
+        }
+    }
 }
 
 impl Position {
@@ -129,7 +145,7 @@ impl Holdings {
         let revision = cluster.read_revision(endpoint).await;
 
         let describe = |revision: Option<u64>, keys: Option<u64>| {
-            let keys = keys.map(|keys| format!(" with {keys} key{}", if keys == 1 { "" } else { "s" })).unwrap_or_default();
+            let keys = keys.map(|keys| format!(" with {}", count_noun(keys as usize, "key"))).unwrap_or_default();
             format!("{}{keys}", Position { revision, ..Position::default() })
         };
         let found = own.find_origin(theirs);
@@ -151,7 +167,19 @@ impl Holdings {
 
         let way_back = WayBack::find(cluster, endpoint, &own.lineage, theirs).await;
         let steps_back = way_back.map(|way| way.list_steps(true)).unwrap_or_default();
-        Comparison { has_more: own.has_more_than(revision, theirs), steps_back, description }
+        let has_more = own.has_more_than(revision, theirs);
+        let writes = found.and_then(|origin| own.count_writes_after(origin, theirs));
+        Comparison { has_more, writes, steps_back, description }
+    }
+
+    /// Counts the revisions after those that this recovery has kept, or else the entries that only the log has.
+    fn count_writes_after(&self, origin: &Origin, theirs: &Lineage) -> Option<u64> {
+        // A later recovery on this node has added its bump to the revision, and has begun another log.
+        if self.lineage.journaled.iter().any(|own| !theirs.has_come_through(&own.run)) || self.last_write == u64::MAX {
+            return None;
+        }
+        let revisions = self.position.get_written()?.saturating_sub(origin.revision);
+        [revisions, self.last_write.saturating_sub(origin.index)].into_iter().find(|count| *count > 0)
     }
 
     /// Returns the recovery whose revision compares with this data's, because it began from the same log.

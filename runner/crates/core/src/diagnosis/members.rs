@@ -4,12 +4,11 @@ use futures::future::join_all;
 
 use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::{NewNode, Only, Remedy, list_steps_for_down_member, suggest_replacement};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
 use crate::pipeline::Failure;
 use crate::pipeline::removal::refusals::refuse_out_of_reach;
 use crate::pipeline::surely_takes_part;
-use crate::runner;
 use crate::terms::Severity;
 
 /// A member that is not healthy.
@@ -23,12 +22,12 @@ pub(super) struct Fault {
 pub(super) async fn find_faults(cluster: &dyn Cluster, view: &View) -> Vec<Fault> {
     let faults = view.members.iter().filter(|seen| !seen.healthy()).map(async |seen| {
         let (works, cause) = match &seen.status {
-            Ok(status) if seen.is_stalled() => (false, explain_stall(seen, status.errors.last())),
+            Ok(status) if seen.is_stalled() => (false, explain_stall(view, seen, status.errors.last())),
             Ok(_) => (false, explain_isolation(seen)),
             Err(_) if seen.member.learner && !seen.member.started() => (false, explain_unstarted_learner(seen)),
             Err(error) => {
                 let works = is_working(cluster, view, seen).await;
-                (works == Some(true), explain_silence(seen, error, works))
+                (works == Some(true), explain_silence(view, seen, error, works))
             }
         };
         Fault { member: seen.member.id, works, cause: cause.about(seen.member.id) }
@@ -68,8 +67,9 @@ async fn is_working(cluster: &dyn Cluster, view: &View, seen: &MemberView) -> Op
     (takes_part || view.get_leader_status().is_some()).then_some(takes_part)
 }
 
-fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>) -> Cause {
+fn explain_silence(view: &View, seen: &MemberView, error: &ClusterError, works: Option<bool>) -> Cause {
     let name = seen.member.label();
+    let steps = list_steps_for_down_member(Some(&seen.member), NewNode::Other(Some(view)));
     let message = match works {
         Some(true) => format!("{name} takes part in the cluster, but this machine cannot reach it: {error}"),
         None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
@@ -81,15 +81,8 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
                     "if this cluster was restored by hand without that node, do not start its earlier data: remove the member instead",
                 );
             }
-            let cause = cause
-                .then(format!("if it has its data, start it: {} on its node", runner!("start").elsewhere()))
-                .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string());
-            let replace = runner!("replace {}", seen.member.argument()).elsewhere();
-            return if seen.member.voter() {
-                cause.then(format!("if a new node is ready, run {replace} there instead of that removal"))
-            } else {
-                cause
-            };
+            cause.next_steps.extend(steps);
+            return cause;
         }
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
@@ -100,18 +93,16 @@ fn explain_silence(seen: &MemberView, error: &ClusterError, works: Option<bool>)
     if works.is_some() {
         return cause;
     }
-    cause
-        .then(format!("if its etcd is stopped and has its data, start it: {} on its node", runner!("start").elsewhere()))
-        .then(Remedy::remove(seen.member.id, Only::GoneForGood).to_string())
+    Cause { next_steps: [cause.next_steps, steps].concat(), ..cause }
 }
 
-fn explain_stall(seen: &MemberView, detail: Option<&String>) -> Cause {
+fn explain_stall(view: &View, seen: &MemberView, detail: Option<&String>) -> Cause {
     let detail = detail.cloned().unwrap_or_else(|| seen.describe_fault());
     Cause::new(Severity::Warning, "voter-stalled", format!("{} answers, but {detail}", seen.member.label()))
         .then("look at its disk, at its link to the leader and at etcd's log on its node")
         .then(format!(
             "if it does not catch up, run {} on a new node",
-            runner!("replace {}", seen.member.argument()).elsewhere()
+            suggest_replacement(&seen.member.argument(), Some(view))
         ))
 }
 

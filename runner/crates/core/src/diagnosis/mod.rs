@@ -7,10 +7,10 @@
 use futures::future::{join, join5};
 use serde::Serialize;
 
+use crate::cluster::remedy::list_steps_for_full_database;
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
 use crate::pipeline::forced::find_forced;
 use crate::pipeline::{Finding, checks};
-use crate::printed_command::{PrintedCommand, render};
 use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
@@ -23,6 +23,7 @@ pub use lineage::{Lineage, Relation, relate};
 pub use links::Links;
 pub use members::{explain_refused_removal, find_out_of_reach};
 pub use old_members::{OldMembers, Returnee, describe_old};
+pub use own_member::StoppedMember;
 pub use presence::Presence;
 pub use separation::{Fence, LeftBehind, Separation, USUAL_BUMP, choose_bump_above, suggest_recovery_above};
 pub use snapshot::{SnapshotSource, choose_snapshot_source};
@@ -41,6 +42,7 @@ mod links;
 mod members;
 mod old_members;
 mod outsiders;
+mod own_member;
 mod presence;
 mod quorum;
 mod second_cluster;
@@ -80,6 +82,10 @@ pub struct Known {
     pub certificates: Vec<CertificateFile>,
     /// What this node's own files show to be wrong.
     pub faults: Vec<Finding>,
+    /// Whether runner can start this node's member, and take it out of the cluster.
+    pub manages_own: bool,
+    /// This node's etcd, if it is known to have exited.
+    pub stopped: Option<StoppedMember>,
 }
 
 /// The state of a cluster, and the causes of what is wrong with it.
@@ -137,13 +143,21 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
     if let Some(view) = &diagnosis.view {
         let mut alarms = Vec::new();
         checks::alarms(view, None, &mut alarms);
-        diagnosis.causes.extend(alarms.into_iter().map(Cause::from));
+        for alarm in alarms {
+            let mut cause = Cause::from(alarm);
+            if cause.code == "alarm-nospace"
+                && let Some(endpoint) = view.endpoints().first()
+                && cause.member.is_some_and(|id| view.get(id).is_some())
+            {
+                cause.next_steps = list_steps_for_full_database(cluster.read_revision(endpoint).await).into();
+            }
+            diagnosis.causes.push(cause);
+        }
     }
     let expiring = certificates::find_expiring(cluster, known, &survey, &diagnosis).await;
     diagnosis.causes.extend(expiring);
     diagnosis.causes.extend(known.faults.iter().cloned().map(Cause::from));
-    let is_own = |cause: &&mut Cause| known.own.is_some() && cause.member == known.own;
-    diagnosis.causes.iter_mut().filter(is_own).for_each(|cause| cause.address_this_node(known));
+    own_member::explain(known, &mut diagnosis);
     diagnosis.causes.sort_by_key(|cause| std::cmp::Reverse(cause.severity));
     Diagnosis { error, ..diagnosis }
 }
@@ -243,18 +257,6 @@ impl Diagnosis {
 impl Cause {
     fn new(severity: Severity, code: &str, message: String) -> Self {
         Self { code: code.to_owned(), severity, member: None, message, next_steps: Vec::new() }
-    }
-
-    /// Rewrites the steps for a member that is this node's. Its commands need this node's flags, and its own fault has the true way on.
-    fn address_this_node(&mut self, known: &Known) {
-        if self.code == "member-down" && known.has_fatal_fault() {
-            self.next_steps.clear();
-        } else if ["member-down", "former-member"].contains(&&*self.code) {
-            for step in &mut self.next_steps {
-                *step = render(step, |command| PrintedCommand { is_elsewhere: false, ..command.clone() }.to_string())
-                    .into_owned();
-            }
-        }
     }
 
     fn about(self, member: MemberId) -> Self {

@@ -7,6 +7,7 @@ use futures::future::join_all;
 
 use super::outsiders::describe_leave;
 use super::{Cause, Fact, OriginsError, RecoveryClient};
+use crate::Problem;
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
 use crate::pipeline::Failure;
 use crate::refusal::Code;
@@ -115,8 +116,14 @@ impl OldMembers {
         members
     }
 
-    /// Returns the old member with this name, id or URL, if there is one. Fails if it may still run.
-    pub async fn choose_gone(&self, cluster: &dyn RecoveryClient, who: &str) -> Result<Option<&Member>, Failure> {
+    /// Returns the old member with this name, id or URL, if there is one. Fails if that member itself answers. Warns if something
+    /// at its address does not say what it is.
+    pub async fn choose_gone(
+        &self,
+        cluster: &dyn RecoveryClient,
+        who: &str,
+        warn: impl Fn(&str),
+    ) -> Result<Option<&Member>, Failure> {
         let mut meant = self.list();
         meant.retain(|old| who == old.name || who == name_for_removal(old) || list_urls(old).any(|url| url == who));
         match meant[..] {
@@ -124,7 +131,11 @@ impl OldMembers {
             [] => Ok(None),
             [member] => match self.look_at(cluster, member).await {
                 None | Some(Fact::No) => Ok(Some(member)),
-                Some(Fact::Yes | Fact::Unknown) => Err(self.refuse_running(member)),
+                Some(Fact::Yes) => Err(self.refuse_running(member)),
+                Some(Fact::Unknown) => {
+                    warn(&describe_stranger(member, Fact::Unknown));
+                    Ok(Some(member))
+                }
             },
             _ => {
                 let labels: Vec<_> = meant.into_iter().map(describe_old).collect();
@@ -165,22 +176,32 @@ impl OldMembers {
     pub(super) fn explain(&self, running: &[Returnee], explained: &[MemberId]) -> Vec<Cause> {
         let mut causes = Vec::new();
         for Returnee { member, is_old } in running.iter().filter(|found| !explained.contains(&found.member.id)) {
-            let refusal = self.refuse_running(member);
-            let mut cause = Cause::new(Severity::Error, refusal.name_code(), refusal.message.clone());
-            cause.next_steps.clone_from(&refusal.hints);
-            if *is_old == Fact::No {
-                let remove = describe_removal(member);
-                cause = cause
-                    .then(format!("only if that etcd belongs to an unrelated cluster with other clients, run {remove}"));
+            let mut cause = Cause::new(Severity::Error, Code::OldMemberRuns.name(), describe_stranger(member, *is_old));
+            if *is_old == Fact::Yes {
+                let Problem { message, hints } = self.refuse_running(member).problem;
+                (cause.message, cause.next_steps) = (message, hints);
+            } else {
+                cause = cause.then("find out whose that machine is now, and keep this cluster's clients away from it").then(
+                    format!(
+                        "if the old member's data is permanently lost, take it off the list: {}",
+                        describe_removal(member)
+                    ),
+                );
             }
             causes.push(cause);
         }
 
+        // The steps below are for the old nodes, and such an address may be somebody else's machine by now.
+        let is_doubtful = |old: &Member| running.iter().any(|found| found.member == *old && found.is_old != Fact::Yes);
         let entries: Vec<_> = self.list_entries().collect();
         for group in entries.chunk_by(|one, other| one.run == other.run) {
             let voters: Vec<_> = group.iter().map(|entry| &entry.member).filter(|old| is_known_voter(old)).collect();
             if voters.len() >= group[0].quorum.max(1) {
-                causes.push(self.explain_quorum(&voters));
+                let mut cause = self.explain_quorum(&voters);
+                if voters.iter().copied().any(is_doubtful) {
+                    cause.next_steps.remove(0);
+                }
+                causes.push(cause);
             }
         }
         causes
@@ -223,8 +244,8 @@ impl OldMembers {
     fn refuse_running(&self, member: &Member) -> Failure {
         let text = format!("an etcd runs at the address of {}, which a recovery has left behind", describe_old(member));
         Failure::refusal(Code::OldMemberRuns, text)
-            .hint("keep all clients away from that address, because they could see other data there")
             .hint(format!("run {} on that node", describe_leave(&self.endpoint)))
+            .hint("until then, keep all clients away from that address, because they could see other data there")
     }
 
     fn explain_quorum(&self, voters: &[&Member]) -> Cause {
@@ -237,7 +258,7 @@ impl OldMembers {
         let removals: Vec<_> = voters.iter().map(|old| format!("{} for {}", describe_removal(old), name(old))).collect();
         Cause::new(Severity::Warning, "old-members-left", message)
             .then(format!("power on one of those nodes at a time, and run {} there", describe_leave(&self.endpoint)))
-            .then(format!("only if a node's data is gone for good, take it off the list: {}", removals.join(", ")))
+            .then(format!("only if a node's data is permanently lost, take it off the list: {}", removals.join(", ")))
     }
 }
 
@@ -248,6 +269,17 @@ pub(super) fn explain_unread(error: &OriginsError) -> Option<Cause> {
         OriginsError::Unreadable(error) => matches!(error.reason, Reason::PermissionDenied | Reason::Other),
     };
     is_lasting.then(|| Cause::new(Severity::Info, "old-members-unknown", OldMembers::describe_unread(error)))
+}
+
+/// Describes what answers at an old member's address, if that is not known to be the old member.
+fn describe_stranger(member: &Member, is_old: Fact) -> String {
+    let place = format!("the address of {}, which a recovery has left behind", describe_old(member));
+    match is_old {
+        Fact::No => format!("an etcd of another cluster runs at {place}"),
+        Fact::Yes | Fact::Unknown => {
+            format!("something answers at {place}; runner cannot tell whether that is the old member")
+        }
+    }
 }
 
 /// Returns an old member's name with its address.
@@ -297,17 +329,27 @@ mod tests {
         };
         let old =
             OldMembers { endpoint: "URL".to_owned(), entries: Vec::from([0, 2].map(make_entry)), ..OldMembers::default() };
-        let causes = old.explain(&[Returnee { member: make_entry(2).member, is_old: Fact::No }], &[]);
+        let explain = |is_old| old.explain(&[Returnee { member: make_entry(2).member, is_old }], &[]);
+        let causes = [Fact::Yes, Fact::No, Fact::Unknown].map(explain).concat();
         let lines =
             causes.into_iter().flat_map(|it| [format!("{} [{}]", it.message, it.code)].into_iter().chain(it.next_steps));
         insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"), @r"
         an etcd runs at the address of m2 (http://m2:2380), which a recovery has left behind [old-member-runs]
-        keep all clients away from that address, because they could see other data there
-        run `runner leave --after-recovery --endpoints=URL` on that node
-        only if that etcd belongs to an unrelated cluster with other clients, run `runner remove 2`
+        run `runner leave --endpoints=URL` on that node
+        until then, keep all clients away from that address, because they could see other data there
         since a recovery, nobody has cleaned the nodes of m0, m2, which could form a second cluster [old-members-left]
-        power on one of those nodes at a time, and run `runner leave --after-recovery --endpoints=URL` there
-        only if a node's data is gone for good, take it off the list: `runner remove http://m0:2380` for m0, `runner remove 2` for m2
+        power on one of those nodes at a time, and run `runner leave --endpoints=URL` there
+        only if a node's data is permanently lost, take it off the list: `runner remove http://m0:2380` for m0, `runner remove 2` for m2
+        an etcd of another cluster runs at the address of m2 (http://m2:2380), which a recovery has left behind [old-member-runs]
+        find out whose that machine is now, and keep this cluster's clients away from it
+        if the old member's data is permanently lost, take it off the list: `runner remove 2`
+        since a recovery, nobody has cleaned the nodes of m0, m2, which could form a second cluster [old-members-left]
+        only if a node's data is permanently lost, take it off the list: `runner remove http://m0:2380` for m0, `runner remove 2` for m2
+        something answers at the address of m2 (http://m2:2380), which a recovery has left behind; runner cannot tell whether that is the old member [old-member-runs]
+        find out whose that machine is now, and keep this cluster's clients away from it
+        if the old member's data is permanently lost, take it off the list: `runner remove 2`
+        since a recovery, nobody has cleaned the nodes of m0, m2, which could form a second cluster [old-members-left]
+        only if a node's data is permanently lost, take it off the list: `runner remove http://m0:2380` for m0, `runner remove 2` for m2
         ");
     }
 }

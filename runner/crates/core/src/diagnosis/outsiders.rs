@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::survey::{Survey, Witness};
-use super::{Cause, Fact, Known, Lineage, RecoveryClient, list_names, second_cluster};
+use super::{Cause, Fact, Known, Lineage, Origin, RecoveryClient, Relation, Separation, list_names, relate, second_cluster};
 use crate::cluster::split::Reference;
 use crate::cluster::{MemberId, MemberList, View};
 use crate::runner;
@@ -56,15 +56,17 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
             }
         } else if let Some(id) = witness.id.filter(|id| told.insert(*id)) {
             let message = format!("{} runs at {}, but is no member of this cluster", witness.label(), witness.url);
-            found.causes.push(explain_former_member(view, id, message));
+            found.causes.push(explain_former_member(cluster, &reference, &witness.describe(), id, message).await);
         }
     }
     if let Some((id, label)) = find_unlisted_own(known, &reference.list).filter(|(id, _)| !told.contains(id)) {
         let message = format!("this node's member, {label}, is no longer in the cluster");
-        found.causes.push(explain_former_member(view, id, message));
+        let ours = known.holdings.as_ref().map(|holdings| holdings.lineage.clone()).unwrap_or_default();
+        found.causes.push(explain_former_member(cluster, &reference, &ours, id, message).await);
     }
 
-    if let Some(cause) = found.causes.iter_mut().find(|cause| known.own.is_some() && cause.member == known.own) {
+    let is_own = |cause: &&mut Cause| known.own.is_some() && cause.member == known.own;
+    if let Some(cause) = found.causes.iter_mut().filter(is_own).find(|cause| cause.code != "former-member") {
         cause.next_steps.push(KEEP_DATA_STEP.to_owned());
     }
 
@@ -93,25 +95,24 @@ async fn find_writes_left_behind(
     }
     let comparison = holdings.compare(cluster, own_url, &reference.endpoint, &theirs).await;
     let names = list_names(&reference.list.members);
-    let verb = match comparison.has_more {
-        Fact::Yes => "has",
-        // Without a recovery, the member was only removed, which loses no write.
-        Fact::Unknown if !comparison.steps_back.is_empty() => "may have",
-        Fact::Unknown | Fact::No => return None,
-    };
-    let message = format!("this node {verb} writes that the cluster of {names} lacks: {}", comparison.description);
+    // Without a recovery, the member was only removed, which loses no write.
+    if comparison.has_more == Fact::No || (comparison.has_more == Fact::Unknown && comparison.steps_back.is_empty()) {
+        return None;
+    }
+    let writes = comparison.describe_writes();
+    let message = format!("this node {writes} that the cluster of {names} lacks: {}", comparison.description);
     let severity = if comparison.has_more == Fact::Yes { Severity::Error } else { Severity::Warning };
     let mut cause = Cause::new(severity, "writes-left-behind", message).about(own);
     if !comparison.steps_back.is_empty() {
         let url = quote_for_shell(&reference.endpoint);
         cause = cause.then(format!(
             "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
-            runner!("leave --after-recovery --ignore-newer --endpoints={url}")
+            runner!("leave --ignore-newer --endpoints={url}")
         ));
         cause.next_steps.extend(comparison.steps_back);
     } else {
         cause = cause.then(format!(
-            "to keep them, stop that cluster's etcd for good and move its data aside, which gives up its own writes; then run \
+            "to keep them, stop that cluster's etcd permanently and move its data aside, which gives up its own writes; then run \
              {} on each node of this member's cluster, and {} here",
             runner!("start").elsewhere(),
             runner!("status")
@@ -131,17 +132,33 @@ fn find_unlisted_own(known: &Known, list: &MemberList) -> Option<(MemberId, Stri
     removed.contains(&id).then(|| (id, id.to_string()))
 }
 
-fn explain_former_member(view: &View, id: MemberId, message: String) -> Cause {
-    let names = list_names(view.voters().map(|seen| &seen.member));
-    let leave = describe_leave(view.endpoints().first().map_or("URL", String::as_str));
+async fn explain_former_member(
+    cluster: &dyn RecoveryClient,
+    reference: &Reference,
+    former: &Lineage,
+    id: MemberId,
+    message: String,
+) -> Cause {
+    let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
+    let (names, leave) = (list_names(reference.list.voters()), choose_leave(&reference.endpoint, relate(former, &theirs)));
     let step = format!("if the cluster of {names} has the data that counts, run {leave} on the former member's node");
     Cause::new(Severity::Warning, "former-member", message).about(id).then(step)
 }
 
-/// Returns the command that ends a member which the cluster at this URL does not list. Without these flags, it would
-/// ask the member's old cluster.
+/// Returns the command that ends a member which the cluster at this URL has removed, or has left behind in a recorded recovery.
 pub(super) fn describe_leave(url: &str) -> String {
-    runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere().to_string()
+    runner!("leave --endpoints={}", quote_for_shell(url)).elsewhere().to_string()
+}
+
+/// Returns the same for a member with this relation to that cluster. After a restore by hand there is no record, and only the flag
+/// keeps the command from asking the member's old cluster.
+pub(super) fn choose_leave(url: &str, relation: Relation<'_>) -> String {
+    match relation {
+        Relation::Same | Relation::Descendant(Origin { separation: Separation { is_copy: false, .. }, .. }) => {
+            describe_leave(url)
+        }
+        _ => runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere().to_string(),
+    }
 }
 
 fn explain_endpoint(url: &str, fault: &str) -> Cause {
@@ -155,5 +172,5 @@ fn explain_old_pod(url: &str) -> Cause {
         "endpoint-not-member",
         format!("Kubernetes still has an etcd pod at {url}, which is no member"),
     )
-    .then("if that node has left for good, delete its Node; Kubernetes then deletes the pod within about a minute")
+    .then("if that node has left permanently, delete its Node; Kubernetes then deletes the pod within about a minute")
 }

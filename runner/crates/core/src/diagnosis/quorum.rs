@@ -63,6 +63,9 @@ pub(super) async fn diagnose_stopped(
 /// Another node may have sent the operator here, to find out how new this node's data is.
 fn add_own_position(cause: Cause, known: &Known) -> Cause {
     let Some(holdings) = &known.holdings else { return cause };
+    if known.list.as_ref().is_some_and(|list| list.members.len() == 1) && known.stopped.is_some() {
+        return cause;
+    }
     cause.then(format!("if you are comparing survivors: this node has data up to {}", holdings.position))
 }
 
@@ -188,13 +191,10 @@ fn explain_lost_quorum(
     if let Some(holdings) = &known.holdings {
         message.push_str(&format!("; this node has data up to {}", holdings.position));
     }
-    let newest = newest.and_then(|seen| Some((seen.member.label(), seen.status.as_ref().ok()?.raft_index)));
+    let newest = newest.map(|seen| seen.member.label());
     let step = match (newest, survivors.as_slice()) {
-        (Some((name, index)), _) => {
-            format!(
-                "{} on the node of {name}, which has the newest data (raft index {index})",
-                runner!("recover").elsewhere()
-            )
+        (Some(name), _) => {
+            format!("{} on the node of {name}, which has the newest data", runner!("recover").elsewhere())
         }
         (None, [only]) if only.voter() => {
             format!(
@@ -213,10 +213,10 @@ fn explain_lost_quorum(
     };
     Cause::new(Severity::Error, "quorum-lost", message)
         .then(format!(
-            "bring back {names} if the data is still there, which loses nothing: {} on each node",
+            "bring back {names} if the data is still there, which loses nothing: run {} on each node",
             runner!("start").elsewhere()
         ))
-        .then(format!("only if they are gone for good, not just cut off from here: {step}"))
+        .then(format!("only if they are permanently lost, and not just partitioned: run {step}"))
 }
 
 fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {
@@ -252,7 +252,14 @@ async fn explain_silence(
     error: Option<&ClusterError>,
 ) -> Cause {
     let telling = survey.errors.values().min_by_key(|error| (error.class() != Class::Fatal, is_local(&error.endpoint)));
-    let Some(error) = error.filter(|_| !known.endpoints.is_empty()).or(telling) else {
+    let error = error.filter(|_| !known.endpoints.is_empty()).or(telling);
+    if let Some(stopped) = &known.stopped
+        && !known.has_fatal_fault()
+        && error.is_none_or(|error| error.class() != Class::Fatal)
+    {
+        return stopped.explain_silence(known);
+    }
+    let Some(error) = error else {
         let message = "no member of the cluster answers at its addresses".to_owned();
         return Cause::new(Severity::Error, "cluster-unreachable", message).then("give its members' URLs as --endpoints");
     };
@@ -266,7 +273,7 @@ async fn explain_silence(
         cause = cause.then("if other members work, give their client URLs as --endpoints");
     } else if known.own.is_some() {
         cause = cause.then(format!("if this node's etcd is stopped, start it with {}, and look again", runner!("start")));
-        cause = cause.then("for other addresses or another cluster, give --endpoints");
+        cause = cause.then("for other addresses or another cluster, pass --endpoints");
     } else if survey.errors.contains_key(&error.endpoint) && cluster.listens(&error.endpoint).await {
         cause = cause.then(format!(
             "the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints and without the variable ETCDCTL_ENDPOINTS, tells more",

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{OptionFuture, join};
 
-use super::outsiders::describe_leave;
+use super::outsiders::choose_leave;
 use super::separation::WayBack;
 use super::{
     Cause, Command, Encounter, Known, Lineage, Origin, OriginsError, RecoveryClient, Relation, Strength, Survey, Verdict,
@@ -33,7 +33,9 @@ pub(super) async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference
             "decide which one counts, and keep all clients away from the others; {} with --endpoints saves each",
             runner!("snapshot")
         ))
-        .then("on the other nodes, stop etcd for good and move its data aside; then join them to the cluster that counts");
+        .then(
+            "on the other nodes, stop etcd permanently and move its data aside; then join them to the cluster that counts",
+        );
     (urls.len() > 1).then_some(cause)
 }
 
@@ -139,8 +141,8 @@ impl Side<'_> {
             return way.list_steps(false);
         }
         let action = match self.get_url() {
-            Some(url) if !self.lists_other => format!("run {}", describe_leave(url)),
-            _ => "stop etcd for good and move its data aside".to_owned(),
+            Some(url) if !self.lists_other => format!("run {}", choose_leave(url, relate(other.lineage, self.lineage))),
+            _ => "stop etcd permanently and move its data aside".to_owned(),
         };
         let rejoin = if self.lists_other { "remove those members from it, and join them again" } else { "join them again" };
         vec![format!(
@@ -171,9 +173,10 @@ pub(super) async fn explain(cluster: &dyn RecoveryClient, view: &View, other: &E
         _ => (ours, theirs, true),
     };
     let (first_text, second_text) = join(first.describe(cluster), second.describe(cluster)).await;
-    let mut message = format!("there are two clusters with different data: that of {first_text}, and that of {second_text}");
+    let mut message =
+        format!("split brain: there are two clusters with different data: that of {first_text}, and that of {second_text}");
     if is_first_newer {
-        message.push_str("; the first was recovered or founded again, and the second is what remains of the old one");
+        message.push_str("; the first was recovered or bootstrapped again, and the second is what remains of the old one");
     }
     let mut cause = Cause::new(Severity::Error, "second-cluster", message)
         .then(format!(

@@ -151,7 +151,10 @@ fn peer_url_taken(other: &Member) -> Blocker {
             other.id,
             other.peer_urls.join(", ")
         ),
-        remedy: format!("give this node's own address; {}", Remedy::remove(other.id, Only::GoneForGood)),
+        remedy: format!(
+            "give this node's own address; if this node succeeds that member, run {} instead",
+            runner!("replace {}", other.id)
+        ),
     }
 }
 
@@ -164,7 +167,7 @@ fn without_its_log(member: &Member, path: &str, role: &str) -> Blocker {
             member.id
         ),
         remedy: format!(
-            "if the member runs from another directory, give that as --data-dir; {}, wait for 5 s and run the join again; a member must \
+            "if the member runs from another directory, pass that as --data-dir; {}, wait for 5 s and run the join again; a member must \
              never start again without its log",
             Remedy::remove(member.id, Only::GoneForGood)
         ),
@@ -177,7 +180,7 @@ pub fn incomplete(path: &str, what: &str, owner: Option<&Identity>) -> Blocker {
     let otherwise = match owner {
         Some(_) => Remedy::move_aside(path, Only::WasReset).to_string(),
         None => "give the `--wal-dir` that this data was written with, or another --data-dir for another member; if the log is lost \
-                 for good, the member must leave the cluster before this data is moved away"
+                 permanently, the member must leave the cluster before this data is moved away"
             .to_owned(),
     };
     Blocker {
@@ -237,7 +240,7 @@ fn other_data(list: &MemberList, peer_urls: &[String], path: &str, dir: Option<&
         Some(DataDir::Foreign { what }) => what.clone(),
         _ => "something else".to_owned(),
     };
-    let mut remedy = format!("give another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse));
+    let mut remedy = format!("pass another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse));
     // After a recovery, an old member may have writes that the cluster lacks.
     if matches!(dir, Some(DataDir::Member { .. })) {
         let status = runner!("status").elsewhere();

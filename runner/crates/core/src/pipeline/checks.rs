@@ -8,6 +8,7 @@ use super::plan::JoinPlan;
 use super::plan::workflow::Workflow;
 use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
+use crate::cluster::remedy::{NewNode, list_steps_for_down_member};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{
     AlarmKind, Member, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum,
@@ -114,7 +115,7 @@ pub fn for_worker(view: &View) -> Vec<Finding> {
     quorum_now(view, &mut findings);
     for silent in findings.iter_mut().filter(|f| f.code == "voter-silent") {
         silent.severity = Severity::Error;
-        silent.remedy = Some(format!("bring every silent voter back; {}; then the worker can join", remove_silent(view)));
+        silent.remedy = Some(format!("{}; then the worker can join", advise_on_silent(view, NewNode::Other(Some(view)))));
     }
     alarms(view, None, &mut findings);
     for learner in view.list().learners() {
@@ -148,17 +149,10 @@ fn silent_voters(view: &View) -> String {
     silent.collect::<Vec<_>>().join("; ")
 }
 
-/// Returns how to remove the voters that are not healthy, each by its id. Only the operator can check the condition in
-/// that advice: whether the member is permanently lost.
-fn remove_silent(view: &View) -> String {
-    let silent = view.voters().filter(|m| !m.healthy());
-    let mut remedies: Vec<String> = silent.map(|m| Remedy::remove(m.member.id, Only::GoneForGood).to_string()).collect();
-    remedies.push(format!(
-        "to put this node in a lost member's place, use {} instead, or add --replace MEMBER to {}",
-        runner!("replace MEMBER").mentioned(),
-        runner!("kubeadm-join").mentioned()
-    ));
-    remedies.join("; ")
+/// Returns what to do about each voter that is not healthy.
+fn advise_on_silent(view: &View, new_node: NewNode<'_>) -> String {
+    let silent = view.voters().filter(|seen| !seen.healthy());
+    silent.flat_map(|seen| list_steps_for_down_member(Some(&seen.member), new_node)).collect::<Vec<_>>().join("; ")
 }
 
 fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
@@ -202,10 +196,7 @@ fn quorum_if_the_newcomer_dies(view: &View, ours: Option<MemberId>, findings: &m
             voters + 1,
             silent_voters(view)
         );
-        findings.push(
-            Finding::error("quorum-at-risk", text)
-                .with_remedy(format!("bring the silent voter back; {}, before its replacement joins", remove_silent(view))),
-        );
+        findings.push(Finding::error("quorum-at-risk", text).with_remedy(advise_on_silent(view, NewNode::This)));
     }
 }
 
@@ -219,7 +210,9 @@ fn add_refused(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &
     let forecast = Forecast::of(&Situation::of(view), &Change::AddLearner(plan.peer_urls.clone()));
     if let (Answer::Refused(Reason::UnhealthyCluster), Some(fix)) = (forecast.answer, forecast.fix) {
         let text = format!("etcd will refuse to add a member: {}", forecast.why);
-        findings.push(Finding::error("voter-blocks-add", text).with_remedy(fix));
+        let is_down = view.healthy_voters() < view.voters().count();
+        let remedy = if is_down { advise_on_silent(view, NewNode::This) } else { fix };
+        findings.push(Finding::error("voter-blocks-add", text).with_remedy(remedy));
     }
 }
 
@@ -411,7 +404,7 @@ fn names(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Ve
         .find(|m| m.member.name == plan.name && Some(m.member.id) != ours && !m.member.has_peer_urls(&plan.peer_urls));
     if let Some(m) = taken {
         let text = format!("the name {} is taken by member {} at {}", plan.name, m.member.id, m.member.peer_urls.join(", "));
-        findings.push(Finding::error("name-taken", text).with_remedy("give another --name"));
+        findings.push(Finding::error("name-taken", text).with_remedy("pass another --name"));
     }
 }
 

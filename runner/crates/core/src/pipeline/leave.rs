@@ -85,7 +85,10 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     if let (Some((with, _)), Some((without, _))) = (find(true), find(false)) {
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
         return Err(Failure::refusal(Code::MemberListsDiffer, text)
-            .hint("compare `etcdctl member list` at both; if a removed member runs again, stop it for good first")
+            .hint(format!(
+                "{} compares the two; if a removed member runs again, stop it permanently first",
+                runner!("status")
+            ))
             .hint(format!(
                 "if {} has made one of them, give that one alone as --endpoints, with --after-recovery",
                 runner!("recover").mentioned()
@@ -141,7 +144,7 @@ mod tests {
         let differing = reconcile(vec![answer("a", &[9]), answer("b", &[1, 2])], OURS, false).unwrap_err();
         insta::assert_snapshot!(format!("{differing}\n\n{}", refuse_other_cluster("a", 8, OURS)), @r"
         b lists member 1 and a does not: they may be two clusters with one id [member-lists-differ]
-        hint: compare `etcdctl member list` at both; if a removed member runs again, stop it for good first
+        hint: `runner status` compares the two; if a removed member runs again, stop it permanently first
         hint: if `runner recover` has made one of them, give that one alone as --endpoints, with --after-recovery
 
         a belongs to cluster 8, but this node's member to cluster 7 [endpoint-of-other-cluster]

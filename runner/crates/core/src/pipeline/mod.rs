@@ -29,6 +29,7 @@ pub use ports::successor::SuccessorNode;
 pub use removal::{makes_way, observe_led, remove, remove_absent};
 pub use replacement::plan_replacement;
 pub use run::Interrupt;
+pub use run::journal_failure;
 pub use selector::{NodeMetadata, NodeSource, Selector};
 pub use start::{FromData, start_from_data};
 pub use versions::find_untested;

@@ -58,7 +58,7 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
         // The node's certificate is good, but not for this address.
         Reason::PermissionDenied => {
             "let the node connect from an address that the certificate names (`ip route get` shows which one it uses); or move the \
-             certificate and its key out of the folder and join again: with etcd's CA key on this node, the new one names the address"
+             certificate and its key out of the directory and join again: with etcd's CA key on this node, the new one names the address"
         }
         _ => "check both members' peer certificates: who signed them, until when, and for which hosts",
     };

@@ -411,20 +411,22 @@ fn settle(launcher: &dyn Launcher) -> Duration {
     SETTLE + 2 * launcher.election_timeout()
 }
 
-pub(super) fn journal_failure(error: &JournalError) -> Failure {
+/// Returns the failure for a journal that cannot be used, with the way on.
+pub fn journal_failure(error: &JournalError) -> Failure {
     let failure = Failure::new(Outcome::RolledBack, error.to_string());
     match error {
         JournalError::Busy { .. } => failure.hint(format!("wait for it to end; {} shows what it is doing", runner!("status"))),
-        JournalError::Untrusted { .. } => failure.hint(
-            "check who created it (`ls -ld`); if runner wrote it, compare it with `etcdctl member list`, then make sure that only you own \
+        JournalError::Untrusted { .. } => failure.hint(format!(
+            "check who created it (`ls -ld`); if runner wrote it, compare it with {}, then make sure that only you own \
              and can write to it and its directory (chown, chmod go-w)",
-        ),
+            runner!("status").elsewhere()
+        )),
         JournalError::Io { .. } => {
             failure.hint("nothing is changed in the cluster without a journal: check the disk and --state-dir")
         }
-        JournalError::Damaged { .. } => failure.hint(
-            "compare `etcdctl member list` with the readable lines, finish or undo by hand what the run left unfinished, then move the \
-             file aside",
-        ),
+        JournalError::Damaged { .. } => failure.hint(format!(
+            "compare {} with the readable lines, finish or undo by hand what the run left unfinished, then move the file aside",
+            runner!("status").elsewhere()
+        )),
     }
 }

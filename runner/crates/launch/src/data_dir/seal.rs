@@ -32,7 +32,7 @@ pub fn is_sealed(data_dir: &Path) -> bool {
 pub fn describe_seal(data_dir: &Path) -> String {
     // Without `-r`, the command cannot delete the data of a later member.
     format!(
-        "{} is sealed, so that no etcd can found a second cluster there; before another tool adds this node, take away \
+        "{} is sealed, so that no etcd can bootstrap a second cluster there; before another tool adds this node, take away \
          the old units and manifests of its etcd, and only then run `rm {}`",
         data_dir.display(),
         quote(&data_dir.join(MEMBER))

@@ -62,7 +62,7 @@ pub(crate) fn check(dirs: &Directories) -> Result<(), Problem> {
     let Some(path) = &dirs.wal else { return Ok(()) };
     let name = path.display();
     if !path.is_absolute() {
-        let text = format!("`--wal-dir={name}` is a relative path, and etcd does not run in this folder");
+        let text = format!("`--wal-dir={name}` is a relative path, and etcd does not run in this directory");
         return Err(refuse(text, &["use an absolute path"]));
     }
     if path.components().any(|part| part == Component::ParentDir) {

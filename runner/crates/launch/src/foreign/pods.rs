@@ -78,7 +78,7 @@ fn parse(text: &str, asks_process: bool) -> Result<Option<(String, Described, bo
         };
         let locate = |path: &Path| {
             find_on_node(&pod, container, path)
-                .ok_or_else(|| Problem::new(format!("{} is not on a folder of the node", path.display())))
+                .ok_or_else(|| Problem::new(format!("{} is not on a directory of the node", path.display())))
         };
         let (image, next) = (container.image.clone().unwrap_or_default(), read_start(&arguments, &variables, &locate)?);
         let pids = if asks_process { process_table::find(&next.member.data_dir, Path::new("etcd")) } else { Vec::new() };
@@ -130,6 +130,6 @@ spec:
         assert_eq!((member.data_dir.as_path(), spec.peer_urls.len()), (Path::new("/mnt/fast/etcd"), 0));
 
         let unmounted = parse(&MANIFEST.replace("=/data/", "=/var/"), false).unwrap_err();
-        assert_eq!(unmounted.message, "/var/etcd is not on a folder of the node");
+        assert_eq!(unmounted.message, "/var/etcd is not on a directory of the node");
     }
 }

@@ -156,7 +156,7 @@ fn read_next_start(unit: &Properties) -> Option<Result<(PathBuf, Described), Unr
     let folder = Path::new("/").join(unit.get("WorkingDirectory").trim_start_matches(['!', '-']));
     let locate = |path: &Path| match ["RootDirectory", "RootImage", "BindPaths"].iter().find(|it| !unit.get(it).is_empty()) {
         Some(key) => Err(format!("with {key}=, runner cannot tell where {} is", path.display()).into()),
-        None if path.is_relative() && folder.ends_with("~") => Err("its paths begin in a user's home folder".into()),
+        None if path.is_relative() && folder.ends_with("~") => Err("its paths begin in a user's home directory".into()),
         None => Ok(folder.join(path)),
     };
     let described = problem.map_or_else(|| read_start(&arguments, &variables, &locate), Err);

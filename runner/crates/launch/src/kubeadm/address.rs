@@ -7,7 +7,7 @@ use runner_core::pipeline::{Failure, Finding};
 
 const LOOPBACK_INTERFACE: &str = "lo";
 const ADDRESS_HINT: &str = "set `localAPIEndpoint.advertiseAddress` in kubeadm's configuration; \
-     without one, give --advertise-address, or --apiserver-advertise-address to kubeadm-join";
+     without one, pass --advertise-address, or --apiserver-advertise-address to kubeadm-join";
 
 /// The address that kubeadm advertises if it is given none.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -145,7 +145,7 @@ fn failed(status: ExitStatus, words: &VecDeque<String>) -> KubeadmError {
 /// The warning against `kubeadm reset`, which removes a member's data, but removes the member from the cluster only if
 /// the node is registered.
 pub const DO_NOT_RESET: &str = "this node has an etcd manifest or etcd data, and its member may be a voter that the cluster counts on: do \
-                                not `kubeadm reset` this node unless `etcdctl member list` on another control-plane node shows no \
+                                not `kubeadm reset` this node unless the member list on another control-plane node shows no \
                                 voter with this node's peer URL (a voter that has never started has no name)";
 
 impl KubeadmError {

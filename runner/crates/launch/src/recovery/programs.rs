@@ -12,6 +12,7 @@ use super::program_trust::check_irreplaceable;
 use crate::program::EtcdProgram;
 use crate::{Installation, process_table};
 use runner_core::Problem;
+use runner_core::text::quote_for_shell;
 
 const HELP_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -135,9 +136,13 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
         let problem =
             Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint);
         match (installation, own) {
-            (Installation::StaticPod(_), None) => problem.hint(
-                "or wait until the kubelet has started etcd's container again: runner then takes the program from there",
-            ),
+            (Installation::StaticPod(launcher), None) => problem
+                .hint(format!(
+                    "or take it from the pod's image: run `ctr -n k8s.io images mount {} /run/etcd-image`, and pass \
+                     --etcd=/run/etcd-image/usr/local/bin/etcd",
+                    quote_for_shell(&launcher.find_image())
+                ))
+                .hint("if the kubelet is about to start etcd's container again, wait: runner then takes the program from there"),
             _ => problem,
         }
     })?;

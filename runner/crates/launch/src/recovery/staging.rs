@@ -113,7 +113,7 @@ impl Staging {
         match inner.iter().chain(&self.live.wal).find(|folder| wal_dir::is_mount_point(folder)) {
             None => Ok(()),
             Some(folder) => Err(Problem::new(format!("a disk is mounted at {}, so runner cannot exchange the data", folder.display()))
-                .hint("stop etcd, copy that folder aside, and unmount the disk, also in /etc/fstab; then put the copy in its place")),
+                .hint("stop etcd, copy that directory aside, and unmount the disk, also in /etc/fstab; then put the copy in its place")),
         }
     }
 

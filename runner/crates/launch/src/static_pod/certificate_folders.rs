@@ -14,8 +14,8 @@ pub(super) fn find(member: &MemberConfig) -> Result<Vec<PathBuf>, Problem> {
     for file in member.tls_files() {
         for path in std::iter::successors(Some(file.clone()), |path| follow_link(path)).take(MAX_LINKS) {
             let Some(folder) = path.parent().filter(|folder| folder.parent().is_some()) else {
-                let text = format!("the pod cannot mount the folder of {}", path.display());
-                return Err(refuse(text, &["put the certificates into a folder of their own, such as /etc/etcd/pki"]));
+                let text = format!("the pod cannot mount the directory of {}", path.display());
+                return Err(refuse(text, &["put the certificates into a directory of their own, such as /etc/etcd/pki"]));
             };
             folders.push(folder.to_owned());
         }

@@ -61,24 +61,24 @@ impl Folder {
         let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY;
         let handle = rustix::fs::open(path, flags, Mode::empty()).map_err(|error| match error {
             Errno::NOENT => {
-                let hint = "kubeadm creates it; if the kubelet watches another folder, set that one with --manifests-dir";
-                refuse(format!("the manifests folder {name} does not exist"), &[hint])
+                let hint = "kubeadm creates it; if the kubelet watches another directory, set that one with --manifests-dir";
+                refuse(format!("the manifests directory {name} does not exist"), &[hint])
             }
             Errno::LOOP | Errno::NOTDIR => refuse(
-                format!("the manifests folder {name} is a symbolic link or not a folder"),
-                &["set --manifests-dir to the folder itself"],
+                format!("the manifests directory {name} is a symbolic link or not a directory"),
+                &["set --manifests-dir to the directory itself"],
             ),
-            error => refuse(format!("cannot open the manifests folder {name}: {}", std::io::Error::from(error)), &[]),
+            error => refuse(format!("cannot open the manifests directory {name}: {}", std::io::Error::from(error)), &[]),
         })?;
         let found = rustix::fs::fstat(&handle).map_err(|e| cannot("access", path, e))?;
         let me = rustix::process::geteuid().as_raw();
         if found.st_uid != me && found.st_uid != 0 {
-            let text = format!("the manifests folder {name} belongs to user {}, not to root or user {me}", found.st_uid);
+            let text = format!("the manifests directory {name} belongs to user {}, not to root or user {me}", found.st_uid);
             return Err(refuse(text, &["anyone who can write to it can run programs as root: find out who created it"]));
         }
         if found.st_mode & 0o002 != 0 {
             let hint = format!("run `chmod o-w {}`: anyone who can write to it can run programs as root", quote(path));
-            return Err(refuse(format!("everyone can write to the manifests folder {name}"), &[&hint]));
+            return Err(refuse(format!("everyone can write to the manifests directory {name}"), &[&hint]));
         }
         Ok(Self { handle, path: path.to_owned(), file: FILE.into() })
     }
@@ -282,10 +282,13 @@ mod tests {
     fn a_folder_that_cannot_be_trusted_is_refused() {
         let (above, path) = made();
         let message = |path: &Path| Folder::open(path).unwrap_err().message.replace(above.path().to_str().unwrap(), "DIR");
-        assert_eq!(message(&above.path().join("no")), "the manifests folder DIR/no does not exist");
+        assert_eq!(message(&above.path().join("no")), "the manifests directory DIR/no does not exist");
         symlink(&path, above.path().join("link")).unwrap();
-        assert_eq!(message(&above.path().join("link")), "the manifests folder DIR/link is a symbolic link or not a folder");
+        assert_eq!(
+            message(&above.path().join("link")),
+            "the manifests directory DIR/link is a symbolic link or not a directory"
+        );
         fs::set_permissions(&path, fs::Permissions::from_mode(0o777)).unwrap();
-        assert_eq!(message(&path), "everyone can write to the manifests folder DIR/manifests");
+        assert_eq!(message(&path), "everyone can write to the manifests directory DIR/manifests");
     }
 }

@@ -93,7 +93,7 @@ impl StaticPodLauncher {
     }
 
     /// Returns the image that the pod runs, which a patch may have changed. The checks report a patch that cannot be applied.
-    fn find_image(&self) -> String {
+    pub(crate) fn find_image(&self) -> String {
         let StaticPodConfig { image, etcd_version, patches, .. } = &self.config;
         let find_patched = || {
             let version = image::version(image, None).or_else(|_| image::version(image, etcd_version.as_deref())).ok()?;
@@ -201,7 +201,7 @@ impl StaticPodLauncher {
         let hints = [
             "the kubelet already runs an etcd on this node, or will start one: see `crictl ps -a --name etcd`".to_owned(),
             format!(
-                "if the manifest is left over from an earlier member, move it out of the manifests folder: {}",
+                "if the manifest is left over from an earlier member, move it out of the manifests directory: {}",
                 path.display()
             ),
         ];
@@ -465,7 +465,7 @@ impl Launcher for StaticPodLauncher {
         }
         if self.has_manifest()? {
             return Err(refuse(
-                "the member's manifest is still in the kubelet's manifests folder",
+                "the member's manifest is still in the kubelet's manifests directory",
                 &["stop the member first"],
             ));
         }

@@ -87,7 +87,7 @@ pub(super) async fn check(unit: &str) -> Option<Finding> {
     let files: Vec<_> = list(unit).await.iter().map(|path| quote(path)).collect();
     (!files.is_empty()).then(|| {
         Finding::warning("unit-has-drop-ins", format!("systemd will change runner's {unit} by {}", files.join(", ")))
-            .with_remedy("if these drop-ins were not written for this member, remove them or give another --unit-name")
+            .with_remedy("if these drop-ins were not written for this member, remove them or pass another --unit-name")
     })
 }
 

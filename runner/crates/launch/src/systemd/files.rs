@@ -43,7 +43,7 @@ impl Paths {
         let folder = self.unit.parent().unwrap_or(Path::new("/"));
         if !folder.is_dir() {
             let hint = "systemd reads units from /etc/systemd/system; set --unit-dir only if yours are elsewhere";
-            return Err(refuse(format!("the folder {} does not exist", folder.display()), &[hint]));
+            return Err(refuse(format!("the directory {} does not exist", folder.display()), &[hint]));
         }
         data_dir::writable(folder)?;
         for path in [&self.unit, &self.environment] {
@@ -193,7 +193,7 @@ mod tests {
         assert!(paths.check().unwrap_err().message.ends_with("is a symbolic link or not a file"));
         assert_eq!(
             Paths::of(&folder.path().join("no"), "etcd").unwrap().check().unwrap_err().message,
-            format!("the folder {}/no does not exist", folder.path().display())
+            format!("the directory {}/no does not exist", folder.path().display())
         );
         for name in ["", ".hidden", "a/b", "a b", "../x"] {
             assert!(Paths::of(folder.path(), name).is_err(), "{name}");

@@ -70,7 +70,7 @@ impl SystemdLauncher {
         &self.config
     }
 
-    fn unit(&self) -> String {
+    pub(crate) fn unit(&self) -> String {
         format!("{}.service", self.config.unit)
     }
 

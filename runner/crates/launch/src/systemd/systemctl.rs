@@ -93,6 +93,11 @@ impl Unit {
     pub(crate) fn is_stopped(&self) -> bool {
         matches!(self.active.as_str(), "failed" | "inactive") && !self.has_job
     }
+
+    /// Whether it is down, or waits for its next automatic restart.
+    pub(crate) fn has_exited(&self) -> bool {
+        self.is_stopped() || self.sub.starts_with("auto-restart")
+    }
 }
 
 /// What `systemctl show` has printed.
@@ -206,7 +211,7 @@ pub(crate) async fn log(unit: &str, since: SystemTime) -> String {
 }
 
 /// Like [`log`], but with systemd's own messages about the unit.
-pub(super) async fn read_whole_log(unit: &str, since: SystemTime) -> String {
+pub(crate) async fn read_whole_log(unit: &str, since: SystemTime) -> String {
     read_journal(&["--unit", unit], since).await
 }
 

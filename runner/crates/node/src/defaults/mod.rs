@@ -155,7 +155,7 @@ impl Defaults {
         self.state_dir
             .clone()
             .or_else(of_user)
-            .ok_or_else(|| Failure::bad_input("cannot choose a state directory: HOME is not set").hint("give --state-dir"))
+            .ok_or_else(|| Failure::bad_input("cannot choose a state directory: HOME is not set").hint("pass --state-dir"))
     }
 
     /// Returns the plugin store's folder.
@@ -168,7 +168,7 @@ impl Defaults {
         self.plugin_store
             .clone()
             .or_else(of_user)
-            .ok_or_else(|| Failure::bad_input("cannot choose a plugin store: HOME is not set").hint("give --store"))
+            .ok_or_else(|| Failure::bad_input("cannot choose a plugin store: HOME is not set").hint("pass --store"))
     }
 
     /// Returns the folder for compiled plugins, or `None` if there is none. `RUNNER_CACHE_DIR` comes before the

@@ -42,7 +42,7 @@ fn refuse_moved(name: &str, url: &str) -> Failure {
     Failure::refusal(Code::MemberMayBeHere, text)
         .hint("if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes")
         .hint("if its unit or manifest is missing, put your copy back")
-        .hint(format!("or run {} with the folder that this etcd uses", runner!("start --from-data DIR")))
+        .hint(format!("or run {} with the directory that this etcd uses", runner!("start --from-data DIR")))
 }
 
 /// Refuses unless this machine has one of the addresses under which the cluster lists the member. A copy of its machine has none,
@@ -150,7 +150,7 @@ mod tests {
         m1 answers at URL on this machine, but not from the data directory that runner knows [member-may-be-here]
         hint: if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes
         hint: if its unit or manifest is missing, put your copy back
-        hint: or run `runner start --from-data DIR` with the folder that this etcd uses
+        hint: or run `runner start --from-data DIR` with the directory that this etcd uses
         ");
         insta::assert_snapshot!(format!("{}\n\n{}", refuse_copy("m1", "URL"), refuse_unproved_copy("m1")), @r"
         m1 answers at URL, but not from the data here: this machine has a copy of its files [member-runs-elsewhere]

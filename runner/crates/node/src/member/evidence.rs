@@ -1,6 +1,7 @@
 //! Collects the evidence about this node's members: journals, processes, data, units and manifests. `choice` says what follows.
 
 use runner_core::pipeline::Failure;
+use runner_core::text::quote_for_shell;
 use runner_launch::foreign::{Described, Launch, Starter, find_processes, find_starters, read_config_file};
 use runner_launch::{ProcessConfig, StaticPodConfig, is_sealed, resolved};
 
@@ -23,6 +24,8 @@ pub(crate) struct Evidence {
     pub(crate) warnings: Vec<String>,
     /// The same for those that matter only if no member is found.
     doubts: Vec<String>,
+    /// The enabled units among those, which runner can read once their etcd runs.
+    stopped_units: Vec<String>,
     /// Why a journal or a starter of etcd cannot be read. Its member may be the one that is meant.
     unreadable: Vec<Failure>,
     /// Says that the state folder's member is gone, and names the other members of this node.
@@ -150,6 +153,10 @@ impl Evidence {
                 }
                 Err(unread) => {
                     self.pass_over(&label, &unread.reason, unread.is_etcd && !is_off);
+                    // A disabled unit may be that of a member that must stay down.
+                    if label.ends_with(".service") && !unread.is_etcd && !is_off {
+                        self.stopped_units.push(label);
+                    }
                     continue;
                 }
             };
@@ -176,7 +183,7 @@ impl Evidence {
         let text = format!("cannot tell what {starter} starts: {reason}");
         if is_etcd {
             self.unreadable.push(Failure::bad_input(text.clone()).hint(
-                "fix that, or take away what nobody needs; if this command is about another member of this node, give its --name",
+                "fix that, or take away what nobody needs; if this command is about another member of this node, pass its --name",
             ));
             self.warnings.push(text);
         } else {
@@ -204,13 +211,25 @@ impl Evidence {
 
     /// Names what was not understood, in a failure to find a member or its starter.
     pub(crate) fn explain(&self, mut failure: Failure) -> Failure {
-        failure.hints.splice(..0, self.list_doubts().cloned());
+        let starts = self.stopped_units.iter().map(|unit| {
+            let start = format!("`systemctl start {}`", quote_for_shell(unit));
+            format!("if {unit} starts this node's member, and the data is still there, run {start}; then run the same command again")
+        });
+        failure.hints.splice(..0, self.list_doubts().cloned().chain(starts));
         failure
     }
 
     /// Returns a sentence for each starter that was passed over.
     pub(crate) fn list_doubts(&self) -> impl Iterator<Item = &String> {
         self.warnings.iter().chain(&self.doubts)
+    }
+
+    /// Fails if nothing that runner can read starts a member, and a stopped unit may do so.
+    pub(crate) fn check_no_unit_is_stopped(&self, members: &[NodeMember]) -> Result<(), Failure> {
+        if self.stopped_units.is_empty() || members.iter().any(|member| member.started_by != StartedBy::Nothing) {
+            return Ok(());
+        }
+        Err(self.explain(Failure::bad_input("runner finds no etcd that runs on this node")).hint("or pass --endpoints"))
     }
 
     pub(crate) fn has_doubts(&self) -> bool {

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::path::Path;
 
+use runner_core::diagnosis::StoppedMember;
 use runner_core::pipeline::{Failure, Finding, Severity};
 use runner_core::refusal::Code;
 use runner_core::runner;
@@ -74,6 +75,15 @@ fn refuse_damaged(path: &Path, reason: &str) -> Failure {
     Failure::refusal(Code::DatabaseDamaged, format!("etcd cannot start from {}: {reason}", path.display()))
         .hint(format!("if the other members have a quorum, run {}, and add this node again", runner!("leave")))
         .hint(format!("if no other member has its data, run {}", runner!("recover --snapshot FILE")))
+}
+
+/// Returns what the member's etcd has logged last, if that etcd has exited.
+pub async fn find_stop(member: &NodeMember) -> Option<StoppedMember> {
+    if matches!(member.started_by, StartedBy::Supervisor(_) | StartedBy::Process(_)) {
+        return None;
+    }
+    let log = member.installation()?.read_exit_log().await?;
+    Some(StoppedMember { fatal_line: log.find_fatal_line().cloned(), log: log.place })
 }
 
 #[cfg(test)]

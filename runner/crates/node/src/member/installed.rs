@@ -43,7 +43,7 @@ impl NodeMember {
                 Err(failure) => Err(failure.problem),
             };
             match corrected {
-                Ok(_) => host.say(&format!("corrected {}: it can no longer found a cluster", path.display())),
+                Ok(_) => host.say(&format!("corrected {}: it can no longer bootstrap a cluster", path.display())),
                 Err(problem) => warn_uncorrected(&installation, problem, host),
             }
             seen.push(path);
@@ -57,7 +57,7 @@ pub(crate) fn warn_uncorrected(installation: &Installation, mut problem: Problem
         problem = problem.hint(format!("run {} here once all voters are healthy", runner!("start")));
     }
     let text = format!(
-        "the etcd of {} would found a second cluster if it lost its data: {}; {}",
+        "the etcd of {} would bootstrap a second cluster if it lost its data: {}; {}",
         installation.own_path().unwrap_or_default().display(),
         problem.message,
         problem.hints.join("; ")

@@ -107,7 +107,7 @@ pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: boo
     // A recovery tries its own etcd on the data.
     let starter = NewStarter { path, data_dir, image: None, data_version: None, witness, has_untried_flags: false };
     Ok(Some(format!(
-        "{}; not checked whether another folder has newer data, or etcd was upgraded: in either case run {} first",
+        "{}; not checked whether another directory has newer data, or etcd was upgraded: in either case run {} first",
         starter.judge(Caller::Recover)?,
         runner!("start --from-data DIR")
     )))
@@ -130,10 +130,10 @@ impl NewStarter {
                 format!("without a quorum runner cannot tell whether {data_dir} still has the member's current data");
             return Err(refuse(Code::DataNotConfirmed, reason)
                 .hint(
-                    "otherwise find out whether anybody has moved the data, or has restored a snapshot into another folder",
+                    "otherwise find out whether anybody has moved the data, or has restored a snapshot into another directory",
                 )
                 .hint(format!(
-                    "then {}, where DIR is the folder that etcd has used last, or that of a restore since then",
+                    "then {}, where DIR is the directory that etcd has used last, or that of a restore since then",
                     add("--from-data DIR")
                 )));
         }
@@ -216,8 +216,8 @@ mod tests {
         /etcd.yaml is missing, and without a quorum runner cannot tell whether /data still has the member's current data [data-not-confirmed]
         hint: if this member was stopped for a restore on another node, leave it stopped
         hint: if you have moved the file away, or have this node's latest copy, put it back
-        hint: otherwise find out whether anybody has moved the data, or has restored a snapshot into another folder
-        hint: then run the same command with --from-data DIR, where DIR is the folder that etcd has used last, or that of a restore since then
+        hint: otherwise find out whether anybody has moved the data, or has restored a snapshot into another directory
+        hint: then run the same command with --from-data DIR, where DIR is the directory that etcd has used last, or that of a restore since then
 
         /etcd.yaml is missing, and etcd 3.6.5 cannot start from the data of etcd 3.7 [image-older-than-data]
         hint: if this member was stopped for a restore on another node, leave it stopped

@@ -8,6 +8,7 @@ pub(crate) mod elsewhere;
 pub(crate) mod evidence;
 pub mod faults;
 pub mod installed;
+pub mod installer;
 pub(crate) mod lost_starter;
 mod moved_data;
 pub(crate) mod node_member;
@@ -20,5 +21,5 @@ pub mod supervisor;
 
 /// What to do with an etcd that runner does not start. The order matters.
 pub(crate) const MANUAL_STEPS: &str = "first make sure that nothing starts its etcd again: take its manifest out of the \
-    kubelet's folder (kubeadm's is /etc/kubernetes/manifests/etcd.yaml), or disable and stop its unit; \
+    kubelet's directory (kubeadm's is /etc/kubernetes/manifests/etcd.yaml), or disable and stop its unit; \
     only when that etcd has ended, move its data directory aside";

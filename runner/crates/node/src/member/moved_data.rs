@@ -53,7 +53,7 @@ fn refuse_copy(name: &str, original: &Path, copy: &Path) -> Failure {
             "if {copy} is a copy that etcd has never run on, set the unit's --data-dir back to {original}, \
              and run `systemctl daemon-reload`"
         ))
-        .hint("if etcd has run on both since the copy, either step hides the other folder's writes: keep both, and compare them first")
+        .hint("if etcd has run on both since the copy, either step hides the other directory's writes: keep both, and compare them first")
 }
 
 fn read_index(data_dir: &Path) -> Option<u64> {
@@ -71,7 +71,7 @@ mod tests {
         the unit of m1 starts etcd from /new, but /old has entries that it lacks
         if /new is a restore that shall count, move /old aside once no etcd uses it
         if /new is a copy that etcd has never run on, set the unit's --data-dir back to /old, and run `systemctl daemon-reload`
-        if etcd has run on both since the copy, either step hides the other folder's writes: keep both, and compare them first
+        if etcd has run on both since the copy, either step hides the other directory's writes: keep both, and compare them first
         ");
     }
 }

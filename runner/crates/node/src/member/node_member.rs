@@ -255,10 +255,10 @@ impl NodeMember {
     fn refuse_without_starter(&self) -> Failure {
         let (name, data) = (&self.plan.name, self.data_dir().unwrap_or_default());
         let mut failure = Failure::bad_input(format!("runner finds no unit or manifest that starts {name} from {}", data.display()))
-            .hint("if you have moved its manifest out of the kubelet's folder, or masked its unit, undo that: runner writes none for another tool's member")
+            .hint("if you have moved its manifest out of the kubelet's directory, or masked its unit, undo that: runner writes none for another tool's member")
             .hint(format!("a manifest that runner has moved is below {}", self.state.folder().display()))
             .hint("if a unit or a manifest names another data directory by mistake, correct that file")
-            .hint("if runner has set up this member, give the --state-dir that it has used");
+            .hint("if runner has set up this member, pass the --state-dir that it has used");
         // In the journals of earlier releases, a first member looks like one that was taken over.
         if !self.config.is_adopted {
             failure.hints.push(format!("if {} has set up this member, repeat that command", runner!("init").mentioned()));
@@ -269,16 +269,16 @@ impl NodeMember {
     fn refuse_process(&self, action: Action, pid: u32, argument: &str) -> Failure {
         let text = format!("{} runs as process {pid}, but runner knows no manifest or unit that starts it", self.plan.name);
         let failure =
-            Failure::bad_input(text).hint("if runner has started it, give the --state-dir that it was started with");
+            Failure::bad_input(text).hint("if runner has started it, pass the --state-dir that it was started with");
         match action {
             Action::Start => failure.hint("it needs no start; after it has stopped, start it as you did before"),
             Action::Leave => failure
                 .hint(format!("if the cluster that counts still lists it, run {}", runner!("remove {argument}")))
                 .hint(format!("once that cluster does not list it, {MANUAL_STEPS}")),
             Action::Recover => failure
-                .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
+                .hint("if you have moved etcd.yaml out of the manifests directory, put it back: runner stops the pod itself")
                 .hint(format!(
-                    "otherwise save its data with {}, and stop it for good; then give it an enabled unit that runs etcd itself, with \
+                    "otherwise save its data with {}, and stop it permanently; then give it an enabled unit that runs etcd itself, with \
                      the same options and --data-dir={}, and run the same command again",
                     runner!("snapshot FILE"),
                     quote_for_shell(&self.data_dir().unwrap_or_default().to_string_lossy())

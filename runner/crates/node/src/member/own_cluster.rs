@@ -11,7 +11,7 @@ use runner_kubernetes::KubernetesSettings;
 use runner_recovery::{Recovery, read_holdings};
 
 use super::evidence::Evidence;
-use super::node_member::{NodeMember, list_labels, read_identity};
+use super::node_member::{NodeMember, StartedBy, list_labels, read_identity};
 use crate::discovery::discovered;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
@@ -74,11 +74,13 @@ impl Local {
             }),
             Err(_) if !is_local => return Ok(Self::default()),
             Err(failure) if members.is_empty() => {
+                evidence.check_no_unit_is_stopped(&members)?;
                 return Err(evidence
                     .stranger
                     .take()
-                    .map_or_else(|| evidence.explain(failure), |it| it.hint("or give --endpoints")));
+                    .map_or_else(|| evidence.explain(failure), |it| it.hint("or pass --endpoints")));
             }
+            Err(_) if !has_journal => evidence.check_no_unit_is_stopped(&members)?,
             Err(_) => {}
         }
         let get_cluster_id = |member: &NodeMember| member.identity.map(|identity| identity.cluster_id);
@@ -120,6 +122,7 @@ impl NodeMember {
             former_client_urls,
             former_peer_urls,
             left_behind: config.left_behind.clone(),
+            manages_own: matches!(self.started_by, StartedBy::Runner | StartedBy::Tool(_)),
             ..Known::default()
         }
     }
@@ -170,6 +173,7 @@ impl NodeMember {
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
     pub async fn find_endpoints(&self) -> Result<Vec<String>, Failure> {
         let (client, id) = (self.config.trust.cluster()?, self.identity.map_or(0, |own| own.cluster_id));
+        client.expect_members(self.read_stored_members());
         let (mut errors, mut parted) = (Vec::new(), None);
         for urls in &self.list_endpoints() {
             let mut found = Vec::new();
@@ -194,13 +198,13 @@ impl NodeMember {
             let text = format!("{doing}: a recovery {verb} it from the cluster at {url}");
             return Err(Failure::new(Outcome::Unreachable, text)
                 .hint(format!("{} compares this node's data with that cluster's", runner!("status")))
-                .hint("to work on that cluster, give its --endpoints"));
+                .hint("to work on that cluster, pass its --endpoints"));
         }
         let problem = match errors.iter().min_by_key(|error| error.class() != Class::Fatal) {
             Some(error) => Failure::cluster(&doing, error).problem,
             None => format!("{doing}: another cluster answers at its addresses").into(),
         };
-        Err(problem.hint("for other addresses or another cluster, give --endpoints").into_failure(Outcome::Unreachable))
+        Err(problem.hint("for other addresses or another cluster, pass --endpoints").into_failure(Outcome::Unreachable))
     }
 }
 

@@ -46,7 +46,7 @@ pub async fn check_may_lift(launcher: &ChosenLauncher, defaults: &Defaults) -> R
     if let ChosenLauncher::Systemd(config) = launcher {
         founders.extend(find_founding_drop_ins(&config.unit).await);
     }
-    refuse_all(&founders, &format!("found a second cluster in {} once its seal is lifted", data_dir.display()))
+    refuse_all(&founders, &format!("bootstrap a second cluster in {} once its seal is lifted", data_dir.display()))
 }
 
 /// Fails if runner cannot stop the member, or if another unit or manifest would start its etcd again.
@@ -91,7 +91,7 @@ mod tests {
         cannot tell whether /FILE could HARM [old-starter-remains]
         hint: read that file; only if nothing else needs it, run `REMOVAL`, and then the same command again
 
-        /my data is sealed, so that no etcd can found a second cluster there; before another tool adds this node, take away the old units and manifests of its etcd, and only then run `rm '/my data/member'` [data-dir-sealed]
+        /my data is sealed, so that no etcd can bootstrap a second cluster there; before another tool adds this node, take away the old units and manifests of its etcd, and only then run `rm '/my data/member'` [data-dir-sealed]
         hint: first make sure that whatever starts this etcd has the cluster state `existing`
         ");
     }

@@ -11,8 +11,8 @@ use runner_core::runner;
 const DATA_SUFFIX: &str = "server/db/etcd";
 
 /// The first server has no `server` URL, and without data it would found a new cluster.
-const REJOIN_STEPS: &str = "give it a `server` URL that leads to a server of the cluster that counts, or it founds a new cluster, \
-    and only then move its folder server/db aside";
+const REJOIN_STEPS: &str = "give it a `server` URL that leads to a server of the cluster that counts, or it bootstraps a new cluster, \
+    and only then move its directory server/db aside";
 
 /// What an operator wants done to the member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +72,7 @@ impl Supervisor {
         let step = match (cause.code.as_str(), cause.member) {
             ("quorum-lost", _) => format!("before that reset, stop {unit} on all servers; {}", self.describe_reset()),
             ("second-cluster" | "former-member", _) => {
-                format!("before such a server joins again, {REJOIN_STEPS}; its writes are only in that folder")
+                format!("before such a server joins again, {REJOIN_STEPS}; its writes are only in that directory")
             }
             ("voter-stalled", Some(id)) => format!("once the new server votes, run {}", runner!("remove {id}")),
             ("certificate-expired" | "certificate-expires-soon", Some(_)) => {
@@ -102,7 +102,7 @@ impl Supervisor {
             Action::Start => failure.hint(format!("run `systemctl start {unit}`")),
             Action::Recover => failure
                 .hint(format!(
-                    "only if a majority of the servers has lost its data for good: stop {unit} on all servers, and on one of them run \
+                    "only if a majority of the servers has permanently lost its data: stop {unit} on all servers, and on one of them run \
                      `{program} server --cluster-reset`; with --cluster-reset-restore-path=FILE, it restores a snapshot"
                 ))
                 .hint(self.describe_reset()),

@@ -115,7 +115,7 @@ pub fn components(
         && let Some((key, _)) = own.into_iter().find(|(_, given)| *given)
     {
         let what =
-            format!("the folder {} holds {} components, but this key is for a single one", path.display(), found.len());
+            format!("the directory {} holds {} components, but this key is for a single one", path.display(), found.len());
         let mut diagnostic = at(key, what);
         diagnostic.hints.push("write a separate entry for each such component, with its file as the source".to_owned());
         return Err(diagnostic);

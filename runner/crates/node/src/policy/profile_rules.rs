@@ -62,7 +62,7 @@ impl Mandatory {
                     match (found.next(), found.next()) {
                         (Some(one), None) => ChosenPlugin::resolved(one),
                         _ => {
-                            let what = format!("the mandatory plugin {name} is a folder, not a component");
+                            let what = format!("the mandatory plugin {name} is a directory, not a component");
                             return Err(Failure::bad_input(at("source", what)).hint("write an entry for each component"));
                         }
                     }

@@ -102,7 +102,7 @@ impl RuleFiles<'_> {
     ) -> Result<Vec<PathBuf>, String> {
         let given = settings.remove(key).unwrap_or(json!([]));
         let given: Vec<PathBuf> =
-            serde_json::from_value(given).map_err(|_| format!("`{key}` must be a list of files or folders"))?;
+            serde_json::from_value(given).map_err(|_| format!("`{key}` must be a list of files or directories"))?;
         let mut names = Vec::new();
         for name in given {
             if self.measure(&name).is_some() {

@@ -178,8 +178,8 @@ impl PolicySet {
             return Err(Failure::bad_input(text));
         }
         match own.backups.iter().filter_map(|backup| backup.folder.parent()).find(|folder| !folder.is_dir()) {
-            Some(folder) => Err(Failure::bad_input(format!("there is no folder {} for backups", folder.display()))
-                .hint("create it: each cluster of the list gets a folder in it")),
+            Some(folder) => Err(Failure::bad_input(format!("there is no directory {} for backups", folder.display()))
+                .hint("create it: each cluster of the list gets a directory in it")),
             None => Ok(()),
         }
     }

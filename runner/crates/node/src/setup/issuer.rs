@@ -111,8 +111,8 @@ fn use_temporary_folder(pki: Pki) -> Result<(Pki, TempDir), Failure> {
     let private = Permissions::from_mode(0o700);
     let folder = tempfile::Builder::new().prefix(TEMPORARY_FOLDER_PREFIX).permissions(private).tempdir();
     let folder = folder.map_err(|error| {
-        Failure::bad_input(format!("cannot create a temporary folder for certificates: {error}"))
-            .hint("set TMPDIR to a folder that this user can write to")
+        Failure::bad_input(format!("cannot create a temporary directory for certificates: {error}"))
+            .hint("set TMPDIR to a directory that this user can write to")
     })?;
     Ok((pki.with_missing_in(folder.path()), folder))
 }

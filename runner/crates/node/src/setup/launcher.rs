@@ -125,6 +125,12 @@ impl ChosenLauncher {
         }
     }
 
+    /// Warns if a member that runner starts would lack the timings in this command line of a voter.
+    pub fn compare_timings(&self, voter_arguments: &[String]) -> Option<Finding> {
+        let patches = if let Self::StaticPod(config) = self { config.patches.as_slice() } else { &[] };
+        runner_launch::warn_of_missing_timings(voter_arguments, self.member()?, patches)
+    }
+
     /// Sets the image of a static pod if none was given and all other members run the same image.
     pub fn run_as_the_others(&mut self, images: Vec<String>) {
         if let (Self::StaticPod(config), [image]) = (self, images.as_slice())

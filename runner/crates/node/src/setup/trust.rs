@@ -78,7 +78,7 @@ pub fn tls_failure(error: &TlsError) -> Failure {
     match error {
         TlsError::Missing { path } => {
             let failure = failure.hint(
-                "give --pki-dir, or --cacert, --cert and --key; --insecure is only for a cluster without TLS and protects nothing",
+                "pass --pki-dir, or --cacert, --cert and --key; --insecure is only for a cluster without TLS and protects nothing",
             );
             match path.ends_with("ca.crt") {
                 true => {

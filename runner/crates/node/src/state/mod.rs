@@ -4,6 +4,7 @@ use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use runner_core::pipeline::journal_failure;
 use runner_core::pipeline::{Failure, Journal, JournalError, Peeked};
 use runner_core::runner;
 use runner_recovery::Recovery;
@@ -88,7 +89,7 @@ impl StateDir {
             (Some(name), _) => Err(Failure::bad_input(format!("there is no run of {name} in {folder}"))),
             (None, [name]) => Ok(name.clone()),
             (None, []) => Err(Failure::bad_input(format!("runner has started no member on this node ({folder})"))
-                .hint("if runner has started it, give the --state-dir that it was started with")
+                .hint("if runner has started it, pass the --state-dir that it was started with")
                 .hint("if a script or you have started it, start it in the same way, with its data")),
             (None, names) => Err(Failure::bad_input(format!("this node has several members: {}", names.join(", ")))
                 .hint("choose one with --name")),
@@ -149,7 +150,7 @@ impl MemberState {
     pub fn create(&self) -> Result<(), Failure> {
         DirBuilder::new().recursive(true).mode(0o700).create(&self.folder).map_err(|error| {
             Failure::bad_input(format!("cannot create {}: {error}", self.folder.display()))
-                .hint("give another --state-dir, or run as root")
+                .hint("pass another --state-dir, or run as root")
         })
     }
 
@@ -272,15 +273,10 @@ fn unusable(error: &JournalError) -> Failure {
     let failure = Failure::bad_input(error.to_string());
     match error {
         JournalError::Busy { .. } => failure.hint("wait for it to end"),
-        JournalError::Untrusted { .. } => failure.hint(
-            "check who created it (`ls -ld`); if runner wrote it, compare it with `etcdctl member list`, then make sure that only you own \
-             and can write to it and its directory (chown, chmod go-w)",
-        ),
+        JournalError::Untrusted { .. } | JournalError::Damaged { .. } => {
+            journal_failure(error).with_outcome(failure.outcome)
+        }
         JournalError::Io { error, .. } if error.kind() == std::io::ErrorKind::FileTooLarge => failure,
-        JournalError::Io { .. } => failure.hint("give another --state-dir, or run as root"),
-        JournalError::Damaged { .. } => failure.hint(
-            "compare `etcdctl member list` with the readable lines, finish or undo by hand what the run left unfinished, then move the \
-             file aside",
-        ),
+        JournalError::Io { .. } => failure.hint("pass another --state-dir, or run as root"),
     }
 }

@@ -51,6 +51,8 @@ pub struct Founding<'a> {
     pub start_timeout: Duration,
     /// The folder that the operator has named as that of the member's current data.
     pub current_data: Option<PathBuf>,
+    /// Whether the command ends after its checks.
+    pub is_dry_run: bool,
 }
 
 /// Fails if another run of this member is unfinished.
@@ -68,7 +70,7 @@ pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), F
 
 /// Founds the cluster, or starts its member again. Returns whether the member was started.
 pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
-    let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout, current_data } = founding;
+    let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout, current_data, is_dry_run } = founding;
     let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
     // etcd derives the ids from the token and the peer URLs. With the ids of an earlier cluster on this node, that
     // cluster's members would mix their log with the new one.
@@ -86,7 +88,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     }
     let known = state.member_runs()?.into_iter().next().map(|run| run.state);
     let mut earlier = None;
-    if has_data || known.is_some() {
+    // Opening a member may correct its unit or manifest.
+    if (has_data || known.is_some()) && !is_dry_run {
         let run = known.clone().or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
         let left_behind = RunConfig::of_state(&run).map(|(_, config)| config.left_behind).unwrap_or_default();
         let config = RunConfig { left_behind, ..RunConfig::of(trust(), chosen.clone()) };
@@ -94,11 +97,13 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     }
     let data_dir = launcher.data_dir_path();
     if runner_launch::is_sealed(&data_dir) {
-        let text =
-            format!("this node has left a cluster, and runner does not found a second cluster in {}", data_dir.display());
+        let text = format!(
+            "this node has left a cluster, and runner does not bootstrap a second cluster in {}",
+            data_dir.display()
+        );
         return Err(Failure::bad_input(text)
             .hint(format!("to add this node to a cluster, run {}", runner!("join")))
-            .hint("only for a new cluster with other clients: give another --data-dir"));
+            .hint("only for a new cluster with other clients: pass another --data-dir"));
     }
     if let DataDir::Incomplete { what, owner } = &before {
         let blocker = incomplete(&launcher.data_dir_name(), what, owner.as_ref());
@@ -115,7 +120,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
         return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
-            "give another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+            "pass another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
         )));
     }
     launcher.preflight().await.map_err(|e| e.into_failure(Outcome::BadInput))?;
@@ -125,8 +130,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     if has_data && pki.as_ref().is_some_and(|pki| !pki.ca_cert().exists() && !pki.has_given_files()) {
         let text = format!("{} holds a member's data, and its cluster would not trust a new CA", launcher.data_dir_name());
         return Err(Failure::bad_input(text)
-            .hint("start that member as you did before, or give the --pki-dir with its cluster's CA")
-            .hint("for a new cluster, give another --data-dir"));
+            .hint("start that member as you did before, or pass the --pki-dir with its cluster's CA")
+            .hint("for a new cluster, pass another --data-dir"));
     }
     if !has_data {
         for finding in launcher.check_new_member(&planned.peer_urls, &planned.client_urls, &[]).await {
@@ -137,9 +142,20 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             host.warn(&format!("{}; {remedy}", finding.message));
         }
     }
-    // All that the arguments name was read: only now is something written.
     if let Some(pki) = &pki {
         check_new_ca(cacert, pki)?;
+    }
+    if is_dry_run {
+        if has_data {
+            host.say(&format!(
+                "{} has a member's data, so a real run would only start that member",
+                launcher.data_dir_name()
+            ));
+        }
+        return Ok(false);
+    }
+    // All that the arguments name was read: only now is something written.
+    if let Some(pki) = &pki {
         if pki.ensure_ca().map_err(|e| pki_failure(&e))? {
             host.say(&format!("made a private CA: {}", pki.ca_cert().display()));
         }
@@ -208,9 +224,10 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
 
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
-            milestones.start_step("forbid-bootstrap", "making sure that a start without data founds no second cluster");
+            milestones.start_step("forbid-bootstrap", "making sure that a start without data bootstraps no second cluster");
             let forbidden = installation.disable_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
-            let unfinished = |failure: Failure| failure.hint("the cluster is founded: run the same command again to finish");
+            let unfinished =
+                |failure: Failure| failure.hint("the cluster is bootstrapped: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
                 None => return Err(unfinished(Failure::interrupted())),
                 Some(Err(problem)) if !has_data && installation.can_bootstrap() => {
@@ -229,9 +246,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     // With data, this was only a start.
     if !has_data && state.create().is_ok() {
         match &ended {
-            Ok(_) => {
-                milestones.finish(Outcome::Joined.name(), 0, Problem::new(format!("{} has founded a cluster", planned.name)))
-            }
+            Ok(_) => milestones.finish(
+                Outcome::Joined.name(),
+                0,
+                Problem::new(format!("{} has bootstrapped a cluster", planned.name)),
+            ),
             Err(failure) => {
                 milestones.finish(failure.outcome.name(), failure.outcome.exit_status(), host.complete_problem(failure))
             }
@@ -291,10 +310,10 @@ async fn refuse_other_tools_member(
     if found.is_empty() {
         return Ok(());
     }
-    let text = format!("this node has the member {}: runner does not found a second cluster", list_labels(&found));
+    let text = format!("this node has the member {}: runner does not bootstrap a second cluster", list_labels(&found));
     Err(Failure::bad_input(text)
         .hint(format!("{} shows its cluster, and the next step", runner!("status")))
-        .hint(format!("if its quorum is lost for good, run {}", runner!("recover"))))
+        .hint(format!("if its quorum is permanently lost, run {}", runner!("recover"))))
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
@@ -308,7 +327,7 @@ fn refuse_second_founding(
     let file = installation.own_path().filter(|_| !installation.can_bootstrap());
     let Some(evidence) = file.or_else(|| has_joined.then(|| state.folder().to_owned())) else { return Ok(()) };
     let text = format!(
-        "this node has a member already ({}), but {} does not hold its data: runner does not found a second cluster",
+        "this node has a member already ({}), but {} does not hold its data: runner does not bootstrap a second cluster",
         evidence.display(),
         installation.get_launcher().data_dir_name()
     );
@@ -321,7 +340,7 @@ fn refuse_second_founding(
             runner!("join")
         ))
         .hint(format!(
-            "if that whole cluster is gone for good: {}; then remove {}, and run the same command again",
+            "if that whole cluster is permanently lost: {}; then remove {}, and run the same command again",
             installation.manual_stop(),
             state.folder().display()
         )))

@@ -34,6 +34,9 @@ pub trait Departure {
 
     fn has_policy(&self) -> bool;
 
+    /// Whether the command ends after its checks.
+    fn is_dry_run(&self) -> bool;
+
     /// Returns the given endpoints, or else those that Kubernetes knows.
     async fn find(&mut self) -> Result<Vec<String>, Failure>;
 
@@ -128,6 +131,11 @@ impl Leaving {
         host: &dyn Host,
     ) -> Result<Outcome, Failure> {
         check_stays_stopped(&self.member, host.defaults()).await?;
+        let recovered = match parting {
+            Parting::Removal => self.find_recovered_cluster(cluster).await?,
+            _ => None,
+        };
+        let parting = if recovered.is_some() { Parting::AfterRecovery } else { parting };
         if self.member.config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
@@ -136,11 +144,17 @@ impl Leaving {
         // The cluster that does not list the member may have it among its old members.
         let mut successor = None;
         let removed = match parting {
-            Parting::AfterRecovery => self.check_superseded(cluster, &mut successor, host).await,
+            Parting::AfterRecovery => self.check_superseded(cluster, recovered, &mut successor, host).await,
             Parting::GiveUp(run) => self.check_is_given_up(cluster, run, host).await,
             Parting::OnlyHere => self.check_runs_elsewhere(cluster).await,
             Parting::Removal | Parting::AfterRemoval => self.remove(cluster, parting, &mut successor, host).await,
         };
+        if cluster.is_dry_run() {
+            if matches!(removed, Ok(outcome) if outcome.exit_status() == 0) {
+                host.say("a real run would also stop this node's etcd permanently, and move its data aside");
+            }
+            return removed;
+        }
         // Once its manifest is gone, only a journal leads a repeated command to the member. An earlier one would outlast a refusal.
         let NodeMember { plan, state, .. } = &self.member;
         if removed == Ok(Outcome::Removed) && !self.is_journal_current() {
@@ -194,7 +208,7 @@ impl Leaving {
         let next =
             runner_recovery::check_is_given_up(&*client, &self.describe_as_former(), run, |text| host.warn(text)).await?;
         let question = format!(
-            "Stop {name} for good, without asking its cluster? That cluster stops when half of its voters have left, and all its \
+            "Stop {name} permanently, without asking its cluster? That cluster stops when half of its voters have left, and all its \
              writes since the recovery are given up."
         );
         cluster.confirm(&question, name)?;
@@ -218,14 +232,34 @@ impl Leaving {
         StoredMember { holdings, ..StoredMember::new(self.identity, &self.member.plan, members) }
     }
 
-    /// Checks that the cluster at the given endpoints was recovered without this member.
+    /// Returns the endpoint of a cluster that was recovered without this member, if one answers.
+    async fn find_recovered_cluster(&self, cluster: &mut dyn Departure) -> Result<Option<String>, Failure> {
+        let client = cluster.trust().cluster()?;
+        let endpoints =
+            if cluster.has_endpoints() { cluster.find().await? } else { self.find_known_endpoints(&*client).await };
+        Ok(runner_recovery::find_successor(&*client, &endpoints, &self.describe_as_former()).await)
+    }
+
+    /// Whether the member is all that there is of a copy, which a recovery on this node has made for a drill.
+    fn is_whole_copy(&self, list: &MemberList) -> bool {
+        let last = Recovery::list_recovered(self.member.state.folder()).pop();
+        list.members.len() == 1
+            && last.is_some_and(|last| last.separation.is_copy && last.new_identity == Some(self.identity))
+    }
+
+    /// Checks that the cluster at the `recovered` endpoint, or else at the given ones, was recovered without this member.
     async fn check_superseded(
         &self,
         cluster: &mut dyn Departure,
+        recovered: Option<String>,
         successor: &mut Option<String>,
         host: &dyn Host,
     ) -> Result<Outcome, Failure> {
-        let endpoints = if cluster.has_endpoints() { cluster.find().await? } else { Vec::new() };
+        let endpoints = match recovered {
+            Some(endpoint) => vec![endpoint],
+            None if cluster.has_endpoints() => cluster.find().await?,
+            None => Vec::new(),
+        };
         let member = self.describe_as_former();
         let client = cluster.trust().cluster()?;
         if let Some(sides) = runner_recovery::check_superseded(&*client, &endpoints, &member, self.ignores_newer).await? {
@@ -307,6 +341,7 @@ impl Leaving {
         // A full disk must not keep the member from leaving.
         if self.members != list
             && self.is_journal_current()
+            && !cluster.is_dry_run()
             && let Err(error) = self.held.journal.write(Record::Seen { list: list.clone() })
         {
             host.warn(&error.to_string());
@@ -315,6 +350,12 @@ impl Leaving {
         if !is_listed {
             *successor = endpoints.into_iter().next();
             cluster.report_gone(format!("{} ({id}) is no longer in the cluster", self.member.plan.name));
+            return Ok(Outcome::Removed);
+        }
+        if self.is_whole_copy(&self.members) {
+            let name = &self.member.plan.name;
+            cluster.confirm(&format!("{name} is the only member of a copy. End that copy permanently?"), name)?;
+            cluster.report_gone(format!("the copy ends with {name}"));
             return Ok(Outcome::Removed);
         }
         cluster.remove(id, &self.member.plan.peer_urls, endpoints).await
@@ -343,7 +384,7 @@ impl Leaving {
                     "if the cluster was recovered on another node, run {}",
                     runner!("leave --after-recovery --endpoints RECOVERED_MEMBERS_URL")
                 ));
-                failure.hints.push(format!("only if the whole cluster is gone for good, {MANUAL_STEPS}"));
+                failure.hints.push(format!("only if the whole cluster is permanently lost, {MANUAL_STEPS}"));
             }
             failure
         })
@@ -417,7 +458,10 @@ impl Leaving {
             for founder in find_founders(&data_dir, &kubelet).await {
                 let file = founder.path.display();
                 let verb = if founder.is_read { "would" } else { "might" };
-                host.say(&format!("{file} {verb} found a cluster without the seal; `{}` takes it away", founder.removal));
+                host.say(&format!(
+                    "{file} {verb} bootstrap a cluster without the seal; `{}` takes it away",
+                    founder.removal
+                ));
             }
             host.say(&describe_seal(&data_dir));
         }
@@ -456,7 +500,7 @@ fn check_has_left(folder: &StateDir, name: Option<String>) -> Result<(), Failure
     );
     Err(Failure::bad_input(text)
         .hint(format!(
-            "if it has, give the --state-dir that it used; if {} was killed, repeat that first",
+            "if it has, pass the --state-dir that it used; if {} was killed, repeat that first",
             runner!("init").mentioned()
         ))
         .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))

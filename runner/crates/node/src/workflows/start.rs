@@ -109,7 +109,7 @@ async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
             hold.display()
         ))
         .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
-        .hint("only if that state folder is lost, and the folder `member` is beside the file, remove the file"));
+        .hint("only if that state directory is lost, and the directory `member` is beside the file, remove the file"));
     }
     check_runs_here(member).await
 }
@@ -118,11 +118,11 @@ async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
 async fn start_adopted(member: &NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let _no_other_command = member.is_recorded().then(|| member.state.member_journal()).transpose()?;
     let Some(identity) = member.installation().as_ref().and_then(read_identity) else {
-        let text = format!("{} has no whole data, and might found a second cluster without it", member.label());
+        let text = format!("{} has no whole data, and might bootstrap a second cluster without it", member.label());
         return Err(Failure::bad_input(text)
             .hint("if a disk of this node is not mounted, mount it")
             .hint(format!(
-                "if the data is lost for good, run {} on another member's node, and add this node again",
+                "if the data is permanently lost, run {} on another member's node, and add this node again",
                 runner!("remove MEMBER").elsewhere()
             ))
             .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
@@ -162,7 +162,18 @@ async fn start(
     }
     let interrupt = host.listen();
     let client = plan.client_urls.first().cloned().unwrap_or_default();
-    let served = wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt, AtRefusal::Fail).await;
+    let mut served = wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt, AtRefusal::Fail).await;
+    // A supervisor that waits before its next attempt does not report an end.
+    if served.as_ref().is_err_and(|failure| failure.outcome == Outcome::TimedOut)
+        && let Some(installation) = &installation
+        && let Some(log) = installation.read_exit_log().await
+    {
+        let mut failure = Failure::stopped(&log.lines).hint(format!("its log: {}", log.place));
+        if is_waiting && log.find_fatal_line().is_none() {
+            failure.hints.push(KUBELET_HINT.to_owned());
+        }
+        served = Err(failure);
+    }
     // etcd has the last word on its database, so damage only explains a start that has failed.
     if let Some(installation) = installation.as_ref().filter(|_| served.is_err())
         && let Some(damage) = find_damage(installation).await
@@ -188,15 +199,14 @@ async fn start(
         }
         Err(failure) if is_refused => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
         Err(mut failure) => {
-            let way_on = format!(
-                "if it was removed, its data is damaged, or its cluster was recovered without it, run {}",
-                runner!("leave")
-            );
-            // The other hints are lines of etcd's log.
-            failure.hints.insert(0, way_on);
+            failure.hints.push(format!("fix the cause in the log, and run {} again", runner!("start")));
+            failure.hints.push(match member.read_stored_members().len() {
+                1 => format!("if its data is damaged, run {}", runner!("recover")),
+                _ => format!("if it was removed, or its data is damaged, {} shows the next step", runner!("status")),
+            });
             if let Some(installation) = installation.as_ref().filter(|_| lost_starter.is_some()) {
                 let (stop, again) = (installation.manual_stop(), runner!("start --from-data DIR"));
-                failure.hints.insert(0, format!("if its current data is in another folder, {stop}; then run {again}"));
+                failure.hints.push(format!("if its current data is in another directory, {stop}; then run {again}"));
             }
             return Err(failure);
         }
@@ -254,7 +264,7 @@ pub(crate) async fn from_data(
 
 pub(super) fn refuse_named_folder(folder: &Path) -> Failure {
     Failure::bad_input(format!("--from-data names {}, which has no member's whole data", folder.display()))
-        .hint("give the folder that contains the folder `member`; if a disk is not mounted, mount it")
+        .hint("give the directory that contains the directory `member`; if a disk is not mounted, mount it")
 }
 
 fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: bool) -> Failure {
@@ -273,7 +283,7 @@ fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: boo
         _ => Failure::bad_input(format!("there is no member's data in {path}: runner cannot start a member from it"))
             .hint(format!("{} shows whether the cluster still counts this member", runner!("status")))
             .hint(format!(
-                "if a disk is not mounted, mount it; if the data is lost for good, run {}, and join again",
+                "if a disk is not mounted, mount it; if the data is permanently lost, run {}, and join again",
                 runner!("leave")
             ))
             .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))),
@@ -283,7 +293,10 @@ fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: boo
 fn refuse_other_data(path: &str, name: &str, owner: MemberId, is_starter_lost: bool) -> Failure {
     let way_on = match is_starter_lost {
         true => {
-            format!("a snapshot, run {} with the folder of the latest restore", runner!("start --restored --from-data DIR"))
+            format!(
+                "a snapshot, run {} with the directory of the latest restore",
+                runner!("start --restored --from-data DIR")
+            )
         }
         false => format!("a snapshot there, run {}", runner!("start --restored")),
     };
@@ -291,7 +304,7 @@ fn refuse_other_data(path: &str, name: &str, owner: MemberId, is_starter_lost: b
         Code::DataOfAnotherMember,
         format!("{path} holds the data of member {owner}, not of {name}: not started"),
     )
-    .hint(format!("if the cluster has lost its quorum for good, and you have restored {way_on}"))
+    .hint(format!("if the cluster has permanently lost its quorum, and you have restored {way_on}"))
     .hint(format!(
         "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
         runner!("rollback")
@@ -315,7 +328,7 @@ mod tests {
         let refusals = [refuse_other_data("/data", "m0", id, false), refuse_replaced("m0", &successor)];
         insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
         /data holds the data of member a1, not of m0: not started [data-of-another-member]
-        hint: if the cluster has lost its quorum for good, and you have restored a snapshot there, run `runner start --restored`
+        hint: if the cluster has permanently lost its quorum, and you have restored a snapshot there, run `runner start --restored`
         hint: otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run
 
         member m1 (a1) now has m0's peer URL: not started [member-replaced]

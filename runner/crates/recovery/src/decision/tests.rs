@@ -116,12 +116,12 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
 
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
+    hint: to go back to the snapshot all the same, first stop etcd on every other node: `systemctl disable --now etcd.service`, or with kubeadm `mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/`. Leave this node as it is, and run the same command again with --ignore-newer
     hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
-    hint: to go back to the snapshot all the same, first stop etcd on every other node: move etcd.yaml out of /etc/kubernetes/manifests, or disable and stop its unit. Leave this node as it is, and run the same command again with --ignore-newer
 
     m1 (http://m1:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
     hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
-    hint: if this node's data is the one that counts, stop etcd for good on the node of m1 and on the other nodes of its cluster, and move their data aside; then run the same command again
+    hint: if this node's data is the one that counts, stop etcd permanently on the node of m1 and on the other nodes of its cluster, and move their data aside; then run the same command again
     hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m1:2379`, and join again
     hint: only if that is another cluster, whose clients will never use this node: add --ignore-member m1
 
@@ -133,7 +133,7 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     m9 (http://m9:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
     hint: `runner status --endpoints http://m9:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
     hint: to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it
-    hint: if this node's data is the one that counts, stop etcd for good on the node of m9 and on the other nodes of its cluster, and move their data aside; then run the same command again
+    hint: if this node's data is the one that counts, stop etcd permanently on the node of m9 and on the other nodes of its cluster, and move their data aside; then run the same command again
     hint: if the cluster was recovered there, run `runner leave --after-recovery --endpoints http://m9:2379`, and join again
     hint: only if that is another cluster, whose clients will never use this node: add --ignore-member m9
 
@@ -149,6 +149,7 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
 
     3 of 5 voters are left (m2, m1, m3), which is a quorum: the cluster can go on without a recovery, and lose nothing [majority-left]
     hint: `runner start` starts this node's member
+    hint: if that member cannot start, run `runner status` on the node of a member that runs
 
     3 of 5 voters are left (m2, m1, m3), which is a quorum: the cluster can go on without a recovery, and lose nothing [majority-left]
     hint: `runner status` says why they have no leader; check their peer ports and certificates

@@ -56,7 +56,7 @@ fn the_words_are_pinned() {
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m0 was not started: the cluster at http://m1:2379 was recovered without this member [recovered-without-member]
-    hint: if that cluster's data counts, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
+    hint: if that cluster's data counts, clean this node for a new join with `runner leave --endpoints=http://m1:2379`
     hint: if this node has newer writes, `runner status` shows them, and the way back to them
 
     m0 was not started: the cluster at http://m1:2379 works without this member [cluster-without-member]
@@ -65,7 +65,7 @@ fn the_words_are_pinned() {
 
     m0 was not started: the node of m1 runs another cluster at http://m1:2379, so there could be two with different data [other-cluster-runs]
     hint: if that cluster's data counts, clean this node for a new join with `runner leave --after-recovery --endpoints=http://m1:2379`
-    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes permanently, and move their data aside
     hint: runner cannot rule out that both clusters come from the same data, because replaced or restored members have new ids; find out which clients use that cluster
     hint: only if that address now belongs to an unrelated cluster with other clients, run `runner start --ignore-member NAME`, where NAME is m1
 
@@ -73,7 +73,7 @@ fn the_words_are_pinned() {
     hint: start no other member of this node's cluster until you have decided: the other nodes do not check that address
     hint: if the two clusters are meant for different clients, stop neither; keep a copy in a separate network
     hint: if that cluster's data counts, run `runner status` to compare the two before you clean this node
-    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes for good, and move their data aside
+    hint: only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes permanently, and move their data aside
 
     m0 was not started: the cluster at http://m1:2379 does not list this member, and the key /key has version 2, and this runner reads only version 1: upgrade runner [upgrade-needed]
     hint: install the runner that the other nodes have; do not change or delete the key

@@ -245,7 +245,7 @@ impl Operator {
                 let clues = Clues { remembered: vec![make_member(host, 0, false)], ..Clues::default() };
                 let proposal =
                     Proposal::make(&local, self.request.clone(), GivenPrograms::default(), &clues, &journal).await?;
-                self.accept(&proposal.risks.join("\n"));
+                self.accept(&proposal.warnings.join("\n"));
                 proposal.accept(&local, &journal, serde_json::Value::Null).await?
             }
         };
@@ -254,7 +254,7 @@ impl Operator {
 
     fn accept(&self, risks: &str) {
         let mut state = self.world.lock();
-        state.was_warned_of_gap |= risks.contains("There is no fence");
+        state.was_warned_of_gap |= risks.contains("there is no fence");
         state.was_warned_of_revisions |= risks.contains("revisions may go back");
         let is_given_up =
             |host: &usize| self.request.ignores_newer || self.request.ignored_members.contains(&format!("m{host}"));

@@ -72,7 +72,7 @@ impl History {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => {
                 let problem = Problem::new(format!("cannot read {}: {error}", state_dir.display()));
-                return Err(problem.hint("give another --state-dir, or run as root"));
+                return Err(problem.hint("pass another --state-dir, or run as root"));
             }
         };
         let mut history = Self::default();
@@ -87,7 +87,7 @@ impl History {
     /// Fails if there is no such run, or more than one.
     pub fn find(&self, id: Option<&str>) -> Result<&Run, Problem> {
         let Some(id) = id else {
-            let problem = || Problem::new("this node has no runs").hint("give the --state-dir that they were made with");
+            let problem = || Problem::new("this node has no runs").hint("pass the --state-dir that they were made with");
             return self.runs.last().ok_or_else(problem);
         };
         if let Some(run) = self.runs.iter().rfind(|run| run.run == id) {

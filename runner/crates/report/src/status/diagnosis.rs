@@ -1,28 +1,55 @@
-//! A diagnosis as text and as JSON: the table of members, and each cause with its next steps.
+//! A diagnosis as text and as JSON: the table of members, the causes, and the next step.
 
 use serde_json::{Value, json};
 
 use super::{render_table, summarize};
 use crate::printer::Style;
-use crate::text::wrap;
+use crate::text::{fit_lines, wrap};
 use runner_core::diagnosis::{Cause, Diagnosis};
 use runner_core::terms::Severity;
 
-/// Returns the text, without a line break at the end. It is no wider than `width`, except for commands.
-pub fn render_text(diagnosis: &Diagnosis, style: Style, width: Option<usize>) -> String {
+/// Returns the table of the members, and the line that sums them up. Returns nothing if no member has answered.
+pub fn render_members(diagnosis: &Diagnosis, style: Style, width: Option<usize>) -> Vec<String> {
+    let Some(view) = &diagnosis.view else { return Vec::new() };
+    let mut lines = render_table(view, &diagnosis.waiting, style, width);
+    lines.push(String::new());
+    let out_of_reach = view.voters().filter(|seen| diagnosis.out_of_reach.contains(&seen.member.id)).count();
     let room = width.unwrap_or(usize::MAX);
-    let mut lines = Vec::new();
-    if let Some(view) = &diagnosis.view {
-        lines = render_table(view, &diagnosis.waiting, style, width);
-        lines.push(String::new());
-        let out_of_reach = view.voters().filter(|seen| diagnosis.out_of_reach.contains(&seen.member.id)).count();
-        lines.extend(summarize(view, diagnosis.has_quorum, out_of_reach, diagnosis.fault_tolerance, style, room));
-    }
-    lines.extend(diagnosis.causes.iter().flat_map(|cause| render_cause(cause, style, room)));
-    lines.join("\n")
+    lines.extend(summarize(view, diagnosis.has_quorum, out_of_reach, diagnosis.fault_tolerance, style, room));
+    lines
 }
 
-/// Returns the same as JSON. Fields may be added, but none is removed.
+/// Returns each cause, and then the next step: that of the worst cause, with its alternatives. The steps of the other causes
+/// stand below those causes, but only with `shows_all_steps`.
+pub fn render_causes(causes: &[Cause], style: Style, width: Option<usize>, shows_all_steps: bool) -> Vec<String> {
+    let room = width.unwrap_or(usize::MAX);
+    let render_item = |step: &String| fit_lines(&format!("  - {}", style.clean(step)), width);
+    let urgent = causes.iter().position(|cause| !cause.next_steps.is_empty());
+    let mut lines = Vec::new();
+    let mut has_hidden_steps = false;
+    for (number, cause) in causes.iter().enumerate() {
+        lines.extend(render_message(cause, style, room));
+        if Some(number) == urgent {
+            continue;
+        }
+        if shows_all_steps {
+            lines.extend(cause.next_steps.iter().map(render_item));
+        } else {
+            has_hidden_steps |= !cause.next_steps.is_empty();
+        }
+    }
+
+    let Some((first, others)) = urgent.and_then(|number| causes[number].next_steps.split_first()) else { return lines };
+    if has_hidden_steps {
+        lines.push(style.dim("(-v shows the steps for each finding)"));
+    }
+    lines.push(String::new());
+    lines.extend(wrap(&format!("{} {}", style.bold("next:"), style.clean(first)), room));
+    lines.extend(others.iter().map(render_item));
+    lines
+}
+
+/// Returns the diagnosis as JSON. Fields may be added, but none is removed.
 pub fn render_json(diagnosis: &Diagnosis) -> Value {
     let mut value = diagnosis.view.as_ref().map_or_else(|| json!({}), super::json);
     if let Some(view) = &diagnosis.view {
@@ -34,18 +61,12 @@ pub fn render_json(diagnosis: &Diagnosis) -> Value {
     value
 }
 
-fn render_cause(cause: &Cause, style: Style, width: usize) -> Vec<String> {
+fn render_message(cause: &Cause, style: Style, width: usize) -> Vec<String> {
     let (label, dress): (&str, fn(Style, &str) -> String) = match cause.severity {
         Severity::Info => ("note", |_, line| line.to_owned()),
         Severity::Warning => ("warning", Style::yellow),
         Severity::Error => ("error", Style::red),
     };
     let message = style.clean(&format!("{label}: {} [{}]", cause.message, cause.code));
-    let mut lines: Vec<_> = wrap(&message, width).iter().map(|line| dress(style, line)).collect();
-    for step in &cause.next_steps {
-        for (number, line) in wrap(&style.clean(step), width.saturating_sub(4)).iter().enumerate() {
-            lines.push(format!("  {} {line}", if number == 0 { "-" } else { " " }));
-        }
-    }
-    lines
+    wrap(&message, width).iter().map(|line| dress(style, line)).collect()
 }

@@ -16,7 +16,7 @@ impl State {
         }
         if self.nodes[node].id().is_none() && self.nodes[node].founds_as.is_some() {
             self.nodes[node].client_open = true;
-            return self.note(|| "a second cluster is founded".to_owned());
+            return self.note(|| "a second cluster is bootstrapped".to_owned());
         }
         match self.bootstrap(node) {
             Ok(id) => {

@@ -101,7 +101,7 @@ fn each_change_of_the_reason_is_reported_once_and_so_is_the_return() {
 
     let log = watch(&mut world, make_settings(None), incidents, Duration::from_secs(250));
 
-    let not_enabled = "node-3 is not replaced: the watcher runs without --replace-lost; if the voter is gone for good, \
+    let not_enabled = "node-3 is not replaced: the watcher runs without --replace-lost; if the voter is permanently lost, \
                        `runner remove node-3` frees its place";
     assert_eq!(
         log.said.iter().filter(|line| line.starts_with("node-3 ")).collect::<Vec<_>>(),

@@ -111,7 +111,7 @@ impl Entry {
             Ok(true) => self.served_at.push(url.to_owned()),
             Ok(false) => {
                 self.problems.push(Problem::new(format!("{url} serves another certificate than {path}")).hint(format!(
-                    "check which file its etcd reads; a container that mounts the file instead of its folder needs a \
+                    "check which file its etcd reads; a container that mounts the file instead of its directory needs a \
                      restart, once {} shows that the other members are healthy",
                     runner!("status")
                 )))

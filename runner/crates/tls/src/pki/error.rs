@@ -91,7 +91,7 @@ impl PkiError {
     pub fn hint(&self) -> String {
         match self {
             Self::File(error) => error.hint(),
-            Self::Write { .. } => "give a folder that this user may write to".to_owned(),
+            Self::Write { .. } => "give a directory that this user may write to".to_owned(),
             Self::FilesNeeded { authorities, .. } => format!(
                 "provide these files, or copy {} from another control-plane node: runner then creates the rest",
                 list(authorities)

@@ -169,7 +169,7 @@ impl Renewal {
     pub fn install(&self) -> Result<(), Problem> {
         files::replace(&self.path, self.pem.as_bytes()).map_err(|error| {
             Problem::new(format!("cannot replace {}: {error}", self.path.display()))
-                .hint("run this as root, and check that the folder is writable and its disk has room")
+                .hint("run this as root, and check that the directory is writable and its disk has room")
         })
     }
 }

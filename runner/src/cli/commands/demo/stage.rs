@@ -34,7 +34,7 @@ pub(super) struct Node {
 impl Stage {
     /// Creates a private folder with a unique name.
     pub(super) fn new(etcd: PathBuf) -> Result<Self, Failure> {
-        let cannot = |e: io::Error| Failure::new(Outcome::BadInput, format!("cannot create a temporary folder: {e}"));
+        let cannot = |e: io::Error| Failure::new(Outcome::BadInput, format!("cannot create a temporary directory: {e}"));
         let folder = TempDir::with_prefix("runner-demo-").map_err(cannot)?;
         Ok(Self { folder, etcd, nodes: Vec::new() })
     }
@@ -147,7 +147,7 @@ impl Stage {
         let folder = self.folder().to_owned();
         self.folder.close().map_err(|e| {
             let text = format!("cannot remove {}: {e}", folder.display());
-            Failure::new(Outcome::Stuck, text).hint("the demo no longer uses this folder: remove it")
+            Failure::new(Outcome::Stuck, text).hint("the demo no longer uses this directory: remove it")
         })
     }
 }

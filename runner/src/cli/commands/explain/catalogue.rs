@@ -1,9 +1,14 @@
 //! The explanations of exit statuses and of findings' codes.
 
+use runner_core::cluster::remedy::{NewNode, list_steps_for_down_member};
+use runner_core::printed_command::render_plainly;
 use serde::Serialize;
 use toml_edit::Document;
 
 const SOURCE: &str = include_str!("codes.toml");
+
+/// Stands for the steps that `status` and the refusals print, too.
+const DOWN_MEMBER_MARK: &str = "{steps for a member that is down}";
 
 /// What a code means, and what to do about it.
 #[derive(Debug, Serialize)]
@@ -23,7 +28,7 @@ pub(super) fn list_explanations(program: &str) -> Vec<Explanation> {
         for (code, texts) in entries.as_table().into_iter().flatten() {
             let read = |index: usize| {
                 let text = texts.get(index).and_then(|text| text.as_str()).expect("each entry has two texts");
-                text.replace("`runner ", &format!("`{program} "))
+                text.replace(DOWN_MEMBER_MARK, &describe_down_member()).replace("`runner ", &format!("`{program} "))
             };
             explanations.push(Explanation {
                 code: code.to_owned(),
@@ -34,4 +39,10 @@ pub(super) fn list_explanations(program: &str) -> Vec<Explanation> {
         }
     }
     explanations
+}
+
+fn describe_down_member() -> String {
+    let steps = list_steps_for_down_member(None, NewNode::Other(None));
+    let sentences = steps.iter().map(|step| format!("{}{}.", step[..1].to_uppercase(), render_plainly(&step[1..])));
+    sentences.collect::<Vec<_>>().join(" ")
 }

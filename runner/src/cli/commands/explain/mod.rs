@@ -1,9 +1,11 @@
 //! `runner explain`
 
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::printed_command::PrintedCommand;
 use runner_core::runner;
 use runner_core::terms::Word;
 use runner_core::text::one_line;
+use runner_node::member::installer::Installer;
 use runner_report::text::wrap;
 
 use self::catalogue::{Explanation, list_explanations};
@@ -29,7 +31,15 @@ pub(crate) struct Args {
 
 /// Prints one explanation, or lists the codes. Sends no request.
 pub(crate) fn run(args: &Args, context: &Context) -> CommandResult {
-    let all = list_explanations(context.defaults.distribution.name());
+    let program = context.defaults.distribution.name();
+    let mut all = list_explanations(program);
+    if let Some(installer) = Installer::detect(&context.defaults) {
+        context.commands.defer_to(installer);
+    }
+    for command in [runner!("replace MEMBER"), runner!("start")].map(PrintedCommand::elsewhere) {
+        let (plain, adapted) = (command.spell(program, ""), context.commands.complete(&command.to_string()));
+        all.iter_mut().for_each(|explanation| explanation.next_step = explanation.next_step.replace(&plain, &adapted));
+    }
     let chosen = args.code.as_deref().map(|word| find(&all, word)).transpose()?;
     let text = match (context.global.output, chosen) {
         (Output::Json, Some(one)) => serde_json::json!(one).to_string(),

@@ -11,7 +11,7 @@ const PAGE: &str = "docs/reference/troubleshooting.md";
 const PAGE_HEAD: &str = "\
 # Troubleshooting
 
-Start with `runner status`. It needs no quorum, and prints the next step for each problem.
+Start with `runner status`. It needs no quorum, and ends with the next step. With `-v`, it prints the steps for each problem.
 
 runner prints the code of each finding and each refusal in square brackets, such as `[quorum-at-risk]`. This page explains the codes and the exit
 statuses. The installed program has the same texts:
@@ -29,7 +29,8 @@ const SKIPPED_PATHS: [&str; 4] = ["tests", "simulat", "fixture.rs", "devkit"];
 /// A file with one of these may make findings, so each of its strings in kebab-case counts as a code.
 const SIGNS_OF_FINDINGS: [&str; 6] = ["Finding", "Cause::", "Blocker", "warn(", "warn_once(", "fn code("];
 /// The strings in those files that are no codes, such as flags and steps.
-const OTHER_WORDS: &str = "advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node forbid-bootstrap go-back healthcheck-client if-present \
+const OTHER_WORDS: &str = "election-timeout heartbeat-interval \
+    advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node forbid-bootstrap go-back healthcheck-client if-present \
     ignore-api-endpoint ignore-newer is kubeadm-join log-outputs override-policy password-file pki-dir rolled-back run-started start-member state-dir";
 /// What stands before a code of one word.
 const CODE_OPENINGS: [&str; 7] = [

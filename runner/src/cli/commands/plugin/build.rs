@@ -12,7 +12,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 /// Arguments of `runner plugin build`.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The project's folder
+    /// The project's directory
     #[arg(default_value = ".")]
     dir: PathBuf,
     /// Where to write the component [default: build/NAME.wasm in the project]
@@ -26,7 +26,7 @@ pub(in crate::cli) struct Args {
 pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     let project = Project::load(&args.dir).map_err(Failure::bad_input)?;
     let printer = &context.printer;
-    let say = |line: &str| printer.say(line);
+    let say = |line: &str| printer.say_verbatim(line);
     args.to.iter().try_for_each(|path| crate::cli::invocation::output_file::COMPONENT.check_replaceable(path))?;
     let place = args.to.clone().unwrap_or_else(|| project.component());
     let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)

@@ -64,7 +64,7 @@ fn collect_with_policy(path: &Path, args: &Args, context: &Context) -> Result<Bu
     for file in &needs.outside {
         context
             .printer
-            .print_warning(&format!("the bundle lacks {file}, which is not below the policy's folder: copy it yourself"));
+            .print_warning(&format!("the bundle lacks {file}, which is not below the policy's directory: copy it yourself"));
     }
     let names = if args.names.is_empty() { Vec::new() } else { [args.names.clone(), needs.accepted].concat() };
     let mut bundle = match store {

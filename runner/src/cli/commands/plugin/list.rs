@@ -25,7 +25,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     }
     let store = args.store.open(&context.defaults)?;
     let lock = store.as_ref().map(Store::lock).transpose()?.unwrap_or_default();
-    show(context, &table(lock.entries()), &lock.entries());
+    show(context, &table(lock.entries(), context.printer.stdout.width), &lock.entries());
     // On stderr, because scripts take every row of stdout for an accepted plugin.
     if context.global.output == Output::Text {
         context.printer.say(&format!("\nbuilt in ({} shows the settings):", runner!("plugin inspect builtin:NAME")));
@@ -48,7 +48,7 @@ fn show_builtins(context: &Context) {
     show(context, &lines.join("\n"), &entries);
 }
 
-fn table(entries: &[Entry]) -> String {
+fn table(entries: &[Entry], width: Option<usize>) -> String {
     if entries.is_empty() {
         return format!("no plugin is accepted yet; add one with {}", runner!("plugin add SOURCE"));
     }
@@ -56,5 +56,5 @@ fn table(entries: &[Entry]) -> String {
     let row = |entry: &Entry| {
         [entry.name.clone(), entry.digest.short(), entry.contract.clone(), signer(entry), entry.source.clone()]
     };
-    align(["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"], entries.iter().map(row)).join("\n")
+    align(["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"], entries.iter().map(row), width).join("\n")
 }

@@ -16,7 +16,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 /// Arguments of `runner plugin new`.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The plugin's name, in lowercase letters, digits and dashes; also the folder's name, unless --dir is given
+    /// The plugin's name, in lowercase letters, digits and dashes; also the directory's name, unless --dir is given
     name: String,
     /// The language that it is written in; `cel` and `rego` write rules instead of a program
     #[arg(long, value_enum)]
@@ -27,7 +27,7 @@ pub(in crate::cli) struct Args {
     /// A capability that it may use; may be given several times
     #[arg(long = "capability", value_name = "CAPABILITY", value_parser = capability())]
     capabilities: Vec<Capability>,
-    /// The folder, which must be empty or not exist yet [default: NAME]
+    /// The directory, which must be empty or not exist yet [default: NAME]
     #[arg(long)]
     dir: Option<PathBuf>,
 }
@@ -101,7 +101,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
         Output::Text => {
             context.printer.say(&format!("created {} in {shown}:", args.name));
             files.iter().for_each(|file| context.printer.say(&format!("  {}", file.display())));
-            context.printer.say(&format!("next: cd {shown} && {next}"));
+            context.printer.say_verbatim(&format!("next: cd {shown} && {next}"));
         }
         Output::Json => {
             let shown = serde_json::json!({ "folder": dir, "files": files });

@@ -35,7 +35,7 @@ pub(in crate::cli) struct Args {
     /// Use another component in place of this plugin's; may be given several times
     #[arg(long, value_name = "NAME=FILE", value_parser = pair)]
     plugin: Vec<(String, PathBuf)>,
-    /// Write each plugin's calls as a scenario file into this folder, instead of repeating them
+    /// Write each plugin's calls as a scenario file into this directory, instead of repeating them
     #[arg(long, value_name = "DIR", conflicts_with = "plugin")]
     scenarios: Option<PathBuf>,
 }

@@ -27,10 +27,10 @@ const BUILT: [&str; 6] = ["build", "dist", "node_modules", "target", "vendor", "
 
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The plugin: a `.wasm` component, `builtin:NAME`, or a project folder, which is built first
+    /// The plugin: a `.wasm` component, `builtin:NAME`, or a project directory, which is built first
     #[arg(value_name = "COMPONENT|PROJECT")]
     plugin: PathBuf,
-    /// Scenario files and folders of them [default: the folder `scenarios` of the project, or of the current folder]
+    /// Scenario files and directories of them [default: the directory `scenarios` of the project, or of the current folder]
     scenarios: Vec<PathBuf>,
     #[command(flatten)]
     test: ScenarioArgs,
@@ -146,8 +146,10 @@ impl Args {
             let component = match plugin.is_dir() {
                 true => {
                     let project = Project::load(&plugin).map_err(Failure::bad_input)?;
-                    authoring::build(&project, &project.component(), offline, cache.as_deref(), &|line| printer.say(line))
-                        .map_err(Failure::bad_input)?;
+                    authoring::build(&project, &project.component(), offline, cache.as_deref(), &|line| {
+                        printer.say_verbatim(line)
+                    })
+                    .map_err(Failure::bad_input)?;
                     project.component()
                 }
                 false => plugin,

@@ -21,7 +21,11 @@ use crate::cli::wiring::policy_status::{OwnPolicy, list_warnings, render_rehears
 #[command(after_long_help = EXAMPLES)]
 pub(in crate::cli) struct Args {
     /// The policy, a `.yaml` file; it takes the place of the stored policy with the same `metadata.name`
-    file: PathBuf,
+    #[arg(required_unless_present = "filename")]
+    file: Option<PathBuf>,
+    /// The same file, as kubectl takes it
+    #[arg(short, long, value_name = "FILE", conflicts_with = "file")]
+    filename: Option<PathBuf>,
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
@@ -48,7 +52,7 @@ const OLD_RELEASES: &str = "if a node still has runner 0.1.0, upgrade that node:
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let (defaults, printer) = (&context.defaults, context.printer);
-    let file = absolute(args.file);
+    let file = absolute(args.file.or(args.filename).unwrap_or_default());
     let (stored, policy) = pack(&file)?;
     let id = &stored.id;
     let checked = check_plugins(id.clone(), file, &policy.plugins, defaults).await?;
@@ -59,7 +63,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let before = editor.keys.find_stored(&id.name).and_then(Result::ok);
     let is_new = !before.as_ref().is_some_and(|before| before.has_same_content(&stored));
     let difference = describe_difference(before.as_ref(), &stored);
-    difference.lines().for_each(|line| printer.say(&printer.stderr.style.clean(line)));
+    difference.lines().for_each(|line| printer.say_verbatim(&printer.stderr.style.clean(line)));
 
     let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
     let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, defaults)).await;

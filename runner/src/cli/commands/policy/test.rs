@@ -24,7 +24,7 @@ pub(in crate::cli) struct Args {
     /// The policy, a `.yaml` file
     #[arg(value_name = "POLICY")]
     file: PathBuf,
-    /// Scenario files and folders of them [default: the folder `scenarios` beside the policy]
+    /// Scenario files and directories of them [default: the directory `scenarios` beside the policy]
     scenarios: Vec<PathBuf>,
     #[command(flatten)]
     test: ScenarioArgs,

@@ -6,11 +6,12 @@ use runner_core::clock;
 use runner_core::cluster::{Cluster as _, ClusterError};
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
 use runner_core::history::HistoryReport;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
 use runner_kubernetes as kubernetes;
 use runner_kubernetes::{Api, Joins};
 use runner_node::setup::rehearsal::Rehearsal;
 use runner_node::state::unfinished::Run;
+use runner_report::text::fit_lines;
 use runner_report::{Stream, status};
 use serde_json::{Value, json};
 
@@ -66,11 +67,8 @@ impl Reading {
             Some(view) => HistoryReport::read(&*inquiry.client, view, diagnosis.has_quorum == Some(true), false).await,
             None => None,
         };
-        if let Some(supervisor) = context.commands.supervisor() {
-            diagnosis.causes.iter_mut().for_each(|cause| supervisor.amend(cause));
-        }
-        if inquiry.is_kubeadms {
-            diagnosis.causes.iter_mut().for_each(super::kubeadm_steps::amend);
+        if let Some(installer) = context.commands.get_installer() {
+            diagnosis.causes.iter_mut().for_each(|cause| installer.amend(cause));
         }
         let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
         let commands = context.commands.for_run(&diagnosis.choose_endpoints(&inquiry.known.endpoints), &inquiry.trust);
@@ -100,7 +98,7 @@ impl Reading {
     }
 
     pub(super) fn render_text(&self, stream: Stream, context: &Context) -> String {
-        let mut lines = vec![status::diagnosis::render_text(&self.diagnosis, stream.style, stream.width)];
+        let mut lines = Vec::new();
         if let Some(Ok(seen)) = &self.joins {
             let width = stream.width.unwrap_or(usize::MAX);
             lines.extend(joins::text(seen, &context.defaults.kubernetes, clock::now(), stream.style, width));
@@ -112,7 +110,22 @@ impl Reading {
         lines.extend(self.stored.iter().map(|policy| stream.style.clean(&policy.render_text())));
         lines.extend(self.rehearsal.iter().flat_map(render_rehearsal).map(|line| stream.style.clean(&line)));
         lines.extend(self.describe_history().iter().map(|line| stream.style.clean(line)));
-        lines.join("\n")
+
+        let members = status::diagnosis::render_members(&self.diagnosis, stream.style, stream.width);
+        let details = lines.iter().map(|line| fit_lines(line, stream.width)).collect();
+        let is_verbose = context.global.verbose > 0;
+        let causes = status::diagnosis::render_causes(&self.list_causes(), stream.style, stream.width, is_verbose);
+        [members, details, causes].concat().join("\n")
+    }
+
+    /// Adds why the endpoints cannot be used, unless a cause says that already.
+    fn list_causes(&self) -> Vec<Cause> {
+        let mut causes = self.diagnosis.causes.clone();
+        let is_explained = causes.iter().any(|cause| cause.severity > Severity::Info);
+        if let Some(failure) = self.failure.as_ref().filter(|_| !is_explained) {
+            causes.insert(0, Finding::error("cluster-unreachable", &failure.message).into());
+        }
+        causes
     }
 
     fn describe_history(&self) -> Vec<String> {

@@ -37,7 +37,7 @@ async fn a_lost_members_alarm_is_disarmed_and_an_own_one_is_reported() {
     stage.cluster.kill(0);
 
     let recovered = recover(node, &["--yes", "--bump-revision=0"]).await.expect_code(16);
-    for words in ["The data has the alarm CORRUPT for m1", "disarmed the alarm CORRUPT for m1", "an alarm NOSPACE is raised"]
+    for words in ["the data has the alarm CORRUPT for m1", "disarmed the alarm CORRUPT for m1", "an alarm NOSPACE is raised"]
     {
         assert!(recovered.stderr.contains(words), "{}", recovered.stderr);
     }
@@ -79,11 +79,7 @@ async fn revisions_do_not_go_back_and_the_writes_that_were_left_behind_are_not_e
     run(a.command("start"), &[]).await.expect_code(0);
     eventually("the comparison", SOON, async || {
         let shown = run(b.command("status"), &["--output=json"]).await.stdout;
-        if shown.contains("writes-left-behind") && shown.contains("--after-recovery --ignore-newer") {
-            Ok(())
-        } else {
-            Err(shown)
-        }
+        if shown.contains("writes-left-behind") && shown.contains("leave --ignore-newer") { Ok(()) } else { Err(shown) }
     })
     .await;
     run(b.command("leave"), &[&leave[..], &["--ignore-newer"]].concat()).await.expect_code(0);

@@ -27,7 +27,7 @@ async fn no_step_of_a_copy_stops_its_source() {
     restore(&copy, &snapshot, &[]).await.expect_refusal(Code::SnapshotSourceWorks);
     let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
     assert!(steps.contains("none of these steps on that cluster's nodes"), "{steps}");
-    assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
+    assert!(!steps.contains("`runner leave") && !steps.contains("Keep etcd off"), "{steps}");
 
     let steps = describe_kubeadm_steps(&copy);
     assert!(steps.starts_with("if this is a copy") && steps.contains("kubeadm-join"), "{steps}");
@@ -119,7 +119,7 @@ async fn a_source_is_spared_although_it_has_grown_since_the_snapshot() {
     fs::remove_dir_all(copy.data_dir.join("member")).unwrap();
 
     let steps = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
-    assert!(!steps.contains("--after-recovery") && !steps.contains("power them off"), "{steps}");
+    assert!(!steps.contains("`runner leave") && !steps.contains("Keep etcd off"), "{steps}");
 
     run(c.command("start"), &[]).await.expect_code(0);
     run(copy.command("status"), &["--check"]).await.expect_code(0);
@@ -189,7 +189,7 @@ async fn a_dropped_member_is_not_called_by_the_name_of_its_successor() {
     run(successor.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
 
     let advice = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
-    assert!(advice.contains(&format!("{} cannot come back", b.peer_url())), "{advice}");
+    assert!(advice.lines().any(|line| line.contains("Removed:") && line.contains(&b.peer_url())), "{advice}");
     let steps = describe_kubeadm_steps(&copy);
     assert!(!steps.contains("kubectl delete node"), "{steps}");
 

@@ -119,7 +119,7 @@ async fn live_through_an_outage(etcd: EtcdBinary, source: Source, next_minor: Op
     let flags = if source == Source::Snapshot { &restoring[..] } else { &[] };
 
     let question = recover_with_bump(&c, flags).await.stderr;
-    assert!(question.contains("The fence:"), "{question}");
+    assert!(question.contains("Fence:   a removed member exits"), "{question}");
     let ids = read_ids(&c).await;
     assert!(ids.0 == cluster_id && ids.1 != member_id && ids.2 >= term + 1_000_000_000, "{ids:?}");
     assert_fenced(&pair).await;
@@ -309,7 +309,7 @@ async fn a_drill_at_the_same_address_stops_nobody() {
     // The operator notices only afterwards that the flag is missing.
     restore(&c, &snapshot, &["--ignore-newer"]).await.expect_code(0);
     let steps = restore(&c, &snapshot, &["--ignore-newer", "--copy"]).await.expect_code(0).stderr;
-    assert!(!steps.contains("--after-recovery"), "{steps}");
+    assert!(!steps.contains("`runner leave"), "{steps}");
     assert_ne!(read_ids(&c).await.0, cluster_id);
     let _booted = pair.each_ref().map(Off::boot);
     write_keys(&a, "production", 20).await;
@@ -327,7 +327,7 @@ async fn a_restore_on_a_new_machine_says_that_there_is_no_fence() {
     kill(&a).await;
 
     let question = restore(&new, &snapshot, &[]).await.expect_code(0).stderr;
-    assert!(question.contains("There is no fence") && !question.contains("The fence:"), "{question}");
+    assert!(question.contains("there is no fence") && question.contains("Fence:   none"), "{question}");
     wait_for_advice(&new, "[old-members-left]").await;
 }
 

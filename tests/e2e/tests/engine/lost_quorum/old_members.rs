@@ -213,3 +213,60 @@ async fn own_keys_are_no_newer_writes() {
     let left = run(b.command("leave"), &["--after-recovery", "--endpoints", &c.client_url()]).await;
     left.expect_refusal(Code::WritesMayBeLost);
 }
+
+#[tokio::test]
+async fn a_scrapped_machine_whose_address_is_reused_can_be_taken_off_the_list() {
+    let scratch = Scratch::new();
+    let [a, b] = found(&scratch, ["a", "b"]).await;
+    kill(&a).await;
+    recover_with_bump(&b, &[]).await;
+    // With another CA, a stranger tells nothing about itself.
+    let stranger =
+        Node { peer_port: a.peer_port, client_port: a.client_port, ..Node::plan(&scratch, "x", &newest(), Tls::On) };
+    run(stranger.init(), &[]).await.expect_code(0);
+
+    let status = run(b.command("status"), &["--check", "-v"]).await.expect_code(5).stdout;
+    assert!(status.contains("[old-member-runs]") && !status.contains("`runner leave"), "{status}");
+    run(b.command("remove"), &["a", "--yes"]).await.expect_code(0);
+    run(b.command("status"), &["--check"]).await.expect_code(0);
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn data_that_no_client_has_changed_since_a_restore_is_not_newer() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    write_keys(&a, "kept", 3).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    write_keys(&a, "mistake", 1).await;
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    for name in ["second.db", "third.db"] {
+        let copy = scratch.join(name).display().to_string();
+        fs::copy(&snapshot, &copy).unwrap();
+        restore(&a, &copy, &[]).await.expect_code(0);
+    }
+    // A join writes only runner's own keys.
+    let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
+    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    kill(&a).await;
+    kill(&b).await;
+    restore(&a, &snapshot, &[]).await.expect_code(0);
+
+    write_keys(&a, "new", 1).await;
+    restore(&a, scratch.join("second.db").to_str().unwrap(), &[]).await.expect_refusal(Code::NewerDataElsewhere);
+}
+
+#[tokio::test]
+async fn a_drill_ends_with_leave() {
+    let scratch = Scratch::new();
+    let [source] = found(&scratch, ["source"]).await;
+    let [drill] = found(&scratch, ["drill"]).await;
+    let snapshot = save_snapshot(&scratch, &source, "snapshot.db").await;
+    run(drill.command("leave"), &["--yes"]).await.expect_code(10);
+    restore(&drill, &snapshot, &["--copy"]).await.expect_code(0);
+
+    run(drill.command("leave"), &["--yes"]).await.expect_code(0);
+    assert!(runner_harness::running_on(&drill.data_dir).is_empty());
+    write_keys(&source, "still", 1).await;
+}

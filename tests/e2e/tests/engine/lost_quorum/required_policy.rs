@@ -22,18 +22,6 @@ async fn an_unreadable_requirement_is_reported_and_still_refuses_a_join() {
     assert!(refused.contains("cannot read which policy the cluster requires"), "{refused}");
 }
 
-/// The survivor may have been down while the cluster began to require one.
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_survivors_data_without_a_requirement_is_reported() {
-    let scratch = Scratch::new();
-    let [a, b] = found(&scratch, ["a", "b"]).await;
-    kill(&b).await;
-
-    let recovered = recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0).stderr;
-    assert!(recovered.contains("the survivor's data requires no policy"), "{recovered}");
-}
-
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
 async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {

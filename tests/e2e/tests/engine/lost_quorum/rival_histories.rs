@@ -77,7 +77,7 @@ async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
 
     for node in [&stale, &late] {
         run(node.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
-        let advice = wait_for_advice(&late, "only if they are gone for good").await;
+        let advice = wait_for_advice(&late, "only if they are permanently lost").await;
         assert!(advice.contains("The data of late, stale cannot be compared"), "{advice}");
     }
 
@@ -99,6 +99,6 @@ async fn status_counts_the_data_of_this_nodes_stopped_member() {
     kill(&b).await;
     run(c.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
 
-    let advice = wait_for_advice(&b, "only if they are gone for good").await;
+    let advice = wait_for_advice(&b, "only if they are permanently lost").await;
     assert!(advice.contains("The data of b, c cannot be compared"), "{advice}");
 }

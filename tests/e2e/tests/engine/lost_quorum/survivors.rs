@@ -98,7 +98,7 @@ async fn a_founder_without_its_disk_asks_the_members_in_the_snapshot() {
     kill(&b).await;
     kill(&c).await;
     let recovered = restore(&a, &snapshot, &[]).await.expect_code(0);
-    assert!(recovered.stderr.contains("b: no answer") && recovered.stderr.contains("c: no answer"), "{}", recovered.stderr);
+    assert!(recovered.stderr.contains("b, c (no answer)"), "{}", recovered.stderr);
     assert_members(&a, 1).await;
 }
 

@@ -55,7 +55,7 @@ fn init_refuses_a_node_whose_member_has_lost_its_data() {
         let first = Machine::found(&scratch, &newest(), kind).await;
         first.power_off().await;
         fs::remove_dir_all(&first.node.data_dir).unwrap();
-        assert_says(&run(first.init(), 2).await, "does not found a second cluster");
+        assert_says(&run(first.init(), 2).await, "does not bootstrap a second cluster");
 
         // The hint for a cluster that is gone.
         let _ = fs::remove_file(first.systemd.units.join("etcd.service"));
@@ -76,7 +76,7 @@ fn files_of_earlier_releases_are_corrected_but_not_by_a_check() {
             run(first.with_launcher(first.node.check(&[first.node.client_url()])), 0).await;
             assert!(!first.flags().contains("existing"));
 
-            assert_says(&run(command, 0).await, "can no longer found a cluster");
+            assert_says(&run(command, 0).await, "can no longer bootstrap a cluster");
             assert_eq!(first.flags(), corrected);
             assert_serves(&first.node).await;
         }

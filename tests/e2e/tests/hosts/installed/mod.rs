@@ -7,6 +7,7 @@ mod large_copy;
 mod leave;
 mod lost_starter;
 mod machine;
+mod outages;
 mod recover;
 mod replace;
 mod restarts;

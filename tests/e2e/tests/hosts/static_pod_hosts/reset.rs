@@ -115,7 +115,7 @@ async fn a_run_whose_member_votes_is_not_closed() {
 /// Writes a kubeadm configuration with the log in `<disk>/etcd/wal`, and the patch that the manual shows for it.
 fn with_log_on(disk: &Path) -> std::path::PathBuf {
     let page = fs::read_to_string(repository().join("docs/reference/kubeadm.md")).expect("the page");
-    let (_, patch) = page.split_once("```\n# etcd.yaml in the folder").expect("the patch is shown");
+    let (_, patch) = page.split_once("```\n# etcd.yaml in the directory").expect("the patch is shown");
     let patch = patch.split_once("\n").and_then(|(_, patch)| patch.split_once("```")).expect("a block").0;
     let patches = disk.join("patches");
     fs::create_dir_all(&patches).expect("a folder");

@@ -2,6 +2,7 @@
 
 use super::situation::{Link, Situation};
 use super::{Answer, Change, Peer};
+use crate::cluster::remedy::{NewNode, list_steps_for_down_member};
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{MemberId, Reason, advice, quorum};
 
@@ -100,9 +101,8 @@ pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Opt
             Some("wait until the voters have been connected for 5 s".to_owned())
         }
         (Reason::UnhealthyCluster, _) => {
-            let who: Vec<_> = down.iter().map(|m| m.member.label()).collect();
-            let removes: Vec<_> = down.iter().map(|m| Remedy::remove(m.member.id, Only::GoneForGood).to_string()).collect();
-            Some(format!("bring {} back; {}", who.join(", "), removes.join("; ")))
+            let steps = down.iter().flat_map(|peer| list_steps_for_down_member(Some(&peer.member), NewNode::Other(None)));
+            Some(steps.collect::<Vec<_>>().join("; "))
         }
         (Reason::TooManyLearners, _) => {
             let learner = situation.members.iter().find(|m| m.member.learner)?;

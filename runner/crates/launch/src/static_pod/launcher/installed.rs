@@ -1,18 +1,29 @@
 //! A manifest that an earlier command has written: keeps it, corrects it or removes it.
 
 use std::path::PathBuf;
+use std::time::SystemTime;
 
-use super::StaticPodLauncher;
+use super::{KUBELET, StaticPodLauncher};
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
 use crate::installation::{OwnFile, warn_kept};
 use crate::process_table;
 use crate::static_pod::edit::set_option;
 use crate::static_pod::folder::Found;
 use crate::static_pod::manifest::{FILE, same_but_for_others};
+use crate::static_pod::pod_log::Starts;
 use runner_core::Problem;
 use runner_core::pipeline::{Identity, MemberSpec};
 
 impl StaticPodLauncher {
+    /// Returns the last lines and the path of the newest container's log. A log from before the kubelet's start does not count,
+    /// because that kubelet may be about to start etcd.
+    pub(crate) fn read_last_log(&self, lines: usize) -> Option<(Vec<String>, String)> {
+        let written = self.folder().ok()?.manifest().metadata().and_then(|file| file.modified()).ok()?;
+        let since = process_table::started(KUBELET).into_iter().fold(written, SystemTime::max);
+        let starts = Starts::since(&self.kubelet().ok()?.pod_logs(), since);
+        Some((starts.last_words(lines), starts.newest?.display().to_string()))
+    }
+
     pub(crate) fn own_file(&self) -> Option<OwnFile> {
         match self.found().ok()?? {
             (folder, Found::Ours { text, .. }) => Some(OwnFile { path: folder.manifest(), text }),
@@ -28,7 +39,7 @@ impl StaticPodLauncher {
     pub(crate) fn manual_stop(&self) -> String {
         let path =
             self.folder().map_or_else(|_| "its manifest".to_owned(), |folder| folder.manifest().display().to_string());
-        format!("take {path} out of the manifests folder, and wait until `crictl ps --name etcd` shows no container")
+        format!("take {path} out of the manifests directory, and wait until `crictl ps --name etcd` shows no container")
     }
 
     /// A manifest that runner cannot make sense of is judged by its text.

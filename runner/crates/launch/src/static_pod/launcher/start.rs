@@ -78,14 +78,14 @@ impl StaticPodLauncher {
             let is_hidden =
                 root.join(file.trim_start_matches('/')).try_exists().is_ok_and(|exists| !exists) && root.exists();
             if is_hidden && Path::new(&file).exists() && self.has_manifest()? {
-                return Err(Problem::new(format!("etcd cannot read {file}, because its pod still has the deleted folder"))
+                return Err(Problem::new(format!("etcd cannot read {file}, because its pod still has the deleted directory"))
                     .hint(format!(
                         "check that the kubelet runs, and that {} shows any other voters as healthy; a cluster of one or two \
                          voters pauses until this etcd is back",
                         runner!("status")
                     ))
                     .hint(format!(
-                        "then end etcd with `kill {pid}`: the kubelet starts etcd again, with the new folder, which can take more \
+                        "then end etcd with `kill {pid}`: the kubelet starts etcd again, with the new directory, which can take more \
                          than a minute"
                     )));
             }

@@ -218,7 +218,7 @@ fn what_the_pod_cannot_see_is_refused() {
     if let Some(tls) = &mut scattered.member.tls {
         tls.ca = "/ca.crt".into();
     }
-    assert_eq!(written(&scattered, "3.6.5", true).unwrap_err().message, "the pod cannot mount the folder of /ca.crt");
+    assert_eq!(written(&scattered, "3.6.5", true).unwrap_err().message, "the pod cannot mount the directory of /ca.crt");
 }
 
 /// A flag that one of the recorded configurations passes to etcd as an extra argument. runner has an option of its own

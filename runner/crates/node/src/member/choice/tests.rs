@@ -81,13 +81,13 @@ fn a_state_folder_says_which_member_is_meant() {
     let recorded = |words, started_by| vec![of_journal(words, started_by)];
     let gone = |data| vec![GoneMember { name: "b".to_owned(), data_dir: Some(locate(data)) }];
     let rows = [
-        ("an empty folder", vec![], tools(), vec![], None, "a (of x)", ""),
+        ("an empty directory", vec![], tools(), vec![], None, "a (of x)", ""),
         ("another name", vec![], tools(), vec![], Some("b"), "", ""),
         ("runner's own member", recorded("a 1 data", StartedBy::Runner), tools(), vec![], None, "a with a journal", ""),
         ("a journal of the tool's member", recorded("a 1 data", StartedBy::Nothing), tools(), vec![], None, "a (of x) with a journal", ""),
         ("a journal of another member", recorded("b 2 events", StartedBy::Operator), tools(), vec![], None, "b with a journal", ""),
         ("a member that is gone", vec![], tools(), gone("events"), None, "", "a (of x)"),
-        ("its successor in the same folder", vec![], tools(), gone("data"), None, "a (of x)", ""),
+        ("its successor in the same directory", vec![], tools(), gone("data"), None, "a (of x)", ""),
     ];
     for (case, recorded, found, gone, name, expected, expected_strangers) in rows {
         let Choice { members, strangers } = match_journals(recorded, found, &gone, name);

@@ -36,7 +36,7 @@ impl WatchFlags {
         };
         if chosen.all != Some(true) && chosen.members.is_empty() {
             return Err(Failure::bad_input("which learners are to be promoted?")
-                .hint("name them, or give --all, or write `watch: {all: true}` into the policy's spec"));
+                .hint("name them, or pass --all, or write `watch: {all: true}` into the policy's spec"));
         }
         if has_more_learners(&policy, &chosen) {
             overrides.push("the watcher's arguments name learners that the policy does not".to_owned());

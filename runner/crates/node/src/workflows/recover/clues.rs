@@ -36,11 +36,8 @@ pub(super) async fn collect(member: &NodeMember, defaults: &Defaults) -> Clues {
             taints: None,
             required: false,
         };
-        match timeout(KUBERNETES_TIMEOUT, discovered(Some(&settings), member.config.trust.insecure)).await {
-            Ok(Ok(found)) => clues.endpoints.extend(found.endpoints),
-            _ => clues
-                .silent_sources
-                .push("The Kubernetes API has named no members; without a quorum it rarely does.".to_owned()),
+        if let Ok(Ok(found)) = timeout(KUBERNETES_TIMEOUT, discovered(Some(&settings), member.config.trust.insecure)).await {
+            clues.endpoints.extend(found.endpoints);
         }
     }
     clues

@@ -36,7 +36,9 @@ pub struct Order<'a> {
     pub programs: GivenPrograms,
     pub start_timeout: Option<Duration>,
     pub connection: Connection<'a>,
-    /// Fails unless the operator agrees.
+    /// Whether the command ends after its checks.
+    pub is_dry_run: bool,
+    /// Shows the proposal, and fails unless the operator agrees.
     pub confirm: &'a dyn Fn(&Proposal) -> Result<(), Failure>,
 }
 
@@ -48,11 +50,14 @@ pub struct Ending {
     pub ended: Result<(), Failure>,
 }
 
-/// Begins a recovery, or goes on with the unfinished one.
-pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Ending, Failure> {
+/// Begins a recovery, or goes on with the unfinished one. Returns `None` after a dry run.
+pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<Option<Ending>, Failure> {
     let timeout = args.start_timeout.unwrap_or(START_TIMEOUT);
     if let Some(state) = find_unfinished(folder, args.name.as_deref())? {
         let (journal, mut recovery) = open_unfinished(&state)?;
+        if args.is_dry_run {
+            return Err(recovery.refuse_other_command());
+        }
         // The way back from another recovery needs its own bump.
         let needs_higher_bump = args.request.revision_bump > USUAL_BUMP.max(recovery.request.revision_bump);
         let needs_copy = args.request.is_copy && !recovery.request.is_copy;
@@ -63,7 +68,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
             return Err(failure);
         }
         use_connection(&mut recovery.setup, args.connection)?;
-        return continue_recovery(&state, &journal, recovery, timeout, host).await;
+        return continue_recovery(&state, &journal, recovery, timeout, host).await.map(Some);
     }
 
     let member = find_member(folder, args.name.as_deref(), args.connection, host).await?;
@@ -72,8 +77,12 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let journal = RecoveryJournal::lock(state.folder())?;
     let local = connect(&member.plan_run(host.defaults()), &setup)?;
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, &args.request).await? {
+        if args.is_dry_run {
+            host.say("this recovery is done already");
+            return Ok(None);
+        }
         let alarm = runner_recovery::settle(&local, &done, &Messages::new(&state, &done, host)).await?;
-        return Ok(Ending { recovery: done, is_changed: false, ended: alarm.map_or(Ok(()), Err) });
+        return Ok(Some(Ending { recovery: done, is_changed: false, ended: alarm.map_or(Ok(()), Err) }));
     }
 
     let urls = args.request.endpoints.iter().filter(|url| !url.trim().is_empty());
@@ -86,9 +95,12 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     check_stays_stopped(&member, host.defaults()).await?;
     check_before_recovery(&member, has_snapshot).await?.iter().for_each(|warning| host.warn(warning));
     (args.confirm)(&proposal)?;
+    if args.is_dry_run {
+        return Ok(None);
+    }
     let recovery = proposal.accept(&local, &journal, setup).await?;
     drop(no_join_meanwhile);
-    continue_recovery(&state, &journal, recovery, timeout, host).await
+    continue_recovery(&state, &journal, recovery, timeout, host).await.map(Some)
 }
 
 async fn find_member(
@@ -100,7 +112,7 @@ async fn find_member(
     if let Some(member) = folder.find_unfinished_join(name)? {
         return Err(Failure::bad_input(format!("a join of {member} is unfinished on this node"))
             .hint("recover on another survivor, if there is one")
-            .hint(format!("if the quorum is lost for good, close that run with {}", runner!("rollback --abandon"))));
+            .hint(format!("if the quorum is permanently lost, close that run with {}", runner!("rollback --abandon"))));
     }
     let mut evidence = Evidence::collect(folder, name, connection, host).await;
     if let Some(mut member) = evidence.choose()?.filter(|member| member.installation().is_some()) {
@@ -125,9 +137,9 @@ async fn find_member(
     Err(evidence
         .explain(Failure::bad_input(text))
         .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
-        .hint("if you have moved etcd.yaml out of the manifests folder, put it back: runner stops the pod itself")
+        .hint("if you have moved etcd.yaml out of the manifests directory, put it back: runner stops the pod itself")
         .hint(format!(
-            "only if the quorum is lost for good, and this node has a member's data: stop its etcd, run {} with the old CA and \
+            "only if the quorum is permanently lost, and this node has a member's data: stop its etcd, run {} with the old CA and \
              another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
             runner!("init")
         ))

@@ -34,7 +34,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     let known = held.journal.state();
     if known.unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint(format!("if its cluster is gone for good, close it with {}", runner!("rollback --abandon"))));
+            .hint(format!("if its cluster is permanently lost, close it with {}", runner!("rollback --abandon"))));
     }
     let installation = member.installation();
     let installation = installation
@@ -64,7 +64,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
         // After a boot, a restore that repeats the ids looks like the member's earlier data.
         ClusterSearch::Found => host.warn(&format!(
             "the data in {} has a cluster id that this node has had before; if you have restored again since then, stop etcd, \
-             check that folder, and see {}",
+             check that directory, and see {}",
             installation.get_launcher().data_dir_name(),
             runner!("explain restore-repeats-ids").elsewhere()
         )),

@@ -104,3 +104,18 @@ async fn start_names_a_missing_login() {
     let said = only.run("start").await.expect_code(0).stderr;
     assert!(said.contains("--user") && !said.contains("majority"), "{said}");
 }
+
+#[tokio::test]
+async fn a_stopped_unit_with_a_wrapper_is_started_by_systemctl() {
+    let scratch = Scratch::new();
+    let vary = |server: &mut Server| server.replace("ExecStart=", "ExecStart=/usr/bin/nice ");
+    let [only] = start_varied(&scratch, Layout::Kubespray, ["etcd1"], vary).await;
+    only.stop().await;
+
+    for line in ["status", "start", "recover --yes"] {
+        let refusal = only.run(line).await;
+        assert!(!refusal.status.success() && refusal.stderr.contains("`systemctl start etcd.service`"), "{refusal:?}");
+    }
+    only.start_unit();
+    only.await_health().await;
+}

@@ -240,7 +240,7 @@ impl Server {
         init.env("RUNNER_PROFILE", self.folder.join("profile.toml")).arg("--launcher=process");
         self.systemd.serve(&mut init);
         let refusal = Spawned::start(init).finish(SOON).await.expect_code(2).stderr;
-        assert!(refusal.contains("does not found a second cluster"), "{refusal}");
+        assert!(refusal.contains("does not bootstrap a second cluster"), "{refusal}");
     }
 
     fn is_sealed(&self) -> bool {
@@ -456,7 +456,7 @@ async fn of_two_members_none_is_guessed() {
                 "{line}: {said}"
             );
         }
-        assert!(server.run("start --name main").await.expect_code(2).stderr.contains("might found a second cluster"));
+        assert!(server.run("start --name main").await.expect_code(2).stderr.contains("might bootstrap a second cluster"));
         assert!(server.run("leave --name main").await.expect_code(2).stderr.contains("main has no data"));
     }
 

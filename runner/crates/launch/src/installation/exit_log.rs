@@ -1,0 +1,59 @@
+//! Reads what a member's etcd has logged before it exited, whatever starts that etcd.
+
+use std::time::SystemTime;
+
+use super::Installation;
+use crate::log;
+use crate::systemd::systemctl;
+
+const MAX_LINES: usize = 6;
+
+/// The end of the log of an etcd that does not run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ExitLog {
+    /// The last lines, the oldest first.
+    pub lines: Vec<String>,
+    /// The log's path, or the command that prints the log.
+    pub place: String,
+}
+
+impl ExitLog {
+    /// Returns the line with which etcd has given up. An etcd that was stopped or killed logs none.
+    pub fn find_fatal_line(&self) -> Option<&String> {
+        // etcd 3.4 marks such a line with C, for critical.
+        self.lines.iter().rfind(|line| line.starts_with("fatal") || line.starts_with("panic") || line.contains(" C | "))
+    }
+}
+
+impl Installation {
+    /// Returns `None` if etcd runs, or if its supervisor has not tried to start it yet.
+    #[doc(hidden)]
+    pub async fn read_exit_log(&self) -> Option<ExitLog> {
+        if self.is_data_in_use().await {
+            return None;
+        }
+        let (lines, place) = match self {
+            Self::Process(launcher) => {
+                let file = &launcher.config().log_file;
+                (log::tail(file, MAX_LINES), file.display().to_string())
+            }
+            Self::StaticPod(launcher) => launcher.read_last_log(MAX_LINES)?,
+            Self::Systemd(launcher) => read_journal(&launcher.unit()).await?,
+            Self::ForeignUnit(launcher) => read_journal(&launcher.config().unit).await?,
+        };
+        Some(ExitLog { lines, place })
+    }
+}
+
+async fn read_journal(unit: &str) -> Option<(Vec<String>, String)> {
+    if !systemctl::show(unit).await.ok()?.has_exited() {
+        return None;
+    }
+    let mut text = systemctl::log(unit, SystemTime::UNIX_EPOCH).await;
+    // Another tool's unit need not be named after its program.
+    if text.trim().is_empty() {
+        text = systemctl::read_whole_log(unit, SystemTime::UNIX_EPOCH).await;
+    }
+    Some((log::last(&text, MAX_LINES), format!("`journalctl -u {unit}`")))
+}
