@@ -86,7 +86,9 @@ impl StoredMember<'_> {
         encounter: &Encounter,
         ignored: &[String],
     ) -> Result<Option<String>, Failure> {
-        let (name, list, label) = (&self.plan.name, &encounter.list, other.label());
+        let (name, list) = (&self.plan.name, &encounter.list);
+        // An old database lacks the names of members that have started.
+        let label = list.get(other.id).filter(|_| !other.started()).unwrap_or(other).label();
         let endpoint = choose_endpoint(list, other).map(String::as_str);
         let place = endpoint.unwrap_or(url);
         let (code, reason) = match (decide(self.describe_command(other), encounter), &encounter.theirs.error) {

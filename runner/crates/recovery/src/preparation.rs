@@ -111,7 +111,7 @@ impl Preparation<'_> {
         let Self { local, recovery, host, .. } = *self;
         let (node, programs, spec) = (&local.node, &recovery.programs, local.make_spec(None));
         let snapshot = recovery.request.snapshot.as_ref();
-        let bump = recovery.request.get_bump().saturating_add(situation.count_lost_revisions());
+        let bump = recovery.request.get_bump().saturating_add(situation.count_lost_revisions(self.find_earlier_revision()));
         let fence = recovery.separation.fence.clone().map(|fence| separation::complete(fence, situation, &recovery.request));
         let path = snapshot.map(|snapshot| snapshot.path.as_path());
         let restore = || {
@@ -173,6 +173,11 @@ impl Preparation<'_> {
         Ok((identity, origin))
     }
 
+    /// Returns the highest revision with which a recovery on this node has begun. A damaged database no longer shows it.
+    fn find_earlier_revision(&self) -> Option<u64> {
+        self.journal.list_origins().iter().map(|origin| origin.bumped_revision).max()
+    }
+
     /// Returns how many entries etcd has discarded.
     async fn run_etcd(&self, is_forced: bool) -> Result<u64, Failure> {
         let (log_file, spec) = (self.journal.log_file(), self.local.make_spec(None));
@@ -200,7 +205,10 @@ impl Preparation<'_> {
     fn offer_own_database(&self, mut failure: Failure) -> Failure {
         if self.recovery.request.snapshot.is_none() {
             failure.hints.push(suggest_own_database(self.local));
-            failure.hints.push(format!("if you have a newer backup, run {}", runner!("recover --snapshot FILE")));
+            failure.hints.push(format!(
+                "if you have a backup, it may be newer: {} shows its revision",
+                runner!("recover --snapshot FILE --ignore-newer --dry-run")
+            ));
         }
         failure
     }

@@ -58,8 +58,16 @@ impl Proposal {
         let can_restore = programs.is_ok_and(|programs| programs.can_restore());
         let past = read_past(local, &request, journal);
         let (separation, gap) = separation::plan(&situation, &request, &past, can_restore);
-        let question =
-            Question { situation: &situation, request: &request, separation: &separation, gap, is_bumped: can_restore };
+        let uses_database_alone = request.snapshot.is_some() && !situation.is_from_file;
+        let last_write = uses_database_alone.then(|| local.node.find_last_write());
+        let question = Question {
+            last_write,
+            situation: &situation,
+            request: &request,
+            separation: &separation,
+            gap,
+            is_bumped: can_restore,
+        };
         let (warnings, summary) = (question.list_warnings(), question.summarize());
         Ok(Self { warnings, summary, situation, separation, request, given, can_restore })
     }

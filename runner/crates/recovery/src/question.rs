@@ -22,6 +22,8 @@ pub(crate) struct Question<'a> {
     pub(crate) gap: Option<Gap>,
     /// Whether the revision is raised.
     pub(crate) is_bumped: bool,
+    /// The index of the last write in the member's log, if that was read.
+    pub(crate) last_write: Option<u64>,
 }
 
 impl Question<'_> {
@@ -34,9 +36,7 @@ impl Question<'_> {
                 let verb = if self.separation.is_copy { "Make a separate copy" } else { "Restore etcd" };
                 (format!("{verb} on {name} from {file}"), "all writes since that snapshot".to_owned())
             }
-            (Some(_), false) => {
-                (format!("Recover etcd from the database of {name}"), "all writes after that revision".to_owned())
-            }
+            (Some(_), false) => (format!("Recover etcd from the database of {name}"), self.describe_log_loss()),
             (None, _) if situation.others.is_empty() => {
                 (format!("Recover etcd from {name}"), "nothing, if its data is whole".to_owned())
             }
@@ -59,7 +59,10 @@ impl Question<'_> {
         let situation = self.situation;
         let mut warnings = Vec::new();
         for other in &situation.others {
-            if let Presence::Unaskable(reason) = &other.presence {
+            // The source of a copy often has another CA.
+            if let Presence::Unaskable(reason) = &other.presence
+                && (other.is_listed || !self.request.is_copy)
+            {
                 warnings.push(format!("{} runs, but cannot be asked: {reason}", other.label()));
             }
         }
@@ -134,6 +137,14 @@ impl Question<'_> {
         groups.map(describe).reduce(|all, group| format!("{all}; {group}")).unwrap_or_else(|| "no member".to_owned())
     }
 
+    fn describe_log_loss(&self) -> String {
+        let last_write = self.last_write.filter(|index| *index < u64::MAX);
+        match last_write.zip(self.situation.source.position.index).map(|(last, stored)| last.saturating_sub(stored)) {
+            Some(count @ 1..) => format!("up to {} after that revision", count_noun(count as usize, "write")),
+            Some(0) | None => "any writes after that revision".to_owned(),
+        }
+    }
+
     fn describe_fence(&self) -> &'static str {
         if self.list_removed().is_empty() {
             "not needed"
@@ -147,9 +158,6 @@ impl Question<'_> {
     /// Returns what to do first, and when to answer no.
     fn advise(&self) -> Vec<String> {
         let situation = self.situation;
-        if self.separation.is_copy {
-            return vec!["Give this copy no client of the snapshot's cluster, which goes on working.".to_owned()];
-        }
         let is_voter = |other: &&Survivor| !other.member.peer_urls.is_empty() && other.member.voter();
         let voters: Vec<_> = self.list_removed().into_iter().filter(is_voter).collect();
         let has_silent_voter = voters.iter().any(|voter| !voter.is_alive());
@@ -159,8 +167,10 @@ impl Question<'_> {
         if has_silent_voter && voters.len() >= needed {
             lines.push("Keep etcd off on the removed nodes, or you risk a split brain.".to_owned());
         }
-        if situation.is_from_file {
-            lines.push("If this is only a drill, answer no, and add --copy.".to_owned());
+        if self.separation.is_copy {
+            lines.push("Give this copy no client of the snapshot's cluster, which goes on working.".to_owned());
+        } else if situation.is_from_file {
+            lines.push("If this is a drill, and that cluster must go on, answer no, and add --copy.".to_owned());
         } else if has_silent_voter {
             lines.push("If one of them still has its data, answer no, and start it.".to_owned());
         } else if voters.is_empty() && !situation.is_running && self.request.snapshot.is_none() {

@@ -232,9 +232,10 @@ impl Situation {
         self.source_origins.iter().rfind(|origin| !is_in_source && origin.members.contains(&survivor.member.id))
     }
 
-    /// Returns by how much the highest revision that a client may have seen exceeds that of the new data.
-    pub(crate) fn count_lost_revisions(&self) -> u64 {
-        let highest = self.list_all().filter_map(|survivor| survivor.position.revision).max().unwrap_or(0);
+    /// Returns by how much the highest revision that a client may have seen exceeds that of the new data. `earlier` is one
+    /// that no member may tell any more.
+    pub(crate) fn count_lost_revisions(&self, earlier: Option<u64>) -> u64 {
+        let highest = self.list_all().filter_map(|survivor| survivor.position.revision).chain(earlier).max().unwrap_or(0);
         highest.saturating_sub(self.source.position.revision.unwrap_or(0))
     }
 }

@@ -67,12 +67,10 @@ async fn an_alarm() {
     let stage = stage(1).await;
     stage.cluster.raise_nospace(0).await;
     let refusal = refused(&stage, &[], 10, "check-refused").await;
-    refusal.expect(
-        "an alarm is raised: m1 has reached its database quota (NOSPACE); nothing was changed",
-        "etcdctl alarm disarm",
-    );
+    refusal
+        .expect("an alarm is raised: m1 has reached its database quota (NOSPACE); nothing was changed", "`runner status ");
     let checked = Spawned::start(stage.node.check(&stage.cluster.endpoints())).finish(SOON).await;
-    Refusal::of(checked, 10, "check-refused").expect("an alarm is raised", "`runner status");
+    Refusal::of(checked, 10, "check-refused").expect("an alarm is raised", "`runner status ");
     stage.assert_baseline().await;
 }
 

@@ -79,8 +79,7 @@ async fn a_cluster_decays_until_nothing_answers() {
     let survivor = get_member(&shown, "m1");
     assert_eq!((&shown["hasQuorum"], &shown["newestMember"]), (&false.into(), &survivor["id"]));
     assert!(shown["error"].is_string() && get_step(&shown, 0).contains("`runner start`"), "{shown:#}");
-    let recovery = format!("on the node of m1, which has the newest data (raft index {})", survivor["raftIndex"]);
-    assert!(get_step(&shown, 1).ends_with(&format!("`runner recover` {recovery}")), "{shown:#}");
+    assert!(get_step(&shown, 1).ends_with("`runner recover` on the node of m1, which has the newest data"), "{shown:#}");
 
     let file = cluster.scratch.join("survivor.db");
     let snapshot_arguments = [file.to_str().unwrap()];
@@ -313,7 +312,11 @@ async fn the_printed_commands_end_the_alarm_of_a_full_database() {
         client.put("key", "value", None).await.unwrap();
     }
     stage.cluster.raise_nospace(0).await;
-    let status = || stage.node.status(&stage.cluster.endpoints());
+    let status = || {
+        let mut command = stage.node.command("status");
+        command.args(["--insecure", "--endpoints", &stage.cluster.endpoints().join(",")]);
+        command
+    };
     let shown = expect_problems(status, &["alarm-nospace"], 5).await;
 
     for number in 0..3 {

@@ -253,7 +253,7 @@ async fn the_backup_guide_brings_back_a_cluster_whose_nodes_are_all_lost() {
     let old = &plane.nodes[0];
     let provider = format!("{{aescbc: {{keys: [{{name: one, secret: '{}='}}]}}}}", "A".repeat(43));
     let encryption = format!(
-        "{{apiVersion: apiserver.config.k8s.io/v1, kind: EncryptionConfiguration, resources: [{{resources: [secrets], providers: [{provider}]}}]}}"
+        "---\n{{apiVersion: apiserver.config.k8s.io/v1, kind: EncryptionConfiguration, resources: [{{resources: [secrets], providers: [{provider}]}}]}}"
     );
     old.write(ENCRYPTION_FILE, &encryption);
     let api_server = format!(
@@ -328,7 +328,8 @@ async fn the_damaged_only_node_is_recovered_as_runner_says() {
         if status.stderr.contains("panic") && status.suggests("recover") { Ok(()) } else { Err(status.stderr) }
     })
     .await;
-    assert!(node.runner(&["start"]).await.expect_code(15).stderr.contains("panic"));
+    let started = node.runner(&["start"]).await.expect_code(15);
+    assert!(started.stderr.contains("panic"), "{}", started.stderr);
     let refused = node.runner(&["recover", "--yes"]).await.expect_code(2);
     paste(node, find_printed(&refused, "ctr ")).await;
     let etcd = refused.stderr.split_whitespace().find(|word| word.starts_with("--etcd=")).unwrap();

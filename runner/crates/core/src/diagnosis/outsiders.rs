@@ -65,11 +65,6 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
         found.causes.push(explain_former_member(cluster, &reference, &ours, id, message).await);
     }
 
-    let is_own = |cause: &&mut Cause| known.own.is_some() && cause.member == known.own;
-    if let Some(cause) = found.causes.iter_mut().filter(is_own).find(|cause| cause.code != "former-member") {
-        cause.next_steps.push(KEEP_DATA_STEP.to_owned());
-    }
-
     let is_advertised = |url: &String| view.members.iter().any(|seen| seen.member.client_urls.contains(url));
     for url in known.endpoints.iter().filter(|url| !is_advertised(url)) {
         let Some(error) = survey.errors.get(url) else { continue };
@@ -118,6 +113,7 @@ async fn find_writes_left_behind(
             runner!("status")
         ));
     }
+    cause.next_steps.insert(1, KEEP_DATA_STEP.to_owned());
     Some(cause)
 }
 
@@ -125,7 +121,10 @@ async fn find_writes_left_behind(
 fn find_unlisted_own(known: &Known, list: &MemberList) -> Option<(MemberId, String)> {
     let id = known.own.filter(|id| list.get(*id).is_none())?;
     if let Some(own) = known.list.as_ref()?.get(id) {
-        return list.using_peer_url(&own.peer_urls).is_none().then(|| (id, own.label()));
+        return list
+            .using_peer_url(&own.peer_urls)
+            .is_none()
+            .then(|| (id, if own.started() { own.label() } else { id.to_string() }));
     }
     // A member that has applied its own removal is missing from its own list, too.
     let removed = known.holdings.as_ref()?.lineage.removed.as_ref()?;
@@ -140,7 +139,12 @@ async fn explain_former_member(
     message: String,
 ) -> Cause {
     let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
-    let (names, leave) = (list_names(reference.list.voters()), choose_leave(&reference.endpoint, relate(former, &theirs)));
+    let leave = match relate(former, &theirs) {
+        // An ordinary replacement in a small cluster leaves nothing else in common.
+        Relation::SameId { .. } => describe_leave(&reference.endpoint),
+        relation => choose_leave(&reference.endpoint, relation),
+    };
+    let names = list_names(reference.list.voters());
     let step = format!("if the cluster of {names} has the data that counts, run {leave} on the former member's node");
     Cause::new(Severity::Warning, "former-member", message).about(id).then(step)
 }

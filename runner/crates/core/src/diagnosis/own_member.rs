@@ -35,9 +35,7 @@ pub(super) fn explain(known: &Known, diagnosis: &mut Diagnosis) {
                 cause.next_steps = vec![start, format!("if its data is damaged, {}", advise_rejoin(view))];
             }
             ("member-down" | "former-member", ..) if is_own => address_this_node(cause),
-            ("quorum-lost", Some(StoppedMember { fatal_line: Some(line), .. }), _) => {
-                cause.message.push_str(&format!("; etcd has exited on this node: {line}"));
-            }
+            ("quorum-lost", Some(stopped), _) => cause.message.push_str(&format!("; {}", stopped.describe())),
             (code, _, Some(view)) if code == Code::DatabaseDamaged.name() => cause.next_steps = vec![advise_rejoin(view)],
             _ => {}
         }
@@ -86,6 +84,6 @@ fn address_this_node(cause: &mut Cause) {
         PrintedCommand { is_elsewhere: command.words.starts_with("replace "), ..command.clone() }.to_string()
     };
     for step in &mut cause.next_steps {
-        *step = render(step, address).into_owned();
+        *step = render(step, address).replace("on the former member's node", "on this node");
     }
 }

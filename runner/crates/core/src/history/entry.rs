@@ -154,7 +154,7 @@ impl HistoryEntry {
         let Some(after) = &self.members_after else { return format!("began to change {member}") };
         let mut clauses = self.members_before.describe_changes(after);
         if self.operation == EntryKind::Recover {
-            return format!("{member} goes on alone");
+            return format!("{member} was recovered as the only member");
         } else if self.run.is_some() && self.outcome.is_none() && !clauses.is_empty() {
             // The run may have been killed before its request, and another tool may have done the same later.
             return format!("began to change {member}; this run or another tool has {}", clauses.join(", "));

@@ -109,8 +109,11 @@ impl Failure {
     pub fn stopped(log: &[String]) -> Self {
         let last = log.last().map_or("it logged nothing", String::as_str);
         let mut failure = Self::new(Outcome::RolledBack, format!("the member's etcd has stopped: {last}"));
-        let before = log.len().saturating_sub(6);
-        failure.hints.extend(log[before..log.len().saturating_sub(1)].iter().map(|line| format!("it logged: {line}")));
+        let earlier = &log[log.len().saturating_sub(6)..log.len().saturating_sub(1)];
+        // Routine lines only hide a last line that has the cause.
+        let is_routine = |line: &str| line.starts_with("info: ");
+        let telling = earlier.iter().filter(|line| is_routine(last) || !is_routine(line));
+        failure.hints.extend(telling.map(|line| format!("it logged: {line}")));
         failure
     }
 

@@ -6,7 +6,9 @@ use super::Installation;
 use crate::log;
 use crate::systemd::systemctl;
 
-const MAX_LINES: usize = 6;
+/// etcd logs several lines for each other member after its own removal.
+const SEARCHED_LINES: usize = 60;
+const SHOWN_LINES: usize = 6;
 
 /// The end of the log of an etcd that does not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +18,8 @@ pub struct ExitLog {
     pub lines: Vec<String>,
     /// The log's path, or the command that prints the log.
     pub place: String,
+    /// Whether etcd has exited because its cluster has removed the member.
+    pub is_removed: bool,
 }
 
 impl ExitLog {
@@ -33,16 +37,18 @@ impl Installation {
         if self.is_data_in_use().await {
             return None;
         }
-        let (lines, place) = match self {
+        let (mut lines, place) = match self {
             Self::Process(launcher) => {
                 let file = &launcher.config().log_file;
-                (log::tail(file, MAX_LINES), file.display().to_string())
+                (log::tail(file, SEARCHED_LINES), file.display().to_string())
             }
-            Self::StaticPod(launcher) => launcher.read_last_log(MAX_LINES)?,
+            Self::StaticPod(launcher) => launcher.read_last_log(SEARCHED_LINES)?,
             Self::Systemd(launcher) => read_journal(&launcher.unit()).await?,
             Self::ForeignUnit(launcher) => read_journal(&launcher.config().unit).await?,
         };
-        Some(ExitLog { lines, place })
+        let is_removed = log::find_removal(&lines).is_some();
+        lines.drain(..lines.len().saturating_sub(SHOWN_LINES));
+        Some(ExitLog { lines, place, is_removed })
     }
 }
 
@@ -55,5 +61,5 @@ async fn read_journal(unit: &str) -> Option<(Vec<String>, String)> {
     if text.trim().is_empty() {
         text = systemctl::read_whole_log(unit, SystemTime::UNIX_EPOCH).await;
     }
-    Some((log::last(&text, MAX_LINES), format!("`journalctl -u {unit}`")))
+    Some((log::last(&text, SEARCHED_LINES), format!("`journalctl -u {unit}`")))
 }

@@ -237,6 +237,14 @@ impl Leaving {
         let client = cluster.trust().cluster()?;
         let endpoints =
             if cluster.has_endpoints() { cluster.find().await? } else { self.find_known_endpoints(&*client).await };
+        // Reading the member's whole data may take seconds, and most members are still listed.
+        let answers = Survey::of(&*client, endpoints.iter().collect(), Vec::new()).await.witnesses;
+        let unlisting =
+            answers.into_iter().filter(|answer| answer.has_quorum && answer.list.get(self.identity.member_id).is_none());
+        let endpoints: Vec<_> = unlisting.map(|answer| answer.url).collect();
+        if endpoints.is_empty() {
+            return Ok(None);
+        }
         Ok(runner_recovery::find_successor(&*client, &endpoints, &self.describe_as_former()).await)
     }
 

@@ -10,8 +10,9 @@ use runner_core::pipeline::{
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
-use runner_launch::Installation;
 use runner_launch::recovery::find_hold;
+use runner_launch::{ExitLog, Installation};
+use tokio::time::{Instant, sleep};
 
 use crate::host::Host;
 use crate::member::NodeMember;
@@ -28,6 +29,10 @@ use crate::state::{MemberState, StateDir};
 
 mod restored;
 mod settings;
+
+/// How long a container that has just started may take to fail again.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const KUBELET_HINT: &str =
     "if the kubelet is stopped, run `systemctl start kubelet`; otherwise see `crictl ps -a --name etcd`";
@@ -163,10 +168,8 @@ async fn start(
     let interrupt = host.listen();
     let client = plan.client_urls.first().cloned().unwrap_or_default();
     let mut served = wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt, AtRefusal::Fail).await;
-    // A supervisor that waits before its next attempt does not report an end.
-    if served.as_ref().is_err_and(|failure| failure.outcome == Outcome::TimedOut)
-        && let Some(installation) = &installation
-        && let Some(log) = installation.read_exit_log().await
+    if let (Err(failure), Some(installation)) = (&served, &installation)
+        && let Some(log) = find_unreported_exit(installation, failure).await
     {
         let mut failure = Failure::stopped(&log.lines).hint(format!("its log: {}", log.place));
         if is_waiting && log.find_fatal_line().is_none() {
@@ -199,11 +202,7 @@ async fn start(
         }
         Err(failure) if is_refused => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
         Err(mut failure) => {
-            failure.hints.push(format!("fix the cause in the log, and run {} again", runner!("start")));
-            failure.hints.push(match member.read_stored_members().len() {
-                1 => format!("if its data is damaged, run {}", runner!("recover")),
-                _ => format!("if it was removed, or its data is damaged, {} shows the next step", runner!("status")),
-            });
+            failure.hints.extend(list_ways_on(&member).await);
             if let Some(installation) = installation.as_ref().filter(|_| lost_starter.is_some()) {
                 let (stop, again) = (installation.manual_stop(), runner!("start --from-data DIR"));
                 failure.hints.push(format!("if its current data is in another directory, {stop}; then run {again}"));
@@ -219,6 +218,43 @@ async fn start(
         ));
     }
     Ok(is_started)
+}
+
+/// Returns the log of an etcd that has exited, unless the failure tells of that already.
+async fn find_unreported_exit(installation: &Installation, failure: &Failure) -> Option<ExitLog> {
+    // A supervisor that waits before its next attempt does not report an end.
+    if failure.outcome == Outcome::TimedOut {
+        return installation.read_exit_log().await;
+    }
+    if failure.outcome != Outcome::RolledBack || !matches!(installation, Installation::StaticPod(_)) {
+        return None;
+    }
+    // A loop of restarts shows at the start of a further container, whose log lacks the cause until that container exits.
+    let deadline = Instant::now() + EXIT_TIMEOUT;
+    while Instant::now() < deadline {
+        if let Some(log) = installation.read_exit_log().await
+            && let Some(line) = log.find_fatal_line()
+        {
+            let is_reported = failure.message.contains(line) || failure.hints.iter().any(|hint| hint.contains(line));
+            return (!is_reported).then_some(log);
+        }
+        sleep(EXIT_POLL_INTERVAL).await;
+    }
+    None
+}
+
+/// Returns what to do about an etcd that has exited.
+async fn list_ways_on(member: &NodeMember) -> Vec<String> {
+    if let Some(installation) = member.installation()
+        && installation.read_exit_log().await.is_some_and(|log| log.is_removed)
+    {
+        return vec![format!("a removed member can never start again: keep its data, and run {}", runner!("leave"))];
+    }
+    let if_damaged = match member.read_stored_members().len() {
+        1 => format!("if its data is damaged, run {}", runner!("recover")),
+        _ => format!("if it was removed, or its data is damaged, {} shows the next step", runner!("status")),
+    };
+    vec![format!("fix the cause in the log, and run {} again", runner!("start")), if_damaged]
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.

@@ -8,6 +8,9 @@ use crate::text::{fit_lines, wrap};
 use runner_core::diagnosis::{Cause, Diagnosis};
 use runner_core::terms::Severity;
 
+/// With more steps below the next one, the output would not fit a screen.
+const MAX_FURTHER_STEPS: usize = 3;
+
 /// Returns the table of the members, and the line that sums them up. Returns nothing if no member has answered.
 pub fn render_members(diagnosis: &Diagnosis, style: Style, width: Option<usize>) -> Vec<String> {
     let Some(view) = &diagnosis.view else { return Vec::new() };
@@ -45,7 +48,13 @@ pub fn render_causes(causes: &[Cause], style: Style, width: Option<usize>, shows
     }
     lines.push(String::new());
     lines.extend(wrap(&format!("{} {}", style.bold("next:"), style.clean(first)), room));
-    lines.extend(others.iter().map(render_item));
+    if shows_all_steps || others.len() <= MAX_FURTHER_STEPS {
+        lines.extend(others.iter().map(render_item));
+    } else {
+        // The rest is a procedure, of which no part must stand alone.
+        lines.push(render_item(&others[0]));
+        lines.push(render_item(&"for the other ways on, run the same command with -v".to_owned()));
+    }
     lines
 }
 

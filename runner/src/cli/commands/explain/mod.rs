@@ -64,6 +64,8 @@ fn find<'a>(all: &'a [Explanation], word: &str) -> Result<&'a Explanation, Failu
     let scored = all.iter().map(|known| (strsim::normalized_damerau_levenshtein(&code, &known.code), &known.code));
     if let Some((_, nearest)) = scored.filter(|(score, _)| *score >= MIN_SIMILARITY).max_by(|a, b| a.0.total_cmp(&b.0)) {
         failure = failure.hint(format!("did you mean {nearest}?"));
+    } else if let Some(longer) = all.iter().find(|known| known.code.ends_with(&format!("-{code}"))) {
+        failure = failure.hint(format!("did you mean {}?", longer.code));
     }
     Err(failure.hint(format!(
         "your own rules and plugins choose their own codes, so look in your policy; {} lists the built-in ones",

@@ -92,7 +92,7 @@ async fn one_working_member_with_its_old_id_does_not_hide_the_old_majority() {
     recover(&a, &["--yes", "--bump-revision=0"]).await.expect_code(0);
 
     let steps = restore(&new, &snapshot, &["--ignore-member=a"]).await.expect_code(0).stderr;
-    assert!(steps.contains("power them off"), "{steps}");
+    assert!(steps.contains("Keep etcd off"), "{steps}");
 
     kill(&a).await;
     for node in [&b, &c] {
@@ -140,9 +140,9 @@ async fn all_voters_of_a_silent_source_are_named_after_a_caution() {
     kill(&b).await;
 
     let advice = restore(&new, &snapshot, &[]).await.expect_code(0).stderr;
-    let (before, warning) = advice.split_once("First make sure").unwrap();
-    assert!(warning.contains(&b.peer_url()), "{advice}");
-    assert!(before.contains("must go on working"), "{advice}");
+    let (summary, caution) = advice.split_once("Keep etcd off").unwrap();
+    assert!(summary.lines().any(|line| line.contains("Removed:") && line.contains(&b.peer_url())), "{advice}");
+    assert!(caution.contains("that cluster must go on"), "{advice}");
 
     kill(&new).await;
     for node in [&a, &b] {

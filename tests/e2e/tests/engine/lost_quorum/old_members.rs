@@ -117,7 +117,7 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
     await_gauge(&address, "old_members_running", 2).await;
     assert!(watcher.stderr().contains(&a.peer_url()), "{}", watcher.stderr());
     assert_eq!(list_codes(&later).await, ["second-cluster"]);
-    assert!(run(later.command("status"), &[]).await.stdout.contains("--give-up-recovery"));
+    assert!(run(later.command("status"), &["-v"]).await.stdout.contains("--give-up-recovery"));
     run(later.command("remove"), &["a", "--yes"]).await.expect_refusal(Code::OldMemberRuns);
 }
 
@@ -269,4 +269,20 @@ async fn a_drill_ends_with_leave() {
     run(drill.command("leave"), &["--yes"]).await.expect_code(0);
     assert!(runner_harness::running_on(&drill.data_dir).is_empty());
     write_keys(&source, "still", 1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_restore_over_a_damaged_database_stays_above_the_nodes_earlier_recoveries() {
+    let scratch = Scratch::new();
+    let [a] = found(&scratch, ["a"]).await;
+    let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
+    restore(&a, &snapshot, &[]).await.expect_code(0);
+    write_keys(&a, "later", 5).await;
+    let (_, seen) = read_all(&a).await;
+    kill(&a).await;
+    fs::write(a.data_dir.join("member/snap/db"), [0; 16 << 10]).unwrap();
+
+    restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+    assert!(read_all(&a).await.1 > seen);
 }

@@ -241,7 +241,7 @@ async fn the_record_says_which_cluster_is_the_recovered_one_while_its_first_node
     // The recovered cluster comes first, and has the node that is down.
     let message = split["message"].as_str().unwrap();
     assert!(message.find("c, d, e").is_some_and(|at| Some(at) < message.find("a, b (")), "{split:#}");
-    let cleaning = |node: &Node| format!("leave --after-recovery --endpoints={}", node.client_url());
+    let cleaning = |node: &Node| format!("leave --endpoints={}", node.client_url());
     assert!([&d, &e].iter().any(|node| split["nextSteps"].to_string().contains(&cleaning(node))), "{split:#}");
     assert!(causes.iter().any(|cause| cause["code"] == "member-down"), "{status:#}");
 }

@@ -74,7 +74,7 @@ pub(crate) async fn recover_without_fence(node: &Node) -> Finished {
 
 pub(super) async fn wait_for_advice(node: &Node, words: &str) -> String {
     let find = async || {
-        let status = run(node.command("status"), &[]).await;
+        let status = run(node.command("status"), &["-v"]).await;
         let text = (status.stdout + &status.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
         text.split_once(words).map(|(_, rest)| rest.to_owned()).ok_or(text.clone())
     };

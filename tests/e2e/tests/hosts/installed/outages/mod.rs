@@ -183,6 +183,8 @@ async fn a_replaced_node_returns() {
     eventually("the removed member's end", SOON, async || third.log().contains("removed").then_some(()).ok_or("not yet"))
         .await;
     third.power_off().await;
+    assert_ne!(third.type_line("runner start").await.code, 0);
+    third.power_off().await;
     let status = third.await_finding("former-member").await.pin_status("replaced-node");
     third.type_line(status.find_command("runner leave")).await.expect(0);
     third.assert_clean();

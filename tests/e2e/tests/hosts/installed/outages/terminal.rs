@@ -13,7 +13,7 @@ const MAX_SCREEN_LINES: usize = 24;
 const MAX_QUESTION_LINES: usize = 10;
 
 /// What differs between two runs of a test, and what stands for it.
-const VARIABLES: [(&str, &str); 12] = [
+const VARIABLES: [(&str, &str); 13] = [
     (r" --profile=[^ `]+", ""),
     (r"/\S+/etcd/\d+\.log", "/var/log/pods/kube-system_etcd-cp-1_UID/etcd/2.log"),
     (r"127\.0\.0\.1:\d+", "10.0.0.1:2379"),
@@ -23,6 +23,7 @@ const VARIABLES: [(&str, &str); 12] = [
     (r"(revision|entry)(\s+)\d{1,9}\b", "${1}${2}9"),
     (r"(revision\s+1)\d{9}\b", "${1}000000009"),
     (r"\b3\.\d\.\d+ +[\d.]+ KiB +\d+ +\d+", "3.7.0    20.0 KiB        9    0"),
+    (r"up(\s+)to(\s+)\d+", "up${1}to${2}40"),
     (r"leader \*", "voter   "),
     (r"by(\s+)\S+(?:\s+as\s+\S+)?(\s+)on(\s+)[^\s,;]+", "by${1}root${2}on${3}node"),
     (r",\s+at\s+least\s+\d+\s+minutes?\s+old", ""),
