@@ -220,7 +220,7 @@ async fn a_pair_that_was_only_cut_off_stops_and_status_leads_back_to_its_writes(
     write_keys(&c, "given-up", 2).await;
     let (seen, (_, _, term)) = (read_all(&c).await.1, read_ids(&c).await);
 
-    let status = run(a.command("status"), &[]).await;
+    let status = run(a.command("status"), &["-v"]).await;
     let status = Finished { stderr: status.stdout.split_whitespace().collect::<Vec<_>>().join(" "), ..status };
     assert!(status.stderr.contains("[writes-left-behind]") && status.stderr.contains("do not delete"), "{status:?}");
     let file = scratch.join("old.db");
