@@ -331,6 +331,7 @@ async fn the_damaged_only_node_is_recovered_as_runner_says() {
     let started = node.runner(&["start"]).await.expect_code(15);
     assert!(started.stderr.contains("panic"), "{}", started.stderr);
     let refused = node.runner(&["recover", "--yes"]).await.expect_code(2);
+    paste(node, find_printed(&refused, "mkdir ")).await;
     paste(node, find_printed(&refused, "ctr ")).await;
     let etcd = refused.stderr.split_whitespace().find(|word| word.starts_with("--etcd=")).unwrap();
     // The tests' image has no etcdutl.

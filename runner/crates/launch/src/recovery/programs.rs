@@ -138,8 +138,8 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
         match (installation, own) {
             (Installation::StaticPod(launcher), None) => problem
                 .hint(format!(
-                    "or take it from the pod's image: run `ctr -n k8s.io images mount {} /run/etcd-image`, and pass \
-                     --etcd=/run/etcd-image/usr/local/bin/etcd",
+                    "or take it from the pod's image: run `mkdir -p /run/etcd-image`, then \
+                     `ctr -n k8s.io images mount {} /run/etcd-image`, and pass --etcd=/run/etcd-image/usr/local/bin/etcd",
                     quote_for_shell(&launcher.find_image())
                 ))
                 .hint("if the kubelet is about to start etcd's container again, wait: runner then takes the program from there"),
