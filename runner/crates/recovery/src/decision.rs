@@ -99,12 +99,13 @@ impl<'a> Case<'a> {
             false => false,
         };
         let revision = survivor.revision_before_bump.or(its.get_written());
+        let is_restored_from_source = survivor.revision_before_bump.is_some_and(|before| Some(before) == source.revision);
         let kept = match situation.find_origin(survivor) {
             // A killed member's last writes are only in its log.
             Some(origin) if survivor.last_write > Some(origin.index) => return Fact::Yes,
             Some(origin) => Some(origin.revision),
             // Another cluster's revisions say nothing about this one's, which began at 1.
-            None if situation.is_foreign_snapshot() && !shares_log => Some(1),
+            None if situation.is_foreign_snapshot() && !shares_log && !is_restored_from_source => Some(1),
             None => source.revision,
         };
         match (revision.zip(kept).map(|(its, kept)| its > kept), shares_log) {

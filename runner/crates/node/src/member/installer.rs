@@ -99,19 +99,29 @@ pub fn list_join_flags(launcher: &ChosenLauncher, peer_urls: &[String], client_u
         ChosenLauncher::External(_) | ChosenLauncher::Unmanaged(_) => "external".to_owned(),
         ChosenLauncher::Process(_) => "process".to_owned(),
     };
-    let is_plain = |urls: &[String]| urls.iter().all(|url| url.starts_with("http://"));
-    let insecure = match (is_plain(peer_urls), is_plain(client_urls)) {
+    format!(" --launcher {launcher}{}", choose_insecure_flag(peer_urls, client_urls))
+}
+
+fn choose_insecure_flag(peer_urls: &[String], client_urls: &[String]) -> &'static str {
+    let is_plain = |urls: &[String]| !urls.is_empty() && urls.iter().all(|url| url.starts_with("http://"));
+    match (is_plain(peer_urls), is_plain(client_urls)) {
         (true, true) => " --insecure",
         (true, false) => " --insecure=peers",
         (false, true) => " --insecure=clients",
         (false, false) => "",
-    };
-    format!(" --launcher {launcher}{insecure}")
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unknown_urls_are_no_reason_to_turn_tls_off() {
+        let plain = ["http://10.0.0.1:2380".to_owned()];
+        assert_eq!(choose_insecure_flag(&[], &[]), "");
+        assert_eq!(choose_insecure_flag(&plain, &[]), " --insecure=peers");
+    }
 
     #[test]
     fn a_node_is_added_with_the_command_of_its_kind() {

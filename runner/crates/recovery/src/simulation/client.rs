@@ -9,6 +9,7 @@ use runner_core::cluster::{
 };
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
 use runner_core::history::{ClusterHistory, HistoryWrite};
+use runner_core::metrics::{Scrape, Series};
 use runner_core::policy_keys::PolicyKeys;
 use tokio::time::sleep;
 
@@ -155,6 +156,10 @@ impl Cluster for Client {
 
     async fn metrics(&self, url: &str) -> Result<MemberMetrics> {
         Err(ClusterError::new(Reason::Unreachable, "no metrics", url))
+    }
+
+    async fn read_series(&self, endpoint: &str, _: &[Series]) -> Result<Scrape> {
+        Err(ClusterError::new(Reason::Unreachable, "no metrics", endpoint))
     }
 
     async fn read_revision(&self, endpoint: &str) -> Option<u64> {

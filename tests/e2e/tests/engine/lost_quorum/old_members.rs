@@ -258,6 +258,23 @@ async fn data_that_no_client_has_changed_since_a_restore_is_not_newer() {
 }
 
 #[tokio::test]
+async fn a_snapshot_from_other_addresses_is_restored_twice() {
+    let scratch = Scratch::new();
+    let [lost] = found(&scratch, ["lost"]).await;
+    let [new] = found(&scratch, ["new"]).await;
+    write_keys(&lost, "kept", 3).await;
+    let snapshot = save_snapshot(&scratch, &lost, "snapshot.db").await;
+    let copy = scratch.join("copy.db").display().to_string();
+    fs::copy(&snapshot, &copy).unwrap();
+    kill(&lost).await;
+    restore(&new, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+    restore(&new, &copy, &[]).await.expect_code(0);
+    write_keys(&new, "new", 1).await;
+    restore(&new, &snapshot, &[]).await.expect_refusal(Code::NewerDataElsewhere);
+}
+
+#[tokio::test]
 async fn a_drill_ends_with_leave() {
     let scratch = Scratch::new();
     let [source] = found(&scratch, ["source"]).await;
