@@ -1,6 +1,7 @@
 /* Converts the contract's `change` into C strings and structs. Nothing of it is freed: an instance serves one call. */
 #include "runner_plugin.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 static void *allocate(size_t count, size_t size) {
@@ -136,5 +137,29 @@ const char *runner_history(runner_history_t *history) {
   runner_history_entry_t *items = allocate(entries.len, sizeof *items);
   for (size_t i = 0; i < entries.len; i++) items[i] = convert_history_entry(&entries.ptr[i]);
   *history = (runner_history_t){items, entries.len};
+  return NULL;
+}
+
+const char *runner_member_metric(runner_member_t member, const char *name, runner_measurement_t *measurement) {
+  plugin_string_t id;
+  runner_plugin_facts_method_member_id(member, &id);
+  return runner_member_metric_by_id(convert_text(&id), name, measurement);
+}
+
+const char *runner_member_metric_by_id(const char *id, const char *name, runner_measurement_t *measurement) {
+  *measurement = (runner_measurement_t){.value = NAN, .rate = NAN, .quantile = NAN};
+  if (!id) return "the member has no id yet";
+
+  plugin_string_t id_text, name_text, error;
+  plugin_string_set(&id_text, id);
+  plugin_string_set(&name_text, name);
+  runner_plugin_change_measurement_t from;
+  if (!runner_plugin_change_member_metric(&id_text, &name_text, &from, &error)) return convert_text(&error);
+
+  measurement->value = from.value;
+  measurement->has_rate = from.rate.is_some;
+  measurement->has_quantile = from.quantile.is_some;
+  if (from.rate.is_some) measurement->rate = from.rate.val;
+  if (from.quantile.is_some) measurement->quantile = from.quantile.val;
   return NULL;
 }

@@ -110,7 +110,17 @@ typedef struct {
   size_t len;
 } runner_history_t;
 
-/* What the next six functions return lasts until the call ends, and is not freed. */
+/* One of a member's metrics. runner reads it once a second, if the plugin's entry in the policy names it under `metrics`.
+ * A number that is not known is NAN, so that it cannot pass for zero. */
+typedef struct {
+  double value;      /* the latest; for a histogram, the number of its observations */
+  double rate;       /* how much value has grown per second in the window */
+  double quantile;   /* the entry's quantile of a histogram's observations in the window */
+  bool has_rate;     /* false until the readings span the window */
+  bool has_quantile; /* false until then too, and while the window has fewer than 10 observations */
+} runner_measurement_t;
+
+/* What the next eight functions return lasts until the call ends, and is not freed. */
 
 /* The change that the call is about; NULL if it is about none, like the news of a lost voter. */
 const runner_change_t *runner_change(void);
@@ -126,6 +136,14 @@ runner_policies_t runner_policies(void);
 /* Reads the newest 20 entries that have changed the voters and the newest 20 others, oldest first, without this run's own.
  * Returns NULL, or else why the history is not known: never treat that as an empty history. Needs contract 0.1.3. */
 const char *runner_history(runner_history_t *history) __attribute__((warn_unused_result));
+
+/* Reads the member's metric that the plugin's entry calls `name`.
+ * Returns NULL, or else why the metric is not known: never treat that as zero. Needs contract 0.1.4. */
+const char *runner_member_metric(runner_member_t member, const char *name, runner_measurement_t *measurement)
+    __attribute__((warn_unused_result));
+/* The same for the member with this id. The NULL of a participant that has not been added is an unknown member. */
+const char *runner_member_metric_by_id(const char *id, const char *name, runner_measurement_t *measurement)
+    __attribute__((warn_unused_result));
 
 #ifdef RUNNER_PROMOTION
 typedef struct {

@@ -5,6 +5,7 @@ package plugin_test
 import (
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -173,5 +174,26 @@ func TestTheHistoryIsMadeUp(t *testing.T) {
 	})
 	if entries, err := plugin.History(); err != nil || len(entries) != 0 {
 		t.Fatal("the history outlasts its test:", entries, err)
+	}
+}
+
+func TestMetricsAreMadeUp(t *testing.T) {
+	member := plugintest.Member{ID: "a1"}.Build()
+	t.Run("one member is measured, and another is unreachable", func(t *testing.T) {
+		rate, unreachable := 4.5, errors.New("unreachable")
+		plugintest.SetMetric(t, "a1", "fsync", plugin.Measurement{Value: 120, Rate: &rate})
+		plugintest.SetMetricError(t, "b2", "fsync", unreachable)
+		if m, err := member.Metric("fsync"); err != nil || m.Value != 120 || *m.Rate != 4.5 || m.Quantile != nil {
+			t.Fatal(m, err)
+		}
+		if m, err := plugin.MemberMetric("b2", "fsync"); !errors.Is(err, unreachable) || !math.IsNaN(m.Value) {
+			t.Fatal(m, err)
+		}
+		if m, err := member.Metric("fsnyc"); err == nil {
+			t.Fatal("an unknown metric has a value:", m)
+		}
+	})
+	if m, err := member.Metric("fsync"); err == nil {
+		t.Fatal("the metric outlasts its test:", m)
 	}
 }

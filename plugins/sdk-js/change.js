@@ -1,6 +1,7 @@
-// The module `runner-plugin/change`: the author, the policies and the history. contract.d.ts describes it.
-import * as host from 'runner:plugin/change@0.1.3';
+// The module `runner-plugin/change`: the author, the policies, the history and the metrics. contract.d.ts describes it.
+import * as host from 'runner:plugin/change@0.1.4';
 import { convertLabels } from './labels.js';
+import { convertMeasurement } from './measurement.js';
 
 /** @param {host.Identity | null} identity */
 const convertIdentity = (identity) => (identity ? { ...identity, sudoUser: identity.sudoUser ?? null } : null);
@@ -32,3 +33,9 @@ export const policies = () => host.policies();
 
 /** @returns {import('runner-plugin/change').HistoryEntry[]} */
 export const history = () => host.history().map(convertHistoryEntry);
+
+/**
+ * @param {string} id
+ * @param {string} name
+ */
+export const memberMetric = (id, name) => convertMeasurement(host.memberMetric(id, name));

@@ -1,13 +1,13 @@
 // The contract's interfaces that a plugin may import itself. What is not in every plugin's world must be named under
 // `capabilities` in runner-plugin.toml, and be granted by the operator. A refusal is thrown; `text(error)` says what it was.
 
-declare module 'runner:plugin/clock@0.1.3' {
+declare module 'runner:plugin/clock@0.1.4' {
   /** Milliseconds since 1970 (UTC). */
   export function nowMs(): number;
 }
 
 /** A role's `change` and the module `runner-plugin/change` have the same facts. */
-declare module 'runner:plugin/change@0.1.3' {
+declare module 'runner:plugin/change@0.1.4' {
   export interface Label { key: string; value: string }
   export interface Participant { id: string | null; name: string; labels: Label[] }
   export function operation(): string;
@@ -26,6 +26,9 @@ declare module 'runner:plugin/change@0.1.3' {
   export function author(): Identity | null;
   export function policies(): Policy[];
   export function history(): HistoryEntry[];
+  /** Null compares as zero. `runner-plugin/change` has undefined in its place. */
+  export interface Measurement { value: number; rate: number | null; quantile: number | null }
+  export function memberMetric(id: string, name: string): Measurement;
 }
 
 /** These functions need no grant, but a runner with contract 0.1.3. */
@@ -74,14 +77,20 @@ declare module 'runner-plugin/change' {
    * Throws if the history is not known: never treat that as an empty history.
    */
   export function history(): HistoryEntry[];
+  export type Measurement = import('runner-plugin').Measurement;
+  /**
+   * The metric that the plugin's entry calls `name`, of the member with this id. Throws if it is not known: never treat that
+   * as zero. Needs contract 0.1.4.
+   */
+  export function memberMetric(id: string, name: string): Measurement;
 }
 
-declare module 'runner:plugin/random@0.1.3' {
+declare module 'runner:plugin/random@0.1.4' {
   /** At most 4096 random bytes, recorded with the run: not for keys. */
   export function bytes(len: number): Uint8Array;
 }
 
-declare module 'runner:plugin/http@0.1.3' {
+declare module 'runner:plugin/http@0.1.4' {
   export interface Header { name: string; value: string }
   export interface Request { method: string; url: string; headers: Header[]; body: Uint8Array; timeoutMs: number | null }
   export interface Response { status: number; headers: Header[]; body: Uint8Array }
@@ -117,7 +126,7 @@ declare module 'runner-plugin/http' {
 
 /** For unit tests, which `npm test` runs in Node.js. Each fake holds until the test file calls it again. */
 declare module 'runner-plugin/testing' {
-  import type { Cluster, Labels, Member, Newcomer, Samples } from 'runner-plugin';
+  import type { Cluster, Labels, Measurement, Member, Newcomer, Samples } from 'runner-plugin';
   import type { HistoryEntry, Identity, Policy } from 'runner-plugin/change';
 
   /** The values that the methods are to return. */
@@ -144,6 +153,8 @@ declare module 'runner-plugin/testing' {
   export type FakeHistoryEntry = Partial<Omit<HistoryEntry, 'author'>> & { author?: Partial<Identity> | null };
   /** Sets the entries, oldest first, or the error that `history()` throws. Without this call the history is empty. */
   export function fakeHistory(history: FakeHistoryEntry[] | Error): void;
+  /** Sets a metric of the member with this id, or the error that reading it throws. Without this call, reading it throws. */
+  export function fakeMetric(id: string, name: string, measurement: Measurement | Error): void;
   /** Returns a list that gets the lines of `log`, such as `info: hello`. */
   export function fakeLog(): string[];
   /** By default, three healthy voters named `cp-1` to `cp-3`. */
@@ -154,12 +165,12 @@ declare module 'runner-plugin/testing' {
   export function fakeSamples(lags: number[], everyMs?: number): Samples;
 }
 
-declare module 'runner:plugin/secrets@0.1.3' {
+declare module 'runner:plugin/secrets@0.1.4' {
   export interface Secret { reveal(): string }
   export function get(name: string): Secret;
 }
 
-declare module 'runner:plugin/etcd@0.1.3' {
+declare module 'runner:plugin/etcd@0.1.4' {
   export interface Entry { key: string; value: Uint8Array; modRevision: number }
   export interface MemberStatus {
     version: string; dbSize: number; dbSizeInUse: number; raftIndex: number; raftAppliedIndex: number; raftTerm: number;
@@ -170,13 +181,13 @@ declare module 'runner:plugin/etcd@0.1.3' {
   export function status(member: string): MemberStatus;
 }
 
-declare module 'runner:plugin/kubernetes@0.1.3' {
+declare module 'runner:plugin/kubernetes@0.1.4' {
   /** The object as JSON; null where there is none. */
   export function get(apiVersion: string, kind: string, namespace: string | null, name: string): string | null;
   export function listObjects(apiVersion: string, kind: string, namespace: string | null, selector: string | null): string[];
 }
 
-declare module 'runner:plugin/probes@0.1.3' {
+declare module 'runner:plugin/probes@0.1.4' {
   export interface Latency { count: number; minUs: number; medianUs: number; p90Us: number; p99Us: number; maxUs: number }
   export interface Space { total: number; available: number }
   export interface ClockOffset { earliestMs: number; latestMs: number }
@@ -191,19 +202,27 @@ declare module 'runner:plugin/probes@0.1.3' {
   export function certificatesOf(url: string): Certificate[];
 }
 
-// Sources that were written for contract 0.1.1 or 0.1.2 get the same interfaces.
-declare module 'runner:plugin/clock@0.1.1' { export * from 'runner:plugin/clock@0.1.3'; }
-declare module 'runner:plugin/random@0.1.1' { export * from 'runner:plugin/random@0.1.3'; }
-declare module 'runner:plugin/http@0.1.1' { export * from 'runner:plugin/http@0.1.3'; }
-declare module 'runner:plugin/secrets@0.1.1' { export * from 'runner:plugin/secrets@0.1.3'; }
-declare module 'runner:plugin/etcd@0.1.1' { export * from 'runner:plugin/etcd@0.1.3'; }
-declare module 'runner:plugin/kubernetes@0.1.1' { export * from 'runner:plugin/kubernetes@0.1.3'; }
-declare module 'runner:plugin/probes@0.1.1' { export * from 'runner:plugin/probes@0.1.3'; }
-declare module 'runner:plugin/change@0.1.2' { export * from 'runner:plugin/change@0.1.3'; }
-declare module 'runner:plugin/clock@0.1.2' { export * from 'runner:plugin/clock@0.1.3'; }
-declare module 'runner:plugin/random@0.1.2' { export * from 'runner:plugin/random@0.1.3'; }
-declare module 'runner:plugin/http@0.1.2' { export * from 'runner:plugin/http@0.1.3'; }
-declare module 'runner:plugin/secrets@0.1.2' { export * from 'runner:plugin/secrets@0.1.3'; }
-declare module 'runner:plugin/etcd@0.1.2' { export * from 'runner:plugin/etcd@0.1.3'; }
-declare module 'runner:plugin/kubernetes@0.1.2' { export * from 'runner:plugin/kubernetes@0.1.3'; }
-declare module 'runner:plugin/probes@0.1.2' { export * from 'runner:plugin/probes@0.1.3'; }
+// Sources that were written for an earlier contract get the same interfaces.
+declare module 'runner:plugin/clock@0.1.1' { export * from 'runner:plugin/clock@0.1.4'; }
+declare module 'runner:plugin/random@0.1.1' { export * from 'runner:plugin/random@0.1.4'; }
+declare module 'runner:plugin/http@0.1.1' { export * from 'runner:plugin/http@0.1.4'; }
+declare module 'runner:plugin/secrets@0.1.1' { export * from 'runner:plugin/secrets@0.1.4'; }
+declare module 'runner:plugin/etcd@0.1.1' { export * from 'runner:plugin/etcd@0.1.4'; }
+declare module 'runner:plugin/kubernetes@0.1.1' { export * from 'runner:plugin/kubernetes@0.1.4'; }
+declare module 'runner:plugin/probes@0.1.1' { export * from 'runner:plugin/probes@0.1.4'; }
+declare module 'runner:plugin/change@0.1.2' { export * from 'runner:plugin/change@0.1.4'; }
+declare module 'runner:plugin/clock@0.1.2' { export * from 'runner:plugin/clock@0.1.4'; }
+declare module 'runner:plugin/random@0.1.2' { export * from 'runner:plugin/random@0.1.4'; }
+declare module 'runner:plugin/http@0.1.2' { export * from 'runner:plugin/http@0.1.4'; }
+declare module 'runner:plugin/secrets@0.1.2' { export * from 'runner:plugin/secrets@0.1.4'; }
+declare module 'runner:plugin/etcd@0.1.2' { export * from 'runner:plugin/etcd@0.1.4'; }
+declare module 'runner:plugin/kubernetes@0.1.2' { export * from 'runner:plugin/kubernetes@0.1.4'; }
+declare module 'runner:plugin/probes@0.1.2' { export * from 'runner:plugin/probes@0.1.4'; }
+declare module 'runner:plugin/change@0.1.3' { export * from 'runner:plugin/change@0.1.4'; }
+declare module 'runner:plugin/clock@0.1.3' { export * from 'runner:plugin/clock@0.1.4'; }
+declare module 'runner:plugin/random@0.1.3' { export * from 'runner:plugin/random@0.1.4'; }
+declare module 'runner:plugin/http@0.1.3' { export * from 'runner:plugin/http@0.1.4'; }
+declare module 'runner:plugin/secrets@0.1.3' { export * from 'runner:plugin/secrets@0.1.4'; }
+declare module 'runner:plugin/etcd@0.1.3' { export * from 'runner:plugin/etcd@0.1.4'; }
+declare module 'runner:plugin/kubernetes@0.1.3' { export * from 'runner:plugin/kubernetes@0.1.4'; }
+declare module 'runner:plugin/probes@0.1.3' { export * from 'runner:plugin/probes@0.1.4'; }

@@ -34,6 +34,19 @@ export interface Member {
   labels: Method<Labels>;
 }
 
+/** One of a member's metrics. runner reads it once a second, if the plugin's entry in the policy names it under `metrics`. */
+export interface Measurement {
+  /** The latest value. For a histogram, the number of its observations. */
+  value: number;
+  /** How much `value` has grown per second in the window. Undefined until the readings span the window. */
+  rate?: number | undefined;
+  /**
+   * The entry's quantile of a histogram's observations in the window. Undefined until the readings span the window, and while
+   * the window has fewer than 10 observations.
+   */
+  quantile?: number | undefined;
+}
+
 /** The cluster that is being joined. */
 export interface Cluster {
   id: Method<string>;

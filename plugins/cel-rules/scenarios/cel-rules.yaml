@@ -90,7 +90,7 @@ grants:
 settings:
   requests:
   - { name: ticket, url: "https://tickets.example.com/", bearerSecret: token }
-expect: { refused: "*imports what it was not granted: runner:plugin/secrets@0.1.3" }
+expect: { refused: "*imports what it was not granted: runner:plugin/secrets@0.1.4" }
 ---
 name: so do requests and objects
 role: health-check
@@ -98,4 +98,26 @@ grants: {}
 settings:
   requests: [{ name: ticket, url: "https://tickets.example.com/" }]
   objects: [{ name: nodes, apiVersion: v1, kind: Node }]
-expect: { refused: "*imports what it was not granted: *http@0.1.3*kubernetes@0.1.3" }
+expect: { refused: "*imports what it was not granted: *http@0.1.4*kubernetes@0.1.4" }
+---
+name: a rule reads a member's metrics
+settings:
+  checks:
+  - expression: cluster.members[0].metric("m").value == 3.0 && cluster.members[0].metric("m").rate < 1
+  - expression: '!has(cluster.members[0].metric("m").quantile)'
+change: { metrics: { m: { cp-1: { value: 3, rate: 0.5 } } } }
+expect: { findings: [] }
+---
+name: a metric that cannot be read is not absent
+role: health-check
+settings:
+  checks:
+  - expression: cluster.members[0].metric("m").?rate.orValue(0.0) < 1.0
+change: { metrics: { m: { cp-1: { error: no answer } } } }
+expect: { error: "*no answer*" }
+---
+name: a misspelt field of a metric is found
+settings:
+  promotion:
+  - expression: candidate.metric("m").p99 < 0.016
+expect: { problems: [{ message: "*p99*" }] }

@@ -14,7 +14,11 @@ use runner_plugin::prelude::*;
 
 use crate::Cel;
 use crate::definition::{Definition, Group};
+use crate::functions::METRIC;
 use crate::language;
+
+const NO_QUANTILE: &str =
+    "a metric has no quantile yet: it needs `quantile` in the policy, and a whole window with at least 10 observations";
 
 /// What the expressions of one call can name.
 pub(crate) struct Scope<'a> {
@@ -213,6 +217,10 @@ fn read_history() -> Result<Value, String> {
 fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) -> Unjudged {
     let key = match error {
         ExecutionError::NoSuchKey(key) => key.as_str(),
+        // The next reading may succeed.
+        ExecutionError::FunctionError { function, message } if function == METRIC => {
+            return Unjudged::Unknown(message.clone());
+        }
         ExecutionError::UndeclaredReference(name) if matches!(name.as_str(), "newcomer" | "change") => name.as_str(),
         _ => return Unjudged::Failed(format!("{expression}: {}", language::describe_error(error))),
     };
@@ -227,6 +235,10 @@ fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) ->
         format!("the object `{key}` does not exist; test for that with `has(objects.{key})`")
     } else if let Some(refusal) = refusal.filter(|_| !is_key_of("change")) {
         return Unjudged::Unknown(refusal);
+    } else if key == "quantile" && expression.contains(METRIC) {
+        return Unjudged::Unknown(NO_QUANTILE.to_owned());
+    } else if key == "rate" && expression.contains(METRIC) {
+        return Unjudged::Unknown("a metric has no rate yet: its readings do not span its window".to_owned());
     } else if key == "json" {
         "the response is not JSON; see its `status` and `text`".to_owned()
     } else if key == "newcomer" || (key == "joining" && is_key_of("change")) {

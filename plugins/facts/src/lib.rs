@@ -7,6 +7,7 @@ use serde::Serialize;
 
 pub mod comparison;
 pub mod history;
+pub mod metrics;
 pub mod patterns;
 pub mod schema;
 pub mod units;

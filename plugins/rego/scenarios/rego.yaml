@@ -430,3 +430,38 @@ settings:
     deny contains sprintf("no negation, as in OPA: %s", [input.change.labels.ticket]) if input.cluster.quorum > 0
     deny contains "no team" if { input.cluster.quorum > 9; not input.change.labels.team }
 expect: { findings: [{ message: bad ticket (absent) }, { message: bad team }] }
+---
+name: a rule reads a member's metrics
+settings:
+  modules:
+  - |
+    package main
+    wait contains "the disk is not known to be fast" if not runner.metric(input.candidate, "fsync").quantile < 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { quantile: 0.004 } } } }
+samples: { lag: [0] }
+expect: { verdict: approve }
+---
+name: a quantile that is absent is not low
+settings:
+  modules:
+  - |
+    package main
+    wait contains "the disk is not known to be fast" if not runner.metric(input.candidate, "fsync").quantile < 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { value: 3 } } } }
+samples: { lag: [0] }
+expect: { verdict: wait }
+---
+name: a metric that cannot be read is an error, and not an absent value
+role: health-check
+settings:
+  modules:
+  - |
+    package main
+    deny contains "too many elections" if {
+      some member in input.cluster.members
+      runner.metric(member, "elections").value > 3
+    }
+change: { metrics: { elections: { cp-1: { value: 0 }, cp-2: { error: no answer }, cp-3: { value: 0 } } } }
+expect: { error: "*no answer*" }

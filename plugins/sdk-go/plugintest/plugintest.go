@@ -4,6 +4,7 @@
 package plugintest
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -100,6 +101,22 @@ func SetHistory(t testing.TB, entries ...plugin.HistoryEntry) { setHook(t, &hook
 
 // SetHistoryError makes plugin.History fail until the test ends.
 func SetHistoryError(t testing.TB, err error) { setHook(t, &hook.History, err) }
+
+// SetMetric sets a metric of the member with this id until the test ends. Without it, reading the metric fails.
+func SetMetric(t testing.TB, id, name string, measurement plugin.Measurement) {
+	setMetric(t, id, name, measurement)
+}
+
+// SetMetricError makes reading a metric of the member with this id fail until the test ends.
+func SetMetricError(t testing.TB, id, name string, err error) { setMetric(t, id, name, err) }
+
+func setMetric(t testing.TB, id, name string, answer any) {
+	before := hook.Metrics
+	hook.Metrics = map[hook.MetricKey]any{}
+	maps.Copy(hook.Metrics, before)
+	hook.Metrics[hook.MetricKey{MemberID: id, Name: name}] = answer
+	t.Cleanup(func() { hook.Metrics = before })
+}
 
 func setHook(t testing.TB, place *any, value any) {
 	before := *place

@@ -1,5 +1,5 @@
 // The random half of `crypto`. The build imports this module if the project declares the capability `random`.
-import { bytes } from 'runner:plugin/random@0.1.3';
+import { bytes } from 'runner:plugin/random@0.1.4';
 import { isCalled } from '../globals/queue.js';
 
 /** The most bytes that runner hands out at once. */

@@ -1,6 +1,9 @@
 // Takes the place of the interface `change` in unit tests, as far as `runner-plugin/change` offers it. A test passes the
 // change itself to the role's function.
 import { fillIn } from './facts.js';
+import { setMetric } from './metrics.js';
+
+export { memberMetric } from './metrics.js';
 
 /** @typedef {import('./facts.js').Values} Values */
 
@@ -47,6 +50,21 @@ export function fakePolicies(given) {
 /** @param {Values[] | Error} given */
 export function fakeHistory(given) {
   faked.history = given instanceof Error ? given : given.map(createEntry);
+}
+
+/**
+ * @param {string} id
+ * @param {string} name
+ * @param {Values | Error} given
+ */
+export function fakeMetric(id, name, given) {
+  if (given instanceof Error) {
+    setMetric(id, name, given);
+    return;
+  }
+  const { value, rate = null, quantile = null } = fillIn({ value: null, rate: null, quantile: null }, given);
+  if (typeof value !== 'number') throw new TypeError('a measurement needs a number as its `value`');
+  setMetric(id, name, { value, rate, quantile });
 }
 
 export const author = () => faked.author;

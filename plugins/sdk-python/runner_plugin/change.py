@@ -5,7 +5,19 @@ from dataclasses import dataclass, field
 
 from .failure import Failure
 
-__all__ = ["Change", "HistoryEntry", "Identity", "Participant", "Policy", "author", "current", "history", "policies"]
+__all__ = [
+    "Change",
+    "HistoryEntry",
+    "Identity",
+    "Measurement",
+    "Participant",
+    "Policy",
+    "author",
+    "current",
+    "history",
+    "member_metric",
+    "policies",
+]
 
 
 @dataclass(frozen=True)
@@ -90,10 +102,26 @@ class HistoryEntry:
     """Whether a member has got or lost a vote. False for a standby, an undone join and a change of policies."""
 
 
+@dataclass(frozen=True)
+class Measurement:
+    """One of a member's metrics. runner reads it once a second, if the plugin's entry names it under `metrics`."""
+
+    value: float
+    """The latest value. For a histogram, the number of its observations."""
+    rate: float | None = None
+    """How much `value` has grown per second in the window. None until the readings span the window."""
+    quantile: float | None = None
+    """The entry's quantile of a histogram's observations in the window.
+
+    None until the readings span the window, and while the window has fewer than 10 observations.
+    """
+
+
 _read: Callable[[], Change | None] | None = None
 _read_author: Callable[[], Identity | None] | None = None
 _read_policies: Callable[[], list[Policy]] | None = None
 _read_history: Callable[[], list[HistoryEntry]] | None = None
+_read_member_metric: Callable[[str, str], Measurement] | None = None
 
 
 def current() -> Change | None:
@@ -123,3 +151,13 @@ def history() -> list[HistoryEntry]:
     if _read_history is None:
         raise Failure("unavailable", "there is no history outside a component")
     return _read_history()
+
+
+def member_metric(member_id: str, name: str) -> Measurement:
+    """Returns the metric that the plugin's entry calls `name`, of the member with this id. Needs contract 0.1.4.
+
+    Raises a `Failure` of the kind `unavailable` if the metric is not known. Never treat that as zero.
+    """
+    if _read_member_metric is None:
+        raise Failure("unavailable", "there are no metrics outside a component")
+    return _read_member_metric(member_id, name)

@@ -9,12 +9,14 @@ from .failure import Failure
 
 
 def install() -> None:
-    """Connects the functions of `change` and `member.labels()` to runner."""
+    """Connects the functions of `change`, `member.labels()` and `member.metric()` to runner."""
     change._read = _read_change
     change._read_author = lambda: _convert_identity(host.author())
     change._read_policies = lambda: _convert_policies(host.policies())
     change._read_history = _read_history
+    change._read_member_metric = _read_member_metric
     facts.Member.labels = _read_member_labels
+    facts.Member.metric = lambda member, name: change.member_metric(member.id(), name)
 
 
 def _read_change() -> change.Change | None:
@@ -38,6 +40,17 @@ def _read_change() -> change.Change | None:
 
 def _read_member_labels(member: facts.Member) -> dict[str, str]:
     return _convert_labels(host.member_labels(member.id()))
+
+
+def _read_member_metric(member_id: str, name: str) -> change.Measurement:
+    # The runtime traps on an argument of another type, such as the None of a participant that has no id yet.
+    if not isinstance(member_id, str) or not isinstance(name, str):
+        raise TypeError(f"a member's id and a metric's name must be strings, not {member_id!r} and {name!r}")
+    try:
+        measurement = host.member_metric(member_id, name)
+    except Err as error:
+        raise Failure("unavailable", error.value) from None
+    return change.Measurement(measurement.value, measurement.rate, measurement.quantile)
 
 
 def _read_history() -> list[change.HistoryEntry]:

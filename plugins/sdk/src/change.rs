@@ -96,6 +96,19 @@ pub struct HistoryEntry {
     pub has_changed_voters: bool,
 }
 
+/// One of a member's metrics.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Measurement {
+    /// The latest value. For a histogram, the number of its observations.
+    pub value: f64,
+    /// How much the value has grown per second in the window, or `None` until the readings span the window.
+    pub rate: Option<f64>,
+    /// The quantile of a histogram's observations in the window, or `None` until there are enough of them. In Rust, `None` is
+    /// less than every `Some`, so compare with `is_some_and`.
+    pub quantile: Option<f64>,
+}
+
 /// Returns the change, or `None` if the call is about none, like the news of a lost voter. On targets other than
 /// WebAssembly it is what [`fake::set_change`](crate::fake::set_change) has set.
 pub fn current() -> Option<Change> {
@@ -105,7 +118,7 @@ pub fn current() -> Option<Change> {
     return crate::fake::read_change();
 }
 
-/// Returns who runs the command, or `None` for a watcher's news outside of a run.
+/// Returns who runs the command, or `None` while the settings are checked.
 pub fn author() -> Option<Author> {
     source::read_author()
 }
@@ -122,4 +135,13 @@ pub fn policies() -> Vec<Policy> {
 /// Fails if the history could not be read. Decide about a repair before you call this.
 pub fn history() -> Result<Vec<HistoryEntry>> {
     source::read_history().map_err(Error::new)
+}
+
+/// Returns the metric that the plugin's entry in the policy calls `name`, of the member with this id.
+///
+/// # Errors
+///
+/// Fails if the entry has no such metric, or if the metric could not be read. Decide about a repair before you call this.
+pub fn member_metric(id: &str, name: &str) -> Result<Measurement> {
+    source::read_metric(id, name).map_err(Error::new)
 }

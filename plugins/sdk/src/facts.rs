@@ -185,6 +185,15 @@ impl Member {
         #[cfg(not(target_family = "wasm"))]
         return self.0.labels();
     }
+
+    /// The member's metric that the plugin's entry in the policy calls `name`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the entry has no such metric, or if the metric could not be read.
+    pub fn metric(&self, name: &str) -> crate::Result<crate::change::Measurement> {
+        crate::change::member_metric(&self.id(), name)
+    }
 }
 
 impl Newcomer {

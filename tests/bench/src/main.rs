@@ -23,6 +23,7 @@ mod goals;
 mod join;
 mod joins;
 mod machine;
+mod many_entries;
 mod plugin;
 mod report;
 mod rolling;
@@ -34,7 +35,7 @@ mod watcher;
 /// From each size of a database on, in MiB: the writes a second and the rounds, unless the arguments say otherwise.
 const LOADS: [(u64, u32, usize); 3] = [(512, 300, 5), (64, 100, 10), (0, 30, 10)];
 
-/// The rounds of `--rolling` and `--machine-off`, unless `--rounds` is given.
+/// The rounds of `--rolling`, `--machine-off` and `--many-entries`, unless `--rounds` is given.
 const DEFAULT_ROUNDS: usize = 5;
 
 /// What is measured.
@@ -88,6 +89,9 @@ struct Arguments {
     /// Measure only the commands for a dead voter whose machine is off; as root
     #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link", "faults"])]
     machine_off: bool,
+    /// Measure only `runner status` with a stored policy of 48 CEL entries
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link", "faults", "machine_off"])]
+    many_entries: bool,
     /// The size of the database; may be given several times
     #[arg(long, value_name = "N", default_values_t = [20, 100, 700])]
     mebibytes: Vec<u64>,
@@ -152,6 +156,10 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
     if arguments.watcher {
         println!("{}\n", machine.line(&[runner_harness::newest().version]));
         return watcher::measure(&arguments.runner, arguments.clusters).await;
+    }
+    if arguments.many_entries {
+        println!("{}\n", machine.line(&[runner_harness::newest().version]));
+        return many_entries::measure(&arguments.runner, arguments.rounds.unwrap_or(DEFAULT_ROUNDS)).await;
     }
     if arguments.rolling {
         let binaries = if arguments.etcd.is_empty() {

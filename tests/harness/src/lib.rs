@@ -33,6 +33,8 @@ pub use registry::Registry;
 pub use request::Request;
 pub use running::running_on;
 pub use scratch::Scratch;
+#[cfg(target_arch = "x86_64")]
+pub use slow_disk::SlowDisk;
 pub use spawn::{Finished, Spawned, spawn_runner, trust_no_ca};
 pub use stage::{CHEAP_LOGIN_FLAG, SOON, Stage, assert_serves, count_leftover_keys, processes_of};
 pub use systemd::Systemd;
@@ -63,6 +65,8 @@ mod ports;
 mod registry;
 mod request;
 mod scratch;
+#[cfg(target_arch = "x86_64")]
+mod slow_disk;
 mod spawn;
 mod stage;
 mod systemd;

@@ -108,6 +108,9 @@ impl Letters {
             ("bytes", _) => Shape::Bytes,
             ("timestamp", _) => Shape::Timestamp,
             ("duration", _) => Shape::Duration,
+            ("measurement", _) => {
+                Shape::Record(rule_facts::metrics::FIELDS.map(|field| (field.to_owned(), Shape::Double)).into(), Vec::new())
+            }
             ("list", inner) => Shape::list(self.read(inner)),
             ("optional", inner) => Shape::optional(self.read(inner)),
             ("map", inner) => {

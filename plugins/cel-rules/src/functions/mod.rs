@@ -11,6 +11,7 @@ use cel::objects::Opaque;
 use cel::{Context, DeclarationError, ExecutionError, FunctionContext, IdedExpr, Value};
 
 mod lists;
+mod metrics;
 mod network;
 mod patterns;
 mod quantity;
@@ -19,13 +20,15 @@ mod time;
 mod url;
 mod version;
 
+pub(crate) use metrics::NAME as METRIC;
 pub(crate) use patterns::compile as compile_pattern;
 
 /// The types of Kubernetes' libraries, by their names in CEL.
 pub(crate) const TYPE_NAMES: [&str; 5] = [network::IP, network::CIDR, quantity::NAME, url::NAME, version::NAME];
 
-const OWN: [&[Function]; 7] = [
+const OWN: [&[Function]; 8] = [
     lists::FUNCTIONS,
+    metrics::FUNCTIONS,
     network::FUNCTIONS,
     patterns::FUNCTIONS,
     quantity::FUNCTIONS,

@@ -26,6 +26,12 @@ var (
 	History  any // []plugin.HistoryEntry, or an error
 )
 
+// MetricKey names one metric of one member.
+type MetricKey struct{ MemberID, Name string }
+
+// Metrics has the plugin.Measurement or the error that a test has set.
+var Metrics map[MetricKey]any
+
 // MemberLabels returns the labels of a member that plugintest has made.
 var MemberLabels func(source.Member) map[string]string
 

@@ -1,7 +1,7 @@
 //! Converts the contract's `change` into the SDK's types.
 
 use super::host::change as wit;
-use crate::change::{Author, Change, HistoryEntry, Labels, Participant, Policy};
+use crate::change::{Author, Change, HistoryEntry, Labels, Measurement, Participant, Policy};
 
 pub(crate) fn read() -> Option<Change> {
     let operation = Some(wit::operation()).filter(|operation| !operation.is_empty())?;
@@ -45,6 +45,11 @@ pub(crate) fn read_history() -> Result<Vec<HistoryEntry>, String> {
         has_changed_voters: entry.has_changed_voters,
     };
     Ok(wit::history()?.into_iter().map(convert).collect())
+}
+
+pub(crate) fn read_metric(id: &str, name: &str) -> Result<Measurement, String> {
+    let wit::Measurement { value, rate, quantile } = wit::member_metric(id, name)?;
+    Ok(Measurement { value, rate, quantile })
 }
 
 fn convert_author(wit::Identity { user, sudo_user, host }: wit::Identity) -> Author {

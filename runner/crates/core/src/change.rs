@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::{Member, MemberId, MemberList};
 use crate::history::RecentHistory;
+use crate::metrics::Measurements;
 use crate::pipeline::NodeSource;
 use crate::requirement::PolicyId;
 use crate::summary::Author;
@@ -90,6 +91,9 @@ pub struct ChangeContext {
     pub policies: Vec<PolicyId>,
     /// The cluster's history.
     pub history: RecentHistory,
+    /// The metrics that the called plugin's entry names.
+    #[serde(skip_serializing_if = "Measurements::is_empty")]
+    pub metrics: Measurements,
 }
 
 /// A member that is in the cluster before or after a change.
@@ -207,15 +211,9 @@ impl Default for ChangeContext {
         Self {
             author: None,
             policies: Vec::new(),
-            history: Err("the cluster's history was not read for this call".to_owned()),
+            history: Err("this call is about no cluster, so it has no history".to_owned()),
+            metrics: Measurements::new(),
         }
-    }
-}
-
-impl ChangeContext {
-    /// Describes a command of this process. `history` is `None` if the command has not read it.
-    pub fn of_command(policies: Vec<PolicyId>, history: Option<RecentHistory>) -> Self {
-        Self { author: Some(Author::current()), policies, history: history.unwrap_or(Self::default().history) }
     }
 }
 

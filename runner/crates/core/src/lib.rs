@@ -6,6 +6,7 @@
 //! line: other crates implement the traits for those. `runner-simulated` provides a simulated world, in which only the
 //! pipeline is real.
 
+pub mod call_facts;
 pub mod change;
 pub mod clock;
 pub mod close;
@@ -18,6 +19,7 @@ pub mod history;
 pub mod human;
 pub mod invisible;
 pub mod lockable_file;
+pub mod metrics;
 pub mod milestone;
 pub mod overload;
 pub mod owned;

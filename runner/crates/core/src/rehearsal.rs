@@ -8,11 +8,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::change::{Change, ChangeContext, ChangeKind, InitiatorKind, Labels, Participant};
+use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Participant};
 use crate::clock;
-use crate::cluster::{Cluster, Member, MemberId, MemberStatus, MemberView, View};
+use crate::cluster::{Member, MemberId, MemberStatus, MemberView, View};
 use crate::decision::{Round, Ruling, conclude_checks, conclude_round};
-use crate::history::{ClusterHistory, Scope};
 use crate::pipeline::describe::read_labels;
 use crate::pipeline::{Newcomer, PolicyEngine, Sample, Selector};
 use crate::terms::Mode;
@@ -68,18 +67,6 @@ pub async fn rehearse(judges: &dyn PolicyEngine, view: &View, except: &[Selector
         repairs.extend(best.map(|objection| Repair { voter: dead.label(), initiator: InitiatorKind::Watcher, objection }));
     }
     (repairs, unread)
-}
-
-/// Gives the plugins the history that a run would see now. Call it before [`rehearse`].
-pub async fn describe_history(judges: &dyn PolicyEngine, cluster: &dyn Cluster, view: &View) {
-    let read = async { cluster.read_history(view.membership_endpoint()?, ClusterHistory::MAX_KEYS).await };
-    let history =
-        read.await.map_err(|error| format!("the cluster's history cannot be read: {error}")).and_then(|mut history| {
-            history.notice_except(&[], &view.list(), Scope::Voters, None);
-            history.select_recent(&view.list(), "")
-        });
-    let policies = judges.summarize().policies.into_iter().map(|policy| policy.id).collect();
-    judges.set_context(&Arc::new(ChangeContext::of_command(policies, Some(history))));
 }
 
 struct Scene<'a> {

@@ -19,6 +19,7 @@ use runner_core::cluster::{
     Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
 use runner_core::history::{ClusterHistory, HistoryWrite};
+use runner_core::metrics::{Scrape, Series};
 use runner_core::policy_keys::PolicyKeys;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
@@ -50,6 +51,7 @@ mod proxy;
 mod quota;
 mod read;
 mod recovery;
+mod series;
 mod silence;
 mod snapshot;
 mod user;
@@ -396,6 +398,11 @@ impl Cluster for EtcdCluster {
     /// cluster's TLS files.
     async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics> {
         metrics::fetch(&self.http, metrics_url).await
+    }
+
+    async fn read_series(&self, endpoint: &str, wanted: &[Series]) -> Result<Scrape> {
+        let page = metrics::page(&self.http, endpoint).await.map_err(metrics::explain_missing_page)?;
+        Ok(series::read(&page, wanted))
     }
 }
 

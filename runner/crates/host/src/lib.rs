@@ -5,6 +5,7 @@
 //! runs in a fresh instance, and whatever the guest does wrong ends as a typed
 //! [`PluginFault`](runner_core::pipeline::PluginFault).
 
+pub use about::About;
 pub use builtin::Builtin;
 pub use component_names::ComponentNames;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
@@ -20,12 +21,14 @@ pub use standalone::{CallContext, StandalonePlugin};
 pub use told::Told;
 pub use wasi_random::WASI_SEED_BYTES;
 
+mod about;
 mod bindings;
 mod builtin;
 mod cache;
 mod call;
 mod capabilities;
 mod component_names;
+mod components;
 mod cpu;
 mod engine;
 mod fault;

@@ -10,6 +10,7 @@ use wasmtime::component::Component;
 use super::bindings::exports::runner::plugin::configuration;
 use super::cache::Cache;
 use super::call::Callee;
+use super::components::Components;
 use super::engine::Engine;
 use super::interface::ComponentInterface;
 use super::interface_name::Granted;
@@ -132,59 +133,40 @@ pub(super) fn default_failure_policy(role: Role) -> FailurePolicy {
 /// Size in bytes from which on a component takes a second or more to compile. A QuickJS guest has 1.6 MB.
 const LONG: usize = 1 << 20;
 
-/// Reads and compiles a component. Blocks for seconds if the component is large and its compiled code is not cached. If
-/// a digest is pinned, no other component is compiled. Calls `long` with the size before it compiles a large component.
+/// Takes a component's compiled code from the cache, or compiles it if it may. Calls `long` with the size before it compiles a
+/// large component.
 pub(super) fn compile(
     engine: &Engine,
-    path: &Path,
-    embedded: Option<Embedded>,
-    pinned: Option<&str>,
+    Bytes { bytes, digest }: &Bytes,
     cache: Option<&Cache>,
+    may_compile: bool,
     long: &dyn Fn(u64),
-) -> Result<Compiled, LoadError> {
-    compile_read(engine, read_pinned(path, embedded, pinned)?, cache, long)
-}
-
-fn read_pinned(path: &Path, embedded: Option<Embedded>, pinned: Option<&str>) -> Result<Bytes, LoadError> {
-    let component = embedded.map_or_else(|| source::read(path), Embedded::read)?;
-    let found = source::digest_text(&component.digest);
-    match pinned.filter(|pinned| *pinned != found) {
-        Some(pinned) => Err(LoadError::NotPinned { found, pinned: pinned.to_owned() }),
-        None => Ok(component),
-    }
-}
-
-fn compile_read(
-    engine: &Engine,
-    component: Bytes,
-    cache: Option<&Cache>,
-    long: &dyn Fn(u64),
-) -> Result<Compiled, LoadError> {
-    let Bytes { bytes, digest } = component;
+) -> Result<Option<Compiled>, LoadError> {
     let (mut not_kept, mut mistrusted) = (None, None);
-    let kept = cache.map_or(Ok(None), |cache| cache.get(engine, &digest));
+    let kept = cache.map_or(Ok(None), |cache| cache.get(engine, digest));
     let component = match kept.unwrap_or_else(|why| {
         mistrusted = Some(why);
         None
     }) {
         Some(component) => component,
+        None if !may_compile => return Ok(None),
         None => {
             if bytes.len() >= LONG {
                 long(bytes.len() as u64);
             }
-            let code = engine.compile(&bytes).map_err(|e| invalid(&e))?;
-            not_kept = cache.and_then(|cache| cache.put(engine, &digest, &code).err()).map(|e| e.to_string());
+            let code = engine.compile(bytes).map_err(|e| invalid(&e))?;
+            not_kept = cache.and_then(|cache| cache.put(engine, digest, &code).err()).map(|e| e.to_string());
             engine.load(&code).map_err(|e| LoadError::Internal(chain(&e)))?
         }
     };
-    Ok(Compiled {
-        interface: ComponentInterface::of(&component, &bytes),
+    Ok(Some(Compiled {
+        interface: ComponentInterface::of(&component, bytes),
         component,
-        digest,
+        digest: *digest,
         size: bytes.len(),
         not_kept,
         mistrusted,
-    })
+    }))
 }
 
 /// Links a compiled component and instantiates it once, because the types of its roles are only compared then. Also
@@ -246,28 +228,25 @@ pub(super) async fn link_and_instantiate(
 
 /// Loads one plugin and reports it. Returns `None` if it would have to be compiled, and may not be.
 pub(super) async fn load(
-    engine: Arc<Engine>,
-    cache: Arc<Result<Option<Cache>, String>>,
+    components: Arc<Components>,
     config: PluginConfig,
-    Loading { provider, sink, recorder, may_compile, .. }: Loading,
+    Loading { provider, sink, recorder, without_policy, .. }: Loading,
 ) -> Result<Option<Plugin>, Problem> {
     // An upgrade of runner replaces its built-in plugins, and must not stop the policies that have pinned them.
     let earlier_pin = config.find_earlier_pin();
     let compiling = tokio::task::spawn_blocking({
-        let (engine, cache) = (engine.clone(), cache.clone());
-        let (path, embedded) = (config.path.clone(), config.embedded);
+        let (components, config, sink) = (Arc::clone(&components), config.clone(), sink.clone());
         let pinned = if earlier_pin.is_some() { None } else { config.digest.clone() };
-        let (plugin, sink) = (config.name.clone(), sink.clone());
-        let long = move |bytes| sink.emit(Event::now(EventKind::PluginCompiling { plugin: plugin.clone(), bytes }));
         move || {
-            let cache = cache.as_ref().as_ref().ok().and_then(Option::as_ref);
-            let component = read_pinned(&path, embedded, pinned.as_deref())?;
-            let is_wanted =
-                may_compile || cache.is_some_and(|cache| matches!(cache.get(&engine, &component.digest), Ok(Some(_))));
-            is_wanted.then(|| compile_read(&engine, component, cache, &long)).transpose()
+            let long = |bytes| sink.emit(Event::now(EventKind::PluginCompiling { plugin: config.name.clone(), bytes }));
+            components.get(&config, pinned.as_deref(), &long)
         }
     });
-    let refuse = |error: LoadError| error.of(&config.name);
+    let Components { engine, cache, .. } = &*components;
+    let refuse = |error: LoadError| match without_policy.contains(&config.name) {
+        true => error.of_flag(&config.name, &config.path),
+        false => error.of(&config.name),
+    };
     let compiled = compiling.await.map_err(|e| refuse(LoadError::Internal(e.to_string())))?.map_err(refuse)?;
     let prepare = async || {
         let prepared = provider.prepare(&config.name, &config.grants).await;
@@ -275,7 +254,7 @@ pub(super) async fn load(
     };
     let Some(compiled) = compiled else { return prepare().await.map(|_| None) };
     let (mut plugin, missing) =
-        link_and_instantiate(&engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
+        link_and_instantiate(engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
             .await
             .map_err(refuse)?;
     plugin.callee.recorder = recorder;
@@ -290,7 +269,7 @@ pub(super) async fn load(
     if let Some(pinned) = earlier_pin {
         sink.emit(Event::now(describe_earlier_pin(&config.name, pinned)));
     }
-    let not_kept = compiled.not_kept.as_ref().or(cache.as_ref().as_ref().err());
+    let not_kept = compiled.not_kept.as_ref().or(cache.as_ref().err());
     sink.emit(Event::now(EventKind::PluginLoaded {
         plugin: config.name.clone(),
         roles: compiled.interface.roles.iter().map(Role::to_string).collect(),
@@ -383,6 +362,9 @@ fn invalid(error: &wasmtime::Error) -> LoadError {
 pub(super) fn compile_alone(source: &PluginSource, cache_dir: Option<&Path>) -> Result<(Arc<Engine>, Compiled), Problem> {
     let engine = Arc::new(Engine::new(1).map_err(|error| LoadError::Internal(error.to_string()).of(&source.name()))?);
     let cache = cache_dir.and_then(|dir| Cache::open(dir).ok());
-    let compiled = compile(&engine, &source.path, None, None, cache.as_ref(), &|_| ());
+    let compiled =
+        source::read(&source.path).and_then(|component| compile(&engine, &component, cache.as_ref(), true, &|_| ()));
+    let compiled =
+        compiled.and_then(|compiled| compiled.ok_or_else(|| LoadError::Internal("it was not compiled".to_owned())));
     Ok((engine, compiled.map_err(|error| error.of(&source.name()))?))
 }

@@ -1,5 +1,7 @@
 //! The reasons not to use a component, each with its message and its hints.
 
+use std::path::Path;
+
 use super::builtin::Builtin;
 use super::interface_name::InterfaceName;
 use super::limits::MAX_SIZE;
@@ -78,10 +80,13 @@ impl LoadError {
             }
             Self::Empty | Self::Truncated => one("build or copy it again, and compare the sizes"),
             Self::TooLarge(_) => one("strip it: a large component is mostly debug information"),
-            Self::NotPinned { .. } => one(&format!(
-                "find out who changed it; if the change is intended, check it with {} and pin its new digest",
-                runner!("plugin inspect")
-            )),
+            Self::NotPinned { .. } => vec![
+                format!(
+                    "`digest` takes the component's digest, which {} prints, and not that of a registry's manifest",
+                    runner!("plugin inspect")
+                ),
+                "if the component has changed, find out who changed it; if that was intended, pin its new digest".to_owned(),
+            ],
             Self::NotWasm => one("give a WebAssembly component; a directory is searched for *.wasm only"),
             Self::TextForm => one("convert it to the binary format: `wasm-tools parse plugin.wat -o plugin.wasm`"),
             Self::CoreModule => vec![
@@ -139,6 +144,33 @@ impl LoadError {
     /// Returns the error that the operator sees: which plugin, what is wrong, and what to do.
     pub(super) fn of(self, plugin: &str) -> Problem {
         Problem { message: format!("plugin `{plugin}` {self}"), hints: self.hints() }
+    }
+
+    /// Does the same for a plugin of the command line. Only a policy can give grants, so the hint is a policy.
+    pub(super) fn of_flag(self, plugin: &str, path: &Path) -> Problem {
+        let mut grants = Vec::new();
+        if let Self::NotGranted(imports) = &self {
+            let is_imported = |wanted: &Capability| {
+                imports.iter().any(|import| InterfaceName::parse(import).and_then(|it| it.capability()) == Some(*wanted))
+            };
+            let imported = Capability::ALL.into_iter().filter(is_imported);
+            grants.extend(imported.map(|it| format!("{}: {}", it.name(), it.example())));
+        }
+        let mut problem = self.of(plugin);
+        if !grants.is_empty() {
+            let source = serde_json::Value::from(path.to_string_lossy());
+            problem.hints = vec![
+                format!(
+                    "only a policy can give grants. Save this line as policy.yaml, put in your own values, and pass that file to \
+                     --plugins in the place of the plugin: `{{apiVersion: runner.dev/v1alpha1, kind: JoinPolicy, \
+                     metadata: {{name: local}}, spec: {{plugins: [{{source: {source}, grants: {{{}}}}}]}}}}`",
+                    grants.join(", ")
+                ),
+                "that file takes the place of this node's policy; if the node has one, add the entry to it instead"
+                    .to_owned(),
+            ];
+        }
+        problem
     }
 }
 

@@ -9,14 +9,19 @@ use runner_config::capabilities::CapabilityProvider;
 use runner_core::Problem;
 use runner_core::event::{EventSink, Usage};
 use runner_core::pipeline::{Answer, FailurePolicy, FaultKind, Mode, PluginFault};
+use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::cache::Cache;
+use super::components::Components;
 use super::engine::Engine;
 use super::load::{self, Plugin, PluginConfig, default_failure_policy};
 use super::load_error::{self, LoadError};
 use super::record::Recorder;
 use super::role::Role;
+
+/// How many plugins are loaded at the same time. Each needs a thread, and the memory of an instance.
+const MAX_CONCURRENT_LOADS: usize = 8;
 
 /// How plugins are loaded.
 #[doc(hidden)]
@@ -32,6 +37,8 @@ pub struct Loading {
     pub recorder: Option<Arc<dyn Recorder>>,
     /// If not, a plugin without compiled code in the cache is left out once its digest and its grants are checked.
     pub may_compile: bool,
+    /// The names of the plugins that were given on the command line, where they can get no grants.
+    pub without_policy: Arc<[String]>,
 }
 
 /// The plugins, each in the order of the configuration.
@@ -83,9 +90,14 @@ impl Loading {
         });
         let internal = |e: String| Problem::new(format!("plugins cannot be run on this machine: {e}"));
         let (engine, cache) = prepared.await.map_err(|e| internal(e.to_string()))?;
-        let (engine, cache) = (Arc::new(engine.map_err(|e| internal(e.to_string()))?), Arc::new(cache));
+        let components = Arc::new(Components::new(engine.map_err(|e| internal(e.to_string()))?, cache, self.may_compile));
+        let turns = Arc::new(Semaphore::new(MAX_CONCURRENT_LOADS));
         let loading = configs.iter().map(|config| {
-            AbortOnDropHandle::new(tokio::spawn(load::load(engine.clone(), cache.clone(), config.clone(), self.clone())))
+            let (turns, loading) = (Arc::clone(&turns), load::load(Arc::clone(&components), config.clone(), self.clone()));
+            AbortOnDropHandle::new(tokio::spawn(async move {
+                let _turn = turns.acquire().await;
+                loading.await
+            }))
         });
 
         let (mut usable, mut failed, mut uncompiled) = (Vec::new(), Vec::new(), Vec::new());

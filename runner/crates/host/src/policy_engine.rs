@@ -29,6 +29,7 @@ use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
+use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
 use runner_core::summary::{PolicySummary, UnusablePlugin};
@@ -46,6 +47,8 @@ pub struct Plugins {
     settings: Arc<RunSettings>,
     /// What questions are about.
     subject: Mutex<Subject>,
+    /// The context of each plugin that names metrics. A plugin sees only its own.
+    contexts: Mutex<BTreeMap<String, Arc<ChangeContext>>>,
     habits: Arc<BTreeMap<String, Habits>>,
     history: Mutex<History>,
 }
@@ -66,6 +69,9 @@ pub struct RunSettings {
     pub input: PolicyInput,
     /// When each is asked and told, by its name, unless that is the default.
     pub triggers: BTreeMap<String, Triggers>,
+    /// The metrics of each plugin that names some, by the plugin's name.
+    #[doc(hidden)]
+    pub metrics: BTreeMap<String, MetricQueries>,
     /// What the notifiers know from earlier runs.
     pub told: Arc<Told>,
     /// Where they come from.
@@ -122,7 +128,10 @@ impl Plugins {
         sink: Arc<dyn EventSink>,
         recorder: Option<Arc<dyn Recorder>>,
     ) -> Self {
-        Self::load_with(configs, Loading { cache_dir, provider, sink, recorder, may_compile: true })
+        Self::load_with(
+            configs,
+            Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy: Arc::default() },
+        )
     }
 
     /// Starts to load these plugins in this way.
@@ -137,6 +146,7 @@ impl Plugins {
             loaded,
             settings: Arc::default(),
             subject: Mutex::default(),
+            contexts: Mutex::default(),
             habits,
             history: Mutex::default(),
         }
@@ -169,6 +179,7 @@ impl Plugins {
             loaded: self.loaded.clone(),
             settings: Arc::clone(&self.settings),
             subject: Mutex::new(self.lock_subject().clone()),
+            contexts: Mutex::new(self.contexts.lock().clone()),
             habits: Arc::clone(&self.habits),
             history: Mutex::default(),
         }
@@ -183,6 +194,16 @@ impl Plugins {
 
     fn lock_subject(&self) -> MutexGuard<'_, Subject> {
         self.subject.lock()
+    }
+
+    fn choose_subject(&self, plugin: &Plugin, subject: &Subject) -> Subject {
+        let context = Arc::clone(self.contexts.lock().get(&*plugin.callee.name).unwrap_or(&subject.context));
+        Subject { change: subject.change.clone(), context }
+    }
+
+    /// Lists the plugins that this asks and that name metrics.
+    fn list_measuring(&self) -> impl Iterator<Item = (&String, &MetricQueries)> {
+        self.configured.iter().filter_map(|(name, _)| self.settings.metrics.get_key_value(name))
     }
 
     fn has_habit(&self, plugin: &str, habit: impl Fn(&Habits) -> bool) -> bool {
@@ -227,7 +248,7 @@ impl Plugins {
         let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && is_news(plugin);
         let question = |plugin: Arc<Plugin>, role| {
             let events = self.choose_events(&plugin.callee.name, &events, news.occasion);
-            let subject = subject.clone();
+            let subject = self.choose_subject(&plugin, &subject);
             let asked = Question::Notifier { events: events.clone() };
             async move { plugin.callee.put(asked, subject, |guest| notifier_role::notify(guest, role, events).boxed()).await }
                 .boxed()
@@ -311,7 +332,7 @@ impl PolicyEngine for Plugins {
         };
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
-            let subject = subject.clone();
+            let subject = self.choose_subject(&plugin, &subject);
             let ask = async move {
                 let asked = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
                 plugin
@@ -335,7 +356,7 @@ impl PolicyEngine for Plugins {
         let is_chosen = |plugin: &str| self.is_judge(plugin, subject.change.as_deref());
         let question = |plugin: Arc<Plugin>, role| {
             let (view, window) = (view.clone(), window.clone());
-            let subject = subject.clone();
+            let subject = self.choose_subject(&plugin, &subject);
             let ask = async move {
                 let asked = Question::Promotion { view: view.clone(), candidate, window: window.clone() };
                 plugin
@@ -365,8 +386,22 @@ impl PolicyEngine for Plugins {
         self.lock_subject().change = Some(Arc::clone(change));
     }
 
-    fn set_context(&self, context: &Arc<ChangeContext>) {
+    fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow) {
         self.lock_subject().context = Arc::clone(context);
+        for (plugin, queries) in self.list_measuring() {
+            let mut own = ChangeContext::clone(context);
+            own.metrics = metrics.measure(queries);
+            self.contexts.lock().insert(plugin.clone(), Arc::new(own));
+        }
+    }
+
+    fn list_metrics(&self) -> Vec<MetricQuery> {
+        self.list_measuring().flat_map(|(_, queries)| queries.values().cloned()).collect()
+    }
+
+    async fn has_notifier(&self) -> bool {
+        let is_notifier = |plugin: &Arc<Plugin>| self.asked.has(plugin.mode) && plugin.exports.notifier.is_some();
+        self.loaded.clone().await.usable.iter().any(is_notifier)
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {

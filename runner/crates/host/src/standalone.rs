@@ -27,7 +27,7 @@ use runner_core::event::EventSink;
 /// A compiled component that is asked outside of any run.
 pub struct StandalonePlugin {
     engine: Arc<Engine>,
-    compiled: Compiled,
+    compiled: Arc<Compiled>,
     path: std::path::PathBuf,
     name: String,
 }
@@ -68,7 +68,15 @@ impl StandalonePlugin {
     pub fn load(path: &Path, name: Option<&str>, cache_dir: Option<&Path>) -> Result<Self, Problem> {
         let source = PluginSource { path: path.to_owned(), name: name.map(str::to_owned) };
         let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
-        Ok(Self { engine, compiled, name: source.name(), path: source.path })
+        Ok(Self { engine, compiled: Arc::new(compiled), name: source.name(), path: source.path })
+    }
+
+    /// Returns the same compiled component under another name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_name(&self, name: &str) -> Self {
+        let (engine, compiled) = (Arc::clone(&self.engine), Arc::clone(&self.compiled));
+        Self { engine, compiled, path: self.path.clone(), name: name.to_owned() }
     }
 
     /// Returns the plugin's name in messages.

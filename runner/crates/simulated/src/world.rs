@@ -12,6 +12,7 @@ use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, P
 use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::history::RecentHistory;
+use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
 use runner_core::pipeline::{
     AddedRules, Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan,
     Journal, Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
@@ -95,6 +96,8 @@ pub struct Verdicts {
     pub change: Mutex<Change>,
     /// Its author and the history, as they were last described.
     pub context: Mutex<ChangeContext>,
+    /// The metrics that the plugins name.
+    pub metrics: Mutex<MetricQueries>,
     /// Says for which history the health check refuses.
     pub history_rule: Mutex<Option<HistoryRule>>,
     /// The notices that the notifier has begun to deliver.
@@ -557,8 +560,18 @@ impl PolicyEngine for Verdicts {
         self.change.lock().unwrap().clone_from(change);
     }
 
-    fn set_context(&self, context: &Arc<ChangeContext>) {
-        self.context.lock().unwrap().clone_from(context);
+    fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow) {
+        let mut own = self.context.lock().unwrap();
+        own.clone_from(context);
+        own.metrics = metrics.measure(&self.metrics.lock().unwrap());
+    }
+
+    fn list_metrics(&self) -> Vec<MetricQuery> {
+        self.metrics.lock().unwrap().values().cloned().collect()
+    }
+
+    async fn has_notifier(&self) -> bool {
+        self.triggers.lock().unwrap().notify_on.is_some()
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {

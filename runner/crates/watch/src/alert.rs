@@ -11,7 +11,7 @@ use runner_core::terms::{Outcome, RunKind};
 use tokio::sync::watch::Receiver;
 use tokio::time::timeout;
 
-use crate::news::{LoadNotifiers, RETRY_DELAY};
+use crate::news::{LoadNotifiers, RETRY_DELAY, prepare_notifiers};
 use crate::observers::Observer;
 
 /// The way to the notifiers of one cluster.
@@ -40,7 +40,7 @@ impl Alerts<'_> {
                 continue;
             }
             trouble = find(&source.borrow());
-            is_due = Box::pin(deliver(trouble.clone(), &subject, relief, self.load)).await.unwrap_or_else(|problem| {
+            is_due = Box::pin(deliver(trouble.clone(), &subject, relief, self)).await.unwrap_or_else(|problem| {
                 self.observer.say(format!("{}; trying again", problem.message));
                 true
             });
@@ -49,8 +49,8 @@ impl Alerts<'_> {
 }
 
 /// Returns whether the news has to be repeated for some notifier.
-async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, load: LoadNotifiers<'_>) -> Result<bool, Problem> {
-    let notifiers = load()?;
+async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: &Alerts<'_>) -> Result<bool, Problem> {
+    let notifiers = prepare_notifiers(alerts.load, alerts.observer).await?;
     let repeats = trouble.is_some() && notifiers.summarize().repeats_alerts;
 
     let (outcome, Problem { message, hints }) = match trouble {

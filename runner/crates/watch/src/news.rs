@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::call_facts::describe_call;
 use runner_core::change::Notice;
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::PolicyEngine;
@@ -37,16 +38,33 @@ pub(super) async fn deliver_all(
         let notices = first.into_iter().chain(std::iter::from_fn(|| news.try_recv().ok()));
         untold.extend(notices.filter_map(|notice| Some((notice.voter()?.id, notice))));
         if !untold.is_empty()
-            && let Err(problem) = Box::pin(deliver(&mut untold, load)).await
+            && let Err(problem) = Box::pin(deliver(&mut untold, load, observer)).await
         {
             observer.say(format!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
         }
     }
 }
 
-/// Sends the news, and keeps what some notifier has not taken, or needs again.
-async fn deliver(untold: &mut BTreeMap<MemberId, Notice>, load: LoadNotifiers<'_>) -> Result<(), Problem> {
+/// Loads the notifiers, and gives them the facts of the cluster.
+pub(super) async fn prepare_notifiers(
+    load: LoadNotifiers<'_>,
+    observer: &Observer<'_>,
+) -> Result<Arc<dyn PolicyEngine>, Problem> {
     let notifiers = load()?;
+    if notifiers.has_notifier().await {
+        let sighting = observer.get_sighting();
+        describe_call(&*notifiers, &*sighting.connection.cluster, &sighting.endpoints, None).await;
+    }
+    Ok(notifiers)
+}
+
+/// Sends the news, and keeps what some notifier has not taken, or needs again.
+async fn deliver(
+    untold: &mut BTreeMap<MemberId, Notice>,
+    load: LoadNotifiers<'_>,
+    observer: &Observer<'_>,
+) -> Result<(), Problem> {
+    let notifiers = prepare_notifiers(load, observer).await?;
 
     let mut result = Ok(());
     for (id, notice) in std::mem::take(untold) {

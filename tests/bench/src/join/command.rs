@@ -31,9 +31,8 @@ impl Details {
     }
 }
 
-/// Runs a command that must succeed. `words` begin with `join` or `replace`.
-pub(super) async fn run(runner: &Path, site: &Site<'_>, words: &[&str]) -> Result<Details> {
-    let mut command = build_command(runner, site, words);
+/// Runs a command that must succeed. Returns its output, and the most memory that it had in MiB.
+pub(crate) async fn run_to_end(mut command: Command) -> Result<(String, f64)> {
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let pid = child.id();
     let mut waiting = tokio::task::spawn_blocking(move || child.wait_with_output());
@@ -46,7 +45,12 @@ pub(super) async fn run(runner: &Path, site: &Site<'_>, words: &[&str]) -> Resul
     };
     let stdout = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "runner failed\n{stdout}\n{}", String::from_utf8_lossy(&output.stderr));
+    Ok((stdout.into_owned(), peak_resident_mib))
+}
 
+/// Runs a command that must succeed. `words` begin with `join` or `replace`.
+pub(super) async fn run(runner: &Path, site: &Site<'_>, words: &[&str]) -> Result<Details> {
+    let (stdout, peak_resident_mib) = run_to_end(build_command(runner, site, words)).await?;
     let events: Vec<Value> = stdout.lines().map(serde_json::from_str).collect::<Result<_, _>>().context("its events")?;
     let select = |kind: &'static str| events.iter().filter(move |event| event["kind"] == kind);
     let read_step = |event: &Value| Some((event["step"].as_str()?.to_owned(), event["durationMs"].as_f64()?));

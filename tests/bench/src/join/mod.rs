@@ -13,7 +13,7 @@ use launcher::Launcher;
 use site::{Placement, Site};
 use writer::{Writer, Writes};
 
-mod command;
+pub(crate) mod command;
 pub(crate) mod faults;
 mod kubeadm;
 pub(crate) mod launcher;

@@ -7,6 +7,7 @@ mod copies;
 mod fence;
 mod later_keys;
 mod left_behind;
+mod notifiers;
 mod old_members;
 mod required_policy;
 mod restored_by_hand;

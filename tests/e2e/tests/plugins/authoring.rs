@@ -120,7 +120,8 @@ fn new_and_build(language: &str, has_probe: bool) -> Place {
         assert!(words.contains(expected), "{language}: no {expected:?} in\n{words}");
     }
     assert!(!words.contains("runner:plugin/http") && !words.contains("wasi:"), "{words}");
-    assert!(place.path("many/build/many.wasm").is_file());
+    let inspected = place.runner(&["inspect", "many/build/many.wasm", "--output=json"]).stdout;
+    assert_eq!(serde_json::from_slice::<serde_json::Value>(&inspected).unwrap()["about"]["version"], "0.1.0");
     if has_probe {
         assert!(done(&test_call_facts(&place)).contains("2 passed"));
     }

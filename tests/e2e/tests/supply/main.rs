@@ -2,6 +2,7 @@
 
 mod access;
 mod registries;
+mod resolver;
 mod sigstore;
 mod store;
 mod user_files;

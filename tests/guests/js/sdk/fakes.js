@@ -1,13 +1,14 @@
 // Unit tests for a new project with every role. The test that runs them copies this file into its folder `test`.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import * as change from 'runner:plugin/change@0.1.3';
 import { nowMs } from 'runner:plugin/clock@0.1.2';
 import * as secrets from 'runner:plugin/secrets@0.1.1';
 import { text } from 'runner-plugin';
-import { author, history, policies } from 'runner-plugin/change';
+import { author, history, memberMetric, policies } from 'runner-plugin/change';
 import * as http from 'runner-plugin/http';
 import {
-  fakeAuthor, fakeCluster, fakeHistory, fakeHttp, fakeLog, fakeMember, fakePolicies, fakeSamples, fakeSecrets,
+  fakeAuthor, fakeCluster, fakeHistory, fakeHttp, fakeLog, fakeMember, fakeMetric, fakePolicies, fakeSamples, fakeSecrets,
 } from 'runner-plugin/testing';
 import { healthCheck } from '../src/health-check.js';
 import { notifier } from '../src/notifier.js';
@@ -47,7 +48,7 @@ test('requests and secrets are answered only by the test', () => {
 });
 
 test('the author, the policies and the history are those of the test', () => {
-  assert.deepEqual([author(), policies(), history()], [null, [], []]);
+  assert.deepEqual([author(), policies(), history(), change.history()], [null, [], [], []]);
 
   const prod = { name: 'prod', digest: `sha256:${'0'.repeat(64)}` };
   fakeAuthor({ sudoUser: 'ada' });
@@ -62,4 +63,20 @@ test('the author, the policies and the history are those of the test', () => {
 
   fakeHistory(new Error('no leader'));
   assert.throws(history, /no leader/);
+});
+
+test('the metrics are those of the test', () => {
+  const [first, second, third] = fakeCluster().members();
+  assert.throws(() => memberMetric(first.id(), 'fsync'), /no metric `fsync`/);
+
+  fakeMetric(first.id(), 'fsync', { value: 120, rate: 0, quantile: 0.004 });
+  fakeMetric(second.id(), 'fsync', { value: 3 });
+  fakeMetric(third.id(), 'fsync', new Error('unreachable'));
+  assert.deepEqual(memberMetric(first.id(), 'fsync'), { value: 120, rate: 0, quantile: 0.004 });
+  assert.deepEqual(memberMetric(second.id(), 'fsync'), { value: 3, rate: undefined, quantile: undefined });
+  assert.equal(memberMetric(second.id(), 'fsync').quantile < 0.016, false);
+  assert.throws(() => memberMetric(third.id(), 'fsync'), /unreachable/);
+
+  assert.throws(() => fakeMetric(first.id(), 'fsync', { value: 1, quantil: 2 }), /unknown fact `quantil`/);
+  assert.throws(() => fakeMetric(first.id(), 'fsync', { rate: 1 }), /needs a number/);
 });

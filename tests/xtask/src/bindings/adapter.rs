@@ -10,7 +10,7 @@ use super::Generated;
 const FOLDER: &str = "runner/crates/devkit/src/authoring/wasi_adapter";
 
 /// The adapter's import for random bytes, and the function that replaces it in the variant that refuses them.
-const IMPORT: &str = r#"(import "runner:plugin/random@0.1.3" "bytes" (func $bytes (param i32 i32)))"#;
+const IMPORT: &str = r#"(import "runner:plugin/random@0.1.4" "bytes" (func $bytes (param i32 i32)))"#;
 const NO_IMPORT: &str = "(func $bytes (param i32 i32) (unreachable))";
 
 /// Assembles both modules: `deny.wasm` refuses random bytes; `deny-random.wasm` asks the host for them.

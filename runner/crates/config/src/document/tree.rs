@@ -167,6 +167,19 @@ impl Node {
         Some(entries.remove(at).0.location)
     }
 
+    /// Removes a key from each item of the list under `keys`.
+    pub(crate) fn take_from_items(&mut self, keys: &[&str], key: &str) {
+        match (&mut self.content, keys) {
+            (Content::List(items), []) => items.iter_mut().for_each(|item| _ = item.take(key)),
+            (Content::Mapping(entries), [first, rest @ ..]) => {
+                for (_, value) in entries.iter_mut().filter(|(name, _)| name.text == *first) {
+                    value.take_from_items(rest, key);
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Removes the key that this diagnostic is about. Returns `false` if there is none.
     pub(crate) fn remove(&mut self, diagnostic: &Diagnostic) -> bool {
         match &mut self.content {

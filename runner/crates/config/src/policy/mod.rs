@@ -19,6 +19,7 @@ pub use super::spelled::Spelled;
 
 mod backup;
 mod combination;
+pub(crate) mod metrics;
 mod model;
 mod quantity;
 mod read;

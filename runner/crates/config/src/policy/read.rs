@@ -3,11 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use runner_core::metrics::MetricQueries;
+use serde::Deserialize;
+
 use super::backup::Backup;
+use super::metrics;
 use super::model::JoinPolicy;
 use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
 
 const FORMAT: Format = Format::new("policy");
+
+/// The most plugin entries of one policy. Every entry is called for every decision.
+const MAX_ENTRIES: usize = 250;
 
 /// A policy, and the file that it was read from.
 #[derive(Clone, Debug)]
@@ -18,7 +25,14 @@ pub struct PolicyFile {
     pub policy: JoinPolicy,
     /// Documents of other kinds in the same file, which are ignored.
     pub passed_over: Vec<PassedOver>,
+    /// Those of each plugin entry.
+    metrics: Vec<MetricQueries>,
     document: Node,
+}
+
+#[derive(Deserialize)]
+struct OnlyMetrics {
+    spec: metrics::Entries,
 }
 
 /// A document that is not a policy.
@@ -80,8 +94,11 @@ impl PolicyFile {
             let what = format!("contains no JoinPolicy, only {}", kinds.join(", "));
             return Err(Diagnostic::of_file(path, what).hint(HOW_TO_BEGIN));
         };
-        let policy: JoinPolicy = document.decode(path)?;
-        let file = Self { path: path.to_owned(), policy, passed_over, document };
+        let policy: JoinPolicy =
+            metrics::remove_from(&document, &["spec", "plugins"]).decode(path).map_err(metrics::offer_key)?;
+        let diagnose = |keys: &[&str], what| document.diagnostic(path, &[&["spec"], keys].concat(), what);
+        let metrics = document.decode::<OnlyMetrics>(path)?.spec.check(diagnose)?;
+        let file = Self { path: path.to_owned(), policy, passed_over, metrics, document };
         file.check()?;
         Ok(file)
     }
@@ -97,6 +114,12 @@ impl PolicyFile {
         let mut value: serde_json::Value = self.document.decode(&self.path)?;
         value.sort_all_objects();
         Ok(value.to_string())
+    }
+
+    /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
+    #[doc(hidden)]
+    pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
+        self.metrics.get(plugin).cloned().unwrap_or_default()
     }
 
     /// Returns the policy file's folder. Relative paths in the policy are relative to it.
@@ -118,6 +141,10 @@ impl PolicyFile {
     /// Checks what the types cannot express: that names are unique, and that numbers are in range.
     fn check(&self) -> Result<(), Diagnostic> {
         let spec = &self.policy.spec;
+        if spec.plugins.len() > MAX_ENTRIES {
+            let what = format!("{} entries are more than the {MAX_ENTRIES} that a policy can have", spec.plugins.len());
+            return Err(self.diagnostic(&["spec", "plugins"], what).hint("one entry of CEL or Rego can have many rules"));
+        }
         let mut names = BTreeMap::new();
         for (i, plugin) in spec.plugins.iter().enumerate() {
             if let Some(name) = &plugin.name

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use runner_core::metrics::MetricQueries;
 use runner_core::runner;
 
 use super::certificates::{self, CertificateFiles};
 use super::model::{Profile, name_in_program};
 use super::trust;
 use crate::document::{Diagnostic, Format, Location, Node};
+use crate::policy::metrics;
 
 pub(super) const FORMAT: Format = Format::new("profile");
 
@@ -21,6 +23,8 @@ pub struct ProfileFile {
     pub profile: Profile,
     /// The table `[certificates]`. It is not in [`Profile`], which other programs build field by field.
     pub certificates: CertificateFiles,
+    /// Those of each plugin entry.
+    metrics: Vec<MetricQueries>,
     document: Node,
 }
 
@@ -51,13 +55,21 @@ impl ProfileFile {
             true => m.hint("a profile begins with `apiVersion = \"runner.dev/v1alpha1\"` and `name = \"…\"`"),
             false => m,
         };
-        let mut rest = document.clone();
+        let mut rest = metrics::remove_from(&document, &["plugins"]);
         rest.take(certificates::TABLE);
-        let profile: Profile = rest.decode(path).map_err(begin)?;
+        let profile: Profile = rest.decode(path).map_err(begin).map_err(metrics::offer_key)?;
         let certificates = CertificateFiles::decode(&document, path)?;
-        let file = Self { path: path.to_owned(), profile, certificates, document };
+        let metrics =
+            document.decode::<metrics::Entries>(path)?.check(|keys, what| document.diagnostic(path, keys, what))?;
+        let file = Self { path: path.to_owned(), profile, certificates, metrics, document };
         file.check()?;
         Ok(file)
+    }
+
+    /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
+    #[doc(hidden)]
+    pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
+        self.metrics.get(plugin).cloned().unwrap_or_default()
     }
 
     /// Returns the profile's folder. Plugins' sources are relative to it.

@@ -185,10 +185,10 @@ fn plugins_and_flags_that_cannot_be() {
     profile.toml:7:8: plugins[1].name: a is already the name of plugins[0]
     give each plugin its own name: verdicts and policies refer to plugins by name
     "##);
-    insta::assert_snapshot!(said("[[plugins]]\nsource = \"embedded:a\"\nsetings = {}\n"), @r##"
+    insta::assert_snapshot!(said("[[plugins]]\nsource = \"embedded:a\"\nsetings = {}\n"), @r"
     profile.toml:5:1: plugins[0].setings: unknown key `setings`
-    did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
-    "##);
+    did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn, metrics
+    ");
     insta::assert_snapshot!(said("[[plugins]]\nsource = \"embedded:a\"\n[plugins.limits]\ncpu = \"0s\"\n"), @r##"profile.toml:5:1: plugins[0].limits: the plugin cannot run with a limit of zero"##);
     insta::assert_snapshot!(said("adjustable = [\"b\"]\n[[plugins]]\nsource = \"embedded:a\"\n"), @r##"
     profile.toml:3:15: adjustable[0]: the profile has no mandatory plugin b to adjust
@@ -283,4 +283,11 @@ proptest! {
         is_answered(format!("{HEAD}[{}]", vec!["a"; depth.max(1)].join(".")).as_bytes());
         is_answered(format!("{HEAD}root = {}", "{a=".repeat(depth)).as_bytes());
     }
+}
+
+#[test]
+fn a_mandatory_plugin_can_name_metrics() {
+    let entry = "[[plugins]]\nsource = \"builtin:cel-rules\"\nmetrics = { fsync = { series = \"a\", quantile = 0.5 } }\n";
+    let file = ProfileFile::of_bytes(Path::new("profile.toml"), format!("{HEAD}{entry}").as_bytes()).unwrap();
+    assert_eq!(file.list_metrics(0)["fsync"].quantile, Some(0.5));
 }

@@ -2,6 +2,7 @@
 //! one.
 
 use crate::history::{ClusterHistory, HistoryWrite};
+use crate::metrics::{Scrape, Series};
 use crate::policy_keys::PolicyKeys;
 use async_trait::async_trait;
 use jiff::Timestamp;
@@ -125,4 +126,7 @@ pub trait Cluster: Send + Sync {
     /// Returns what a starting member shows on its metrics listener (`http://127.0.0.1:2381`) before its client port is
     /// open.
     async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics>;
+
+    /// Reads these series from the metrics of the member at this endpoint. Learners answer too.
+    async fn read_series(&self, endpoint: &str, series: &[Series]) -> Result<Scrape>;
 }

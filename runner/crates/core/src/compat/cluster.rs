@@ -5,6 +5,7 @@ use jiff::Timestamp;
 
 use crate::cluster::{self, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 use crate::history::{ClusterHistory, HistoryWrite};
+use crate::metrics::{Scrape, Series};
 use crate::policy_keys::PolicyKeys;
 use crate::requirement::Requirement;
 use crate::unchecked;
@@ -221,6 +222,12 @@ connect_traits! {
 
         async fn write_history(&self, endpoint: &str, write: &HistoryWrite) -> Result<Option<i64>> {
             require_builtin(&*self.0, endpoint)?.write_history(endpoint, write).await
+        }
+
+        async fn read_series(&self, endpoint: &str, series: &[Series]) -> Result<Scrape> {
+            let text = "this program's own implementation of Cluster cannot read a member's metrics";
+            let client = self.0.as_builtin().ok_or_else(|| ClusterError::new(Reason::Other, text, endpoint))?;
+            client.read_series(endpoint, series).await
         }
     }
 }

@@ -8,6 +8,7 @@ use tokio::sync::Mutex;
 use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
 use crate::cluster::{MemberId, View};
 use crate::event::Event;
+use crate::metrics::{MetricQuery, MetricsWindow};
 use crate::pipeline::{self, AddedRules, Answer, Finding, Newcomer, PolicyFeed, Refreshed, Sample, Verdict};
 use crate::policy_keys::{StoredEntry, refuse_stored};
 use crate::summary::{PolicySummary, UnusablePlugin};
@@ -99,9 +100,20 @@ connect_traits! {
     }
     only_released {}
     only_private {
-        fn set_context(&self, context: &Arc<ChangeContext>) {
+        fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow) {
             if let Some(engine) = self.0.as_builtin() {
-                engine.set_context(context);
+                engine.set_context(context, metrics);
+            }
+        }
+
+        fn list_metrics(&self) -> Vec<MetricQuery> {
+            self.0.as_builtin().map(pipeline::PolicyEngine::list_metrics).unwrap_or_default()
+        }
+
+        async fn has_notifier(&self) -> bool {
+            match self.0.as_builtin() {
+                Some(engine) => engine.has_notifier().await,
+                None => false,
             }
         }
 

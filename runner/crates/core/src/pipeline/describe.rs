@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use tokio::time::timeout;
 
 use super::findings::{self, Counts};
@@ -11,7 +12,8 @@ use super::plan::workflow::Role;
 use super::run::Run;
 use super::{Failure, Finding, NodeSource, recent_history};
 use crate::Problem;
-use crate::change::{Change, ChangeContext, Labels, Participant, find_contradiction};
+use crate::call_facts::CallFacts;
+use crate::change::{Change, Labels, Participant, find_contradiction};
 use crate::cluster::View;
 use crate::terms::Outcome;
 
@@ -55,8 +57,31 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
         }
     }
     recent_history::refresh(run, view).await?;
+    read_metrics(run, view).await;
     publish(run, Some(view));
     Ok(())
+}
+
+/// Gives the notifiers their facts at the end of a run, which may have ended before any plugin was asked.
+pub(super) async fn describe_end(run: &mut Run) {
+    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
+    if !join_all(engines.iter().map(|engine| engine.has_notifier())).await.contains(&true) {
+        return;
+    }
+    match run.view.clone().filter(|_| run.facts.history.is_some()) {
+        Some(view) => read_metrics(run, &view).await,
+        None => {
+            let engines = Vec::from_iter(engines.iter().map(Arc::as_ref));
+            run.facts = CallFacts::read(&engines, &*run.services.cluster, &run.endpoints, &run.plan.run).await;
+        }
+    }
+    publish_facts(run);
+}
+
+/// Reads the metrics that the plugins name, if the last reading is a second old.
+pub(super) async fn read_metrics(run: &mut Run, view: &View) {
+    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
+    run.facts.read_metrics(&Vec::from_iter(engines.iter().map(Arc::as_ref)), &*run.services.cluster, view).await;
 }
 
 /// Fails if the operator has given a label another value than the Node of the member that joins has.
@@ -80,12 +105,15 @@ pub(crate) async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<St
 /// Tells the plugins the change with these members, and reads no Node.
 pub(super) fn publish(run: &Run, view: Option<&View>) {
     let change = Arc::new(build_change(run, view));
-    let policies = run.judges().flat_map(|engine| engine.summarize().policies).map(|policy| policy.id).collect();
-    let context = Arc::new(ChangeContext::of_command(policies, run.history.shown.clone()));
     for engine in run.engines() {
         engine.set_change(&change);
-        engine.set_context(&context);
     }
+    publish_facts(run);
+}
+
+fn publish_facts(run: &Run) {
+    let policies = run.judges().flat_map(|engine| engine.summarize().policies).map(|policy| policy.id).collect();
+    run.facts.publish(&Vec::from_iter(run.engines().map(Arc::as_ref)), policies);
 }
 
 fn build_change(run: &Run, view: Option<&View>) -> Change {

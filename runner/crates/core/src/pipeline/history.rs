@@ -42,7 +42,7 @@ pub(super) async fn open(run: &mut Run, list: MemberList, request: MemberRequest
         // The view of a removal may be older than the history that was read for its plugins.
         let is_fresh = request.role != MemberRole::Absent || run.history.read.is_none();
         let fresh = run.endpoints.first().filter(|_| is_fresh).map(|endpoint| (endpoint.clone(), list));
-        let is_conditional = is_judged && run.history.shown_with.is_some() && matches!(run.history.shown, Some(Ok(_)));
+        let is_conditional = is_judged && run.history.shown_with.is_some() && matches!(run.facts.history, Some(Ok(_)));
         let cancel = run.cancel.clone();
         let written = cancel.run_until_cancelled(write(run, &draft, fresh, Scope::Members, is_conditional)).await;
         // The end of the run tries again, and warns.

@@ -9,11 +9,10 @@ use tokio::time::{Instant, timeout};
 use super::run::Run;
 use super::run::state::Due;
 use super::{Failure, history};
+use crate::call_facts::HISTORY_TIMEOUT;
+use crate::change::Occasion;
 use crate::cluster::{MemberId, MemberList, Result, View};
 use crate::history::{ClusterHistory, Members, RecentHistory, Scope};
-
-/// How long a read may delay a repair, which needs no history.
-const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How often the history is read during a wait for an approval, and after a failure.
 const READ_INTERVAL: Duration = Duration::from_secs(5);
@@ -26,7 +25,7 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
     }
     let read = match run.history.failure.clone() {
         Some(why) => Err(format!("cannot be written, so it may lack a run beside this one: {why}")),
-        None => match run.unless_interrupted(timeout(READ_TIMEOUT, Box::pin(read(run, view)))).await? {
+        None => match run.unless_interrupted(timeout(HISTORY_TIMEOUT, Box::pin(read(run, view)))).await? {
             Ok(read) => read.map_err(|error| format!("cannot be read: {error}")),
             Err(_) => Err("cannot be read: etcd has not answered in time".to_owned()),
         },
@@ -36,8 +35,8 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
         Err(why) => (None, Err(format!("the cluster's history {why}"))),
     };
 
-    let has_changed = run.history.shown.as_ref().is_some_and(|before| before.as_ref().ok() != shown.as_ref().ok());
-    (run.history.read, run.history.shown, run.history.shown_with) = (stored, Some(shown), Some((voters, Instant::now())));
+    let has_changed = run.facts.history.as_ref().is_some_and(|before| before.as_ref().ok() != shown.as_ref().ok());
+    (run.history.read, run.facts.history, run.history.shown_with) = (stored, Some(shown), Some((voters, Instant::now())));
     if has_changed {
         run.checks.answered_at = None;
     }
@@ -46,12 +45,12 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
 
 fn is_due(run: &Run, view: &View, voters: &[MemberId]) -> bool {
     let kind = run.workflow.change_kind();
-    let is_polled = run.checks.due == Due::Checks || matches!(run.history.shown, Some(Err(_)));
+    let is_polled = run.checks.due == Due::Checks || matches!(run.facts.history, Some(Err(_)));
     let is_old = |(seen, at): &(Vec<MemberId>, Instant)| {
         (seen != voters && run.is_judged(view)) || (is_polled && at.elapsed() >= READ_INTERVAL)
     };
     !run.checks.is_redundant
-        && run.engines().any(|engine| engine.is_asked_about(kind))
+        && run.engines().any(|engine| engine.is_asked_about(kind) || engine.is_told(Occasion::Start))
         && run.history.shown_with.as_ref().is_none_or(is_old)
 }
 

@@ -14,6 +14,7 @@ use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
 use super::{AddedRules, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services, SuccessorNode};
+use crate::call_facts::CallFacts;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::terms::Outcome;
@@ -69,6 +70,8 @@ pub(super) struct Run {
     pub(super) add: AddState,
     pub(super) member: MemberState,
     pub(super) history: HistoryState,
+    /// What the plugins learn besides the members and the change.
+    pub(super) facts: CallFacts,
     pub(super) reports: Reports,
     pub(super) started: Instant,
 }
@@ -107,6 +110,7 @@ impl Run {
             add: AddState { settles_at, ..AddState::default() },
             member: MemberState { promotion_sent, ..MemberState::default() },
             history: HistoryState::default(),
+            facts: CallFacts::default(),
             reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
         }

@@ -10,10 +10,10 @@ use super::files::{self, Carried};
 use runner_core::Problem;
 
 /// The contract's version.
-pub const VERSION: &str = "0.1.3";
+pub const VERSION: &str = "0.1.4";
 
 /// The versions that a plugin's sources may name, oldest first.
-pub const SUPPORTED_VERSIONS: &[&str] = &[DEFAULT_EXPORT_VERSION, "0.1.2", VERSION];
+pub const SUPPORTED_VERSIONS: &[&str] = &[DEFAULT_EXPORT_VERSION, "0.1.2", "0.1.3", VERSION];
 
 /// The first two of [`SUPPORTED_VERSIONS`]. It cannot grow, because its length is part of its released type.
 pub const VERSIONS: [&str; 2] = [DEFAULT_EXPORT_VERSION, "0.1.2"];
@@ -41,6 +41,17 @@ const FILES_0_1_2: &[Carried] = &[
     ("probes.wit", include_str!("../../../../../wit/released/0.1.2/probes.wit")),
     ("random.wit", include_str!("../../../../../wit/released/0.1.2/random.wit")),
     ("secrets.wit", include_str!("../../../../../wit/released/0.1.2/secrets.wit")),
+];
+
+const FILES_0_1_3: &[Carried] = &[
+    ("change.wit", include_str!("../../../../../wit/released/0.1.3/change.wit")),
+    ("etcd.wit", include_str!("../../../../../wit/released/0.1.3/etcd.wit")),
+    ("http.wit", include_str!("../../../../../wit/released/0.1.3/http.wit")),
+    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.3/kubernetes.wit")),
+    ("plugin.wit", include_str!("../../../../../wit/released/0.1.3/plugin.wit")),
+    ("probes.wit", include_str!("../../../../../wit/released/0.1.3/probes.wit")),
+    ("random.wit", include_str!("../../../../../wit/released/0.1.3/random.wit")),
+    ("secrets.wit", include_str!("../../../../../wit/released/0.1.3/secrets.wit")),
 ];
 
 /// The name of every project's world, in the package [`PACKAGE`].
@@ -92,6 +103,7 @@ pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
 fn find_files(version: &str) -> Result<&'static [Carried], Problem> {
     match version {
         VERSION => Ok(files::CONTRACT),
+        "0.1.3" => Ok(FILES_0_1_3),
         "0.1.2" => Ok(FILES_0_1_2),
         DEFAULT_EXPORT_VERSION => Ok(FILES_0_1_1),
         _ => Err(Problem::new(format!("this runner has no contract {version}"))
@@ -179,8 +191,8 @@ mod tests {
     #[test]
     fn a_world_has_the_roles_and_capabilities_that_are_declared() {
         let text = world(&project(&[Role::Promotion], &[Capability::Http]));
-        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.3;\n  import \
-                        runner:plugin/http@0.1.3;\n}\n";
+        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.4;\n  import \
+                        runner:plugin/http@0.1.4;\n}\n";
         assert_eq!(text, expected);
     }
 
@@ -207,7 +219,7 @@ mod tests {
             let of_package = wit_component::decode(&encode_package(version).unwrap()).unwrap();
             assert_eq!(printed(of_package.resolve()), printed(&of_files));
         }
-        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use one of 0.1.1, 0.1.2, 0.1.3"]);
+        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use one of 0.1.1, 0.1.2, 0.1.3, 0.1.4"]);
     }
 
     #[test]
@@ -221,10 +233,10 @@ mod tests {
         assert_eq!(exports.len(), Role::ALL.len() + 1, "{exports:?}");
         let imports = names(&mut world.imports.keys());
         for capability in Capability::ALL {
-            assert!(imports.contains(&format!("runner:plugin/{}@0.1.3", capability.name())), "{imports:?}");
+            assert!(imports.contains(&format!("runner:plugin/{}@0.1.4", capability.name())), "{imports:?}");
         }
         let released =
             include_str!("../../../../../wit/plugin.wit").lines().find_map(|l| l.strip_prefix("package runner:plugin@"));
-        assert_eq!(released, Some("0.1.3;"), "contract::VERSION is the contract's");
+        assert_eq!(released, Some("0.1.4;"), "contract::VERSION is the contract's");
     }
 }

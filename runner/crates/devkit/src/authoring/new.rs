@@ -56,7 +56,7 @@ fn files_of(project: &Project) -> Result<Vec<(String, String)>, Problem> {
     if files::TEMPLATES.iter().all(|(path, _)| !path.starts_with(&format!("{}/", project.language))) {
         return Err(Problem::new(format!("there is no template for {} yet", project.language.title())));
     }
-    let mut found = vec![(PROJECT_FILE.to_owned(), project.text())];
+    let mut found = vec![(PROJECT_FILE.to_owned(), project.text() + &describe_template(&project.roles))];
     let language = format!("{}/", project.language);
     let several = project.roles.len() > 1;
     for (path, text) in files::TEMPLATES {
@@ -171,4 +171,23 @@ fn rust_root(project: &Project) -> String {
     }
     let exported: Vec<&str> = names.iter().map(|(_, _, role)| *role).collect();
     text + &format!("\nrunner_plugin::export!(Roles: {});\n", exported.join(", "))
+}
+
+/// Returns the part of the project file that `plugin inspect` shows.
+fn describe_template(roles: &[Role]) -> String {
+    let (description, settings) = match roles {
+        [Role::HealthCheck] => (
+            "Checks that every voter answers, and that enough voters may be lost.",
+            r#"{ minFaultTolerance = "How many voters the cluster must be able to lose." }"#,
+        ),
+        [Role::Promotion] => (
+            "Approves a learner whose newest samples are close to the leader.",
+            r#"{ maxLag = "How many entries the learner may be behind.", samples = "How many samples must be good." }"#,
+        ),
+        [Role::Notifier] => ("Logs what has happened.", r#"{ prefix = "The text before every message." }"#),
+        _ => ("", "{}"),
+    };
+    format!(
+        "# What an operator sees who inspects the component.\nversion = \"0.1.0\"\ndescription = {description:?}\nsettings = {settings}\n"
+    )
 }

@@ -1,5 +1,6 @@
 //! The project file, `runner-plugin.toml`: the plugin's name, the language it is written in, and what it promises.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -8,7 +9,7 @@ use runner_config::document::{Diagnostic, Format};
 use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::runner;
-use runner_host::Role;
+use runner_host::{About, Role};
 
 /// The project file's name.
 pub const PROJECT_FILE: &str = "runner-plugin.toml";
@@ -42,6 +43,10 @@ struct Keys {
     roles: Vec<Role>,
     #[serde(default)]
     capabilities: Vec<Capability>,
+    version: Option<String>,
+    description: Option<String>,
+    #[serde(default)]
+    settings: BTreeMap<String, String>,
 }
 
 /// A language that plugins are written in.
@@ -128,7 +133,7 @@ impl Project {
         let file = dir.join(PROJECT_FILE);
         let document = FORMAT.toml(&file, bytes)?;
         let at = |keys: &[&str], what: String| document.diagnostic(&file, keys, what);
-        let Keys { name, language, roles, capabilities } = document.decode(&file)?;
+        let Keys { name, language, roles, capabilities, .. } = document.decode(&file)?;
         valid_name(&name).map_err(|why| at(&["name"], why))?;
         if roles.is_empty() {
             return Err(at(&["roles"], "it must name at least one role".to_owned()));
@@ -140,6 +145,17 @@ impl Project {
         twice("roles", roles.iter().map(|role| role.name()).collect())?;
         twice("capabilities", capabilities.iter().map(|capability| capability.name()).collect())?;
         Ok(Self { dir: dir.to_owned(), name, language, roles, capabilities })
+    }
+
+    /// Reads what the project file says about the plugin. A project that another program has made may have no such file.
+    pub(super) fn read_about(&self) -> Result<About, Problem> {
+        let file = self.dir.join(PROJECT_FILE);
+        if !file.exists() {
+            return Ok(About::default());
+        }
+        let decode = |bytes: &[u8]| FORMAT.toml(&file, bytes)?.decode::<Keys>(&file);
+        let Keys { version, description, settings, .. } = FORMAT.parse_with(&FORMAT.read(&file)?, decode)?;
+        Ok(About { version, description, settings })
     }
 
     /// Returns the text of the project file.
@@ -212,7 +228,7 @@ mod tests {
         let at = |line: &str| error(&format!("name = \"p\"\nlanguage = \"js\"\n{line}\n"));
         insta::assert_snapshot!(at("  rolls = []"), @r"
         p/runner-plugin.toml:3:3: rolls: unknown key `rolls`
-        hint: did you mean `roles`? expected one of name, language, roles, capabilities
+        hint: did you mean `roles`? expected one of name, language, roles, capabilities, version, description, settings
         ");
         insta::assert_snapshot!(at(r#"roles = ["promotion", "notify"]"#), @r"
         p/runner-plugin.toml:3:23: roles[1]: unknown value `notify`

@@ -45,7 +45,7 @@ pub(super) fn add_change(facts: &mut Value, change: &Change) {
     facts["change"] = described;
 }
 
-/// Adds the author and the history to a scenario's change. The recording of an earlier release has neither.
+/// Adds the author, the history and the metrics to a scenario's change. The recording of an earlier release has none of them.
 pub(super) fn add_context(change: &mut Value, context: &ChangeContext) {
     let Some(author) = &context.author else { return };
     change["author"] = json!(author);
@@ -53,6 +53,12 @@ pub(super) fn add_context(change: &mut Value, context: &ChangeContext) {
     match &context.history {
         Ok(entries) => change["history"] = entries.iter().map(|entry| drop_nulls(json!(entry))).collect(),
         Err(why) => change["historyError"] = why.as_str().into(),
+    }
+    for (name, members) in &context.metrics {
+        for (id, measured) in members {
+            change["metrics"][name][id.to_string()] =
+                measured.as_ref().map_or_else(|why| json!({ "error": why }), |it| json!(it));
+        }
     }
 }
 
@@ -143,6 +149,7 @@ mod tests {
             "change: {standby: true}",
             "change: {author: {user: '0', sudoUser: ops}, history: [{operation: unrecorded, ago: 2h}, {ago: 1m, labels: {a: 'no'}}]}",
             "change: {historyError: permission denied, policies: [{name: p, digest: 'sha256:1'}]}",
+            "change: {metrics: {fsync: {cp-1: {value: 3, rate: 0.5, quantile: 0.004}, cp-2: {error: no answer}}}}",
             "change: {operation: promote}",
             "change: {operation: remove, leaving: cp-2}",
             "change: {operation: remove, leaving: cp-2, leavingIsLost: true, initiator: watcher}",

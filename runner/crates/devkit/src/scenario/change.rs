@@ -5,6 +5,7 @@ use serde::Deserialize;
 use super::facts::NewcomerFacts;
 use super::file::{At, Scenario};
 use super::history::{AuthorFacts, EntryFacts};
+use super::metrics::MetricsFacts;
 use runner_config::document::Diagnostic;
 use runner_core::change::{ChangeKind, InitiatorKind, Labels};
 use runner_core::requirement::PolicyId;
@@ -38,6 +39,7 @@ pub struct ChangeFacts {
     pub(super) policies: Vec<PolicyId>,
     pub(super) history: Vec<EntryFacts>,
     pub(super) history_error: Option<String>,
+    pub(super) metrics: MetricsFacts,
 }
 
 impl Default for ChangeFacts {
@@ -55,6 +57,7 @@ impl Default for ChangeFacts {
             policies: Vec::new(),
             history: Vec::new(),
             history_error: None,
+            metrics: MetricsFacts::new(),
         }
     }
 }
@@ -65,12 +68,19 @@ impl ChangeFacts {
         self.operation != ChangeKind::Remove && !self.standby
     }
 
+    /// Whether it has more than the facts that every call gets.
+    fn describes_run(&self) -> bool {
+        let Self { author, policies, history, history_error, metrics, .. } = self.clone();
+        *self != Self { author, policies, history, history_error, metrics, ..Self::default() }
+    }
+
     /// Refuses what no run can be.
     pub(super) fn check(&self, scenario: &Scenario, at: At<'_>) -> Result<(), Diagnostic> {
         let operation = self.operation;
         let refuse = |keys: &[&str], what: &str, hint: &str| Err(at(keys, what.to_owned()).hint(hint));
-        if scenario.is_voter_news() {
-            return refuse(&["change"], "the news of a voter is about no change", "omit `change`");
+        if scenario.is_voter_news() && self.describes_run() {
+            let hint = "omit `change`, or give only its `author`, `policies`, `history`, `historyError` and `metrics`";
+            return refuse(&["change"], "the news of a voter is about no change", hint);
         }
         match (&self.leaving, matches!(operation, ChangeKind::Replace | ChangeKind::Remove)) {
             (None, true) => {

@@ -29,6 +29,7 @@ mod history;
 mod host_calls;
 mod http_match;
 mod junit;
+mod metrics;
 mod pattern;
 mod policy;
 mod read;

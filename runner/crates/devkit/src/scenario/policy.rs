@@ -9,9 +9,10 @@ use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::run::Heard;
 use super::situation::{Mistake, Situation};
-use runner_core::change::Triggers;
+use runner_core::change::{ChangeContext, Triggers};
 use runner_core::decision::{Round, Ruling, conclude_checks, conclude_round};
 use runner_core::event::EventKind;
+use runner_core::metrics::MetricQueries;
 use runner_core::pipeline::{Answer, FailurePolicy, Mode, Outcome, Severity};
 use runner_core::terms::VerdictKind;
 use runner_host::{Answered, CallContext, PluginConfig, Question, Role, StandalonePlugin};
@@ -22,6 +23,7 @@ pub struct PolicyPlugin {
     config: PluginConfig,
     triggers: Triggers,
     is_mandatory: bool,
+    metrics: MetricQueries,
 }
 
 /// One run of a scenario.
@@ -69,8 +71,29 @@ pub async fn play_policy(scenario: &Scenario, file: &str, plugins: &[PolicyPlugi
 impl PolicyPlugin {
     /// Combines a component with what the policy says about it. An override does not apply to a mandatory plugin.
     pub fn new(component: StandalonePlugin, config: PluginConfig, triggers: Triggers, is_mandatory: bool) -> Self {
-        Self { component, config, triggers, is_mandatory }
+        Self { component, config, triggers, is_mandatory, metrics: MetricQueries::new() }
     }
+
+    /// Lets the plugin see these metrics of a scenario.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_metrics(self, metrics: MetricQueries) -> Self {
+        Self { metrics, ..self }
+    }
+}
+
+/// Leaves out what a run would not read for an entry with these queries.
+fn select_metrics(context: &ChangeContext, queries: &MetricQueries) -> ChangeContext {
+    let mut own = context.clone();
+    own.metrics.clear();
+    for (name, query) in queries {
+        let mut members = context.metrics.get(name).cloned().unwrap_or_default();
+        if query.quantile.is_none() {
+            members.values_mut().flatten().for_each(|measured| measured.quantile = None);
+        }
+        own.metrics.insert(name.clone(), members);
+    }
+    own
 }
 
 impl Trial<'_> {
@@ -113,7 +136,7 @@ impl Trial<'_> {
     ) -> Result<Vec<(Answer<T>, Mode)>, String> {
         let change = &situation.change;
         let mut answers = Vec::new();
-        for PolicyPlugin { component, config, triggers, is_mandatory } in self.plugins {
+        for PolicyPlugin { component, config, triggers, is_mandatory, metrics } in self.plugins {
             let has_role = question.role().is_some_and(|role| component.roles().contains(&role));
             if !has_role || !triggers.is_asked_about(change.operation) {
                 continue;
@@ -132,7 +155,12 @@ impl Trial<'_> {
                 sink: heard.clone(),
             };
             let call = component
-                .ask_with(Some(Arc::clone(change)), Arc::clone(&situation.context), context, question.clone())
+                .ask_with(
+                    Some(Arc::clone(change)),
+                    Arc::new(select_metrics(&situation.context, metrics)),
+                    context,
+                    question.clone(),
+                )
                 .await;
             self.log.extend(heard.lines().into_iter().map(|line| format!("{name}: {line}")));
             let call = call.map_err(|problem| problem.message)?;

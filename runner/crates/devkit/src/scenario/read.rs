@@ -181,7 +181,7 @@ mod tests {
             ),
             (&format!("newcomer: {{name: x}}\n{removal}"), "2:11: newcomer: no member joins in a removal"),
             (&format!("{removal}\nsamples: {{lag: [0]}}"), "2:21: change.operation: no member is promoted"),
-            ("change: {}\nevents: [{kind: voter-lost}]", "2:9: change: the news of a voter is about no change"),
+            ("change: {run: r}\nevents: [{kind: voter-lost}]", "2:9: change: the news of a voter is about no change"),
             ("settings: {a: 1}", "2:11: settings: a policy's scenario cannot have this"),
             ("samples: {lag: []}", "2:10: samples: a run has at least one sample"),
         ] {

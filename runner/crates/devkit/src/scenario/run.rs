@@ -181,10 +181,11 @@ impl Play<'_> {
         }
         let role = self.role()?;
         let situation = Situation::new(scenario, role).map_err(Mistake::describe)?;
-        if role != Role::Notifier || !scenario.is_voter_news() {
-            self.change = (!scenario.is_command_news()).then(|| Arc::clone(&situation.change));
-            self.change_context = Arc::clone(&situation.context);
+        let is_voter_news = role == Role::Notifier && scenario.is_voter_news();
+        if !is_voter_news && !scenario.is_command_news() {
+            self.change = Some(Arc::clone(&situation.change));
         }
+        self.change_context = Arc::clone(&situation.context);
         let question = match role {
             Role::HealthCheck => situation.to_health_check(),
             Role::Promotion => situation.to_promotion().ok_or("no member is promoted in a removal")?,

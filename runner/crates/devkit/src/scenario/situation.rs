@@ -7,6 +7,7 @@ use super::change::ChangeFacts;
 use super::cluster::{ClusterFacts, MemberFacts, MemberRole, RAFT_INDEX, find};
 use super::facts::{LagFacts, SamplesFacts};
 use super::file::Scenario;
+use super::metrics::describe_metrics;
 use super::shorthand::Time;
 use runner_core::change::{Change, ChangeContext, ChangeKind, InitiatorKind, find_contradiction};
 use runner_core::cluster::{Member, MemberId, MemberView, View};
@@ -52,8 +53,15 @@ impl Situation {
         let listed = builder.settle_joining(role, &window)?;
         let newcomer = builder.describe_newcomer(listed.and_then(|id| builder.view.get(id)));
         let change = builder.describe_change(listed, is_lost)?;
-        let context =
+        let mut context =
             builder.change.describe_context(scenario.now).map_err(|what| Mistake { keys: &["change", "history"], what })?;
+        let mut metrics = builder.change.metrics.clone();
+        if listed.is_none() {
+            // The health checks are asked before the newcomer is a member.
+            metrics.values_mut().for_each(|members| _ = members.remove(&newcomer.name));
+        }
+        context.metrics =
+            describe_metrics(&metrics, &builder.view).map_err(|what| Mistake { keys: &["change", "metrics"], what })?;
 
         // A member that is down, or a learner, leaves before its successor is added. A successor that runs already is
         // judged while the old member is still listed.

@@ -2,6 +2,7 @@
 
 use runner_core::change::{Change, Labels, Participant};
 use runner_core::history::RecentEntry;
+use runner_core::metrics::{Measurement, find_measurement};
 use runner_core::requirement::PolicyId;
 use runner_core::summary::Author;
 
@@ -125,6 +126,15 @@ impl wit::Host for Ctx {
         self.host_call()?;
         match self.subject.context.history.clone() {
             Ok(entries) => entries.into_iter().map(|entry| self.give_entry(entry)).collect::<Result<_>>().map(Ok),
+            Err(why) => self.text(why).map(Err),
+        }
+    }
+
+    fn member_metric(&mut self, id: String, name: String) -> Result<std::result::Result<wit::Measurement, String>> {
+        self.host_call()?;
+        self.meter.take(id.len() + name.len())?;
+        match find_measurement(&self.subject.context.metrics, &id, &name) {
+            Ok(Measurement { value, rate, quantile }) => Ok(Ok(wit::Measurement { value, rate, quantile })),
             Err(why) => self.text(why).map(Err),
         }
     }

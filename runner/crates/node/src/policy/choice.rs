@@ -10,19 +10,17 @@ use runner_core::pipeline::{Failure, FailurePolicy};
 use runner_core::requirement::AppliedPolicy;
 use runner_core::terms::Word as _;
 use runner_core::{invisible, user_file};
-use runner_host as plugins;
 use runner_host::Told;
-use runner_supply as supply;
 use serde::{Deserialize, Serialize};
 
-use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
 use super::effective::{GivenTimeout, find_looser_plugin};
 use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
 use super::request::{PolicyRequest, is_policy};
+use super::resolver;
 use crate::defaults::Defaults;
-use crate::paths::locate_component;
+use crate::paths::is_same_file;
 use crate::setup::planned::RunLimits;
 
 /// The largest file with settings, in bytes.
@@ -57,6 +55,9 @@ pub struct PluginInput {
     /// Who has set the time for an approval, for the cluster's policies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approval_timeout: Option<GivenTimeout>,
+    /// The names of the plugins that the command line has added. Only messages need them.
+    #[serde(skip)]
+    pub without_policy: Vec<String>,
     /// Shared by all runs of a watcher.
     #[serde(skip)]
     pub told: Arc<Told>,
@@ -122,20 +123,16 @@ impl PolicyRequest {
         let mut plugins = mandatory.plugins.clone();
         plugins.extend(of_policies);
         let ruled = plugins.len();
-        let (locked, paths): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| names_locked(path));
-        for path in locked {
-            let source = path.to_string_lossy();
-            let resolved = supply::resolve(&source, store.as_ref()).map_err(Failure::from);
-            plugins.push(ChosenPlugin::resolved(
-                resolved.map_err(|failure| builtins::suggest(failure.problem, &source).into_failure(failure.outcome))?,
-            ));
-        }
-        for path in plugins::find(&paths).map_err(Failure::bad_input)? {
-            plugins
-                .push(ChosenPlugin::resolved(supply::resolve_file(&locate_component(Path::new(""), path), store.as_ref())?));
+        for source in &paths {
+            for resolved in resolver::resolve(source, Path::new(""), store.as_ref())? {
+                if !plugins[ruled..].iter().any(|earlier| is_same_file(&earlier.path, &resolved.path)) {
+                    plugins.push(ChosenPlugin::resolved(resolved));
+                }
+            }
         }
         mandatory.drop_repeated(&mut plugins);
         refuse_twins(&plugins)?;
+        let without_policy = plugins.iter().skip(ruled).map(|plugin| plugin.name.clone()).collect();
         self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
         plugins.sort_by_key(|plugin| plugin.order);
 
@@ -164,6 +161,7 @@ impl PolicyRequest {
             labels: self.labels.clone(),
             override_reason: self.override_reason.clone(),
             approval_timeout: self.find_approval_timeout(&spec),
+            without_policy,
             ..PluginInput::default()
         };
         let source = source.following(&plugins);
@@ -241,12 +239,6 @@ pub(crate) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin
         }
     }
     own
-}
-
-/// Whether this names a plugin of the store: `oci://…`, or a name that is not a file.
-fn names_locked(path: &Path) -> bool {
-    let text = path.to_string_lossy();
-    supply::Source::is_oci(&text) || (!path.exists() && supply::may_be_name(&text))
 }
 
 fn refuse_twins(plugins: &[ChosenPlugin]) -> Result<(), Failure> {

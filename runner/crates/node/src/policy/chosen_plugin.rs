@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use runner_config::grants::Grants;
 use runner_core::change::Triggers;
+use runner_core::metrics::MetricQueries;
 use runner_core::pipeline::{Failure, FailurePolicy, Mode, Waiver};
 use runner_host::{Builtin, Embedded, Limits, PluginConfig, PluginSource, Role};
 use runner_supply::Resolved;
@@ -35,6 +36,8 @@ pub struct ChosenPlugin {
     pub waivers: Vec<Waiver>,
     #[serde(default, skip_serializing_if = "Triggers::is_default")]
     pub triggers: Triggers,
+    #[serde(default, skip_serializing_if = "MetricQueries::is_empty")]
+    pub metrics: MetricQueries,
     /// The profile that makes the plugin mandatory, if any.
     #[serde(default)]
     pub mandatory: Option<String>,
@@ -67,6 +70,7 @@ impl ChosenPlugin {
             order: 0,
             waivers: Vec::new(),
             triggers: Triggers::default(),
+            metrics: MetricQueries::new(),
             mandatory: None,
             embedded: None,
             builtin_digest: None,

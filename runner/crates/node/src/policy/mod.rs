@@ -14,6 +14,7 @@ pub mod plugin_entries;
 pub mod policy_source;
 pub mod profile_rules;
 pub mod request;
+pub mod resolver;
 pub mod rule_files;
 pub mod set;
 pub mod store;

@@ -9,16 +9,15 @@ use runner_core::pipeline::{Failure, Waiver};
 use runner_core::requirement::PolicyId;
 use runner_host as plugins;
 use runner_host::Limits;
-use runner_supply as supply;
 use runner_supply::{Digest, Resolved, Store};
 
-use super::builtins;
 use super::chosen_plugin::ChosenPlugin;
+use super::resolver;
 use super::rule_files::RuleFiles;
 use crate::paths::{absolute, locate_component};
 
 /// Returns what a policy grants the plugin in this file.
-pub fn granted(policy: &Path, component: &Path) -> Result<Grants, Failure> {
+pub fn granted(policy: &Path, component: &Path, store: Option<&Store>) -> Result<Grants, Failure> {
     let file = PolicyFile::read(&absolute(policy.to_owned())).map_err(Failure::bad_input)?;
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| absolute(path.to_owned()));
     let of_file = |plugin: &&policy::Plugin| real(&locate_component(file.folder(), &plugin.source.0)) == real(component);
@@ -26,8 +25,13 @@ pub fn granted(policy: &Path, component: &Path) -> Result<Grants, Failure> {
         let folder = real(&file.folder().join(&plugin.source.0));
         folder.is_dir() && real(component).parent() == Some(&folder)
     };
+    let of_store = |plugin: &&policy::Plugin| {
+        let found = resolver::resolve(Path::new(&plugin.source.0), file.folder(), store);
+        found.iter().flatten().any(|resolved| real(&resolved.path) == real(component))
+    };
     let plugins = &file.policy.spec.plugins;
-    let plugin = plugins.iter().find(of_file).or_else(|| plugins.iter().find(of_folder)).ok_or_else(|| {
+    let found = plugins.iter().find(of_file).or_else(|| plugins.iter().find(of_folder));
+    let plugin = found.or_else(|| plugins.iter().find(of_store)).ok_or_else(|| {
         let text = format!("{} has no plugin whose source is {}", policy.display(), component.display());
         Failure::bad_input(text).hint("a plugin that is not in the policy is granted nothing")
     })?;
@@ -56,6 +60,7 @@ pub fn read_entries(
         let read = |resolved: Resolved| {
             let digest = resolved.digest.to_string();
             let mut plugin = applied(file.folder(), plugin, ChosenPlugin::resolved(resolved));
+            plugin.metrics = file.list_metrics(index);
             if let serde_json::Value::Object(settings) = &mut plugin.settings {
                 plugin.rule_files = rule_files.inline(&plugin.path, settings).map_err(|what| at("settings", what))?;
             }
@@ -91,37 +96,24 @@ pub fn components(
     store: Option<&Store>,
     at: &dyn Fn(&str, String) -> Diagnostic,
 ) -> Result<Vec<Resolved>, Diagnostic> {
-    let refused = |error: runner_core::Problem| {
-        let mut diagnostic = at("source", error.message);
-        diagnostic.hints = error.hints;
+    let found = resolver::resolve(Path::new(&plugin.source.0), folder, store).map_err(|failure| {
+        let mut diagnostic = at("source", failure.problem.message);
+        diagnostic.hints = failure.problem.hints;
         diagnostic
-    };
-    let from_store = |source: &str| {
-        supply::resolve(source, store)
-            .map(|resolved| vec![resolved])
-            .map_err(|e| refused(builtins::suggest(e.into(), source)))
-    };
-    if plugin.source.oci().is_some() {
-        return from_store(&plugin.source.0);
-    }
-    let path = locate_component(folder, &plugin.source.0);
-    if !path.exists() && supply::may_be_name(&plugin.source.0) {
-        return from_store(&plugin.source.0);
-    }
-    let found = plugins::find(std::slice::from_ref(&path)).map_err(refused)?;
+    })?;
     let own =
         [("name", plugin.name.is_some()), ("digest", plugin.digest.is_some()), ("settings", !plugin.settings.is_empty())];
     if found.len() > 1
         && let Some((key, _)) = own.into_iter().find(|(_, given)| *given)
     {
+        let path = locate_component(folder, &plugin.source.0);
         let what =
             format!("the directory {} holds {} components, but this key is for a single one", path.display(), found.len());
         let mut diagnostic = at(key, what);
         diagnostic.hints.push("write a separate entry for each such component, with its file as the source".to_owned());
         return Err(diagnostic);
     }
-    let resolve = |path: PathBuf| supply::resolve_file(&path, store).map_err(|e| refused(e.into()));
-    found.into_iter().map(resolve).collect()
+    Ok(found)
 }
 
 /// Applies an entry to its plugin. Paths in the grants are relative to `folder`.

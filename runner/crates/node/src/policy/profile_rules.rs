@@ -70,6 +70,7 @@ impl Mandatory {
             };
             let mut chosen = plugin_entries::applied(profile.folder(), plugin, chosen);
             (chosen.name, chosen.mandatory) = (name, Some(profile.title()));
+            chosen.metrics = profile.list_metrics(i);
             chosen.digest = chosen.digest.or_else(|| chosen.builtin_digest.clone());
             plugins.push(chosen);
         }
@@ -130,6 +131,9 @@ impl Mandatory {
         }
         if entry.grants != Grants::default() {
             return Err(refused("grants", "which alone sets its grants"));
+        }
+        if !file.list_metrics(i).is_empty() {
+            return Err(refused("metrics", "which alone names its metrics"));
         }
         if entry.limits != policy::Limits::default() {
             return Err(refused("limits", "which alone sets its limits"));

@@ -1,8 +1,7 @@
 //! Tells notifiers of a command that does not go through the pipeline: a recovery, or a change of the cluster's policies.
 
-use std::sync::Arc;
-
-use runner_core::change::{ChangeContext, Occasion};
+use runner_core::call_facts::describe_call;
+use runner_core::change::Occasion;
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
 use runner_core::requirement::PolicyId;
@@ -30,12 +29,12 @@ impl RunConfig {
         if self.plugins.is_empty() {
             return Ok(Vec::new());
         }
-        let notifiers = self.load_plugins(self.make_quiet_place(endpoints)?, program)?;
-        let policies = changed.unwrap_or_else(|| self.policies.iter().map(|policy| policy.id.clone()).collect());
-        notifiers.set_context(&Arc::new(ChangeContext::of_command(policies, None)));
+        let place = self.make_quiet_place(endpoints)?;
+        let notifiers = self.load_plugins(place.clone(), program)?;
 
         // The time to compile a notifier does not count, as in a run.
         notifiers.is_partly_ready().await;
+        describe_call(&notifiers, &*place.cluster, &place.endpoints, changed).await;
         let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify_of_milestones(milestones)).await else {
             return Ok(vec!["a notifier has not answered in time".to_owned()]);
         };

@@ -7,11 +7,12 @@ use async_trait::async_trait;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
 use runner_config::grants::Grants;
 use runner_core::Problem;
+use runner_core::call_facts::describe_call;
 use runner_core::change::{ChangeKind, InitiatorKind};
 use runner_core::cluster::{Cluster, View};
 use runner_core::pipeline::{Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::rehearsal::{Repair, describe_history, rehearse};
+use runner_core::rehearsal::{Repair, rehearse};
 use runner_core::runner;
 use runner_host::{Builtin, Loading, Plugins};
 use serde::Serialize;
@@ -108,13 +109,16 @@ impl RunConfig {
         }
 
         let (uncompiled, mut settings) = (all.list_uncompiled().await, self.make_settings());
+        // The successor does not exist, so it has no metrics.
+        settings.metrics.clear();
         let asked =
             self.plugins.iter().filter(|it| it.mode == Mode::Enforce && it.triggers.is_asked_about(ChangeKind::Replace));
         for plugin in asked.filter(|plugin| plugin.is_judge(program)) {
             let name = &plugin.name;
-            if plugin.grants != Grants::default() {
+            if plugin.grants != Grants::default() || !plugin.metrics.is_empty() {
                 settings.triggers.entry(name.clone()).or_default().operations = Some(Vec::new());
-                rehearsal.skipped.push(format!("{name}, which would use its grants"));
+                let need = if plugin.metrics.is_empty() { "use its grants" } else { "read the members' metrics" };
+                rehearsal.skipped.push(format!("{name}, which would {need}"));
             } else if uncompiled.contains(name) {
                 let mut text = format!("{name}, which no check or change on this node has compiled yet");
                 // An upgrade replaces the built-in plugins, and the operator then needs the rehearsal most.
@@ -125,7 +129,7 @@ impl RunConfig {
             }
         }
         let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
-        describe_history(&judges, stage.client, stage.view).await;
+        describe_call(&judges, stage.client, &stage.view.endpoints(), None).await;
         let (repairs, unread) = rehearse(&judges, stage.view, &stage.set.watch.except).await;
         rehearsal.repairs = repairs;
         rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));

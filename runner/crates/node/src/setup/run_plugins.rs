@@ -62,7 +62,8 @@ impl RunConfig {
         let mut site = HostContext::new(cluster, endpoints, self.trust.tls());
         site.kubeconfig = self.kubeconfig.clone();
         let provider = Arc::new(SystemProvider::new(site));
-        Ok((configs, Loading { cache_dir: self.plugin_cache.clone(), provider, sink, recorder, may_compile: true }))
+        let (cache_dir, without_policy) = (self.plugin_cache.clone(), self.plugin_input.without_policy.as_slice().into());
+        Ok((configs, Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy }))
     }
 
     pub(super) fn make_settings(&self) -> RunSettings {
@@ -77,6 +78,8 @@ impl RunConfig {
             own_node: self.kubernetes.as_ref().map(|kubernetes| kubernetes.node.clone()),
         };
         settings.triggers = self.plugins.iter().map(|plugin| (plugin.name.clone(), plugin.triggers.clone())).collect();
+        let measuring = self.plugins.iter().filter(|plugin| !plugin.metrics.is_empty());
+        settings.metrics = measuring.map(|plugin| (plugin.name.clone(), plugin.metrics.clone())).collect();
         settings.told = Arc::clone(&given.told);
         settings
     }

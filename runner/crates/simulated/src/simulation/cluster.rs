@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::history::{ClusterHistory, HistoryWrite};
+use runner_core::metrics::{Reading, Scrape, Series};
 use runner_core::policy_keys::PolicyKeys;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -224,6 +225,16 @@ impl Cluster for SimulatedCluster {
         };
         self.caller.end(&begun, Op::Metrics, metrics_url, result.as_ref().err().map(|e| e.reason)).await;
         result
+    }
+
+    /// Every series is a counter of the entries that the member has applied.
+    async fn read_series(&self, endpoint: &str, series: &[Series]) -> Result<Scrape> {
+        let answer = |s: &mut State, node: usize| {
+            let reading = Reading { value: s.nodes[node].applied, is_cumulative: true, buckets: Vec::new() };
+            let readings = series.iter().map(|series| (series.clone(), reading.clone())).collect();
+            Attempt::Done(Ok(Scrape { member: s.nodes[node].id(), readings }))
+        };
+        self.caller.call(Op::ReadSeries, endpoint, None, answer).await
     }
 
     /// A simulated connection needs no time and no certificate.

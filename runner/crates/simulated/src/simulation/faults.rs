@@ -32,6 +32,8 @@ pub enum Op {
     PeerMembers,
     /// `Cluster::metrics`.
     Metrics,
+    /// `Cluster::read_series`.
+    ReadSeries,
     /// `Cluster::read_history`.
     ReadHistory,
     /// `Cluster::write_history`.

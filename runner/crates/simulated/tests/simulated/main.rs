@@ -8,6 +8,7 @@ mod history;
 mod joins;
 mod judge;
 mod late_adds;
+mod metrics;
 mod node_proof;
 mod notices;
 mod one_address;

@@ -4,33 +4,44 @@ use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_host as plugins;
-use runner_host::Builtin;
-use runner_node::policy::{builtins, plugin_entries};
+use runner_host::{About, Builtin};
+use runner_node::policy::{plugin_entries, resolver};
 
+use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 
 /// Arguments of `runner plugin inspect`.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The plugin, a `.wasm` component or `builtin:NAME`
+    /// The plugin: a `.wasm` component, `builtin:NAME`, or an accepted plugin by its name or as `oci://…`
     file: PathBuf,
     /// A policy file: also show what it grants this plugin
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
+    #[command(flatten)]
+    store: StoreArgs,
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
-    let mut description = plugins::inspect_cached(&args.file, context.defaults.plugin_cache().as_deref())
-        .map_err(|problem| Failure::bad_input(builtins::suggest(problem, &args.file.to_string_lossy())))?;
+    let defaults = &context.defaults;
+    let path = resolver::locate(&args.file, &args.store.to_absolute(), defaults)?.path;
+    let mut description = plugins::inspect_cached(&path, defaults.plugin_cache().as_deref()).map_err(Failure::bad_input)?;
     if let Some(policy) = &args.policy {
-        description = description.with_grants(&plugin_entries::granted(policy, &args.file)?);
+        // A store that cannot be read has none of the policy's entries.
+        let store = args.store.open(defaults).unwrap_or_default();
+        description = description.with_grants(&plugin_entries::granted(policy, &path, store.as_ref())?);
     }
-    let manual = Builtin::find(&args.file).map(|builtin| builtin.manual);
+    let manual = Builtin::find(&path).map(|builtin| builtin.manual);
+    let mut about = About::read(&path);
+    if manual.is_some() {
+        about.version = Some(format!("that of runner {}", env!("CARGO_PKG_VERSION")));
+    }
     let shown = match context.global.output {
-        Output::Text => format!("{description}{}", manual.map(render_manual).unwrap_or_default()),
+        Output::Text => format!("{description}{}{}", render_about(&about), manual.map(render_manual).unwrap_or_default()),
         Output::Json => {
             let mut document = serde_json::json!(description);
+            document["about"] = serde_json::json!(about);
             if let Some(manual) = manual {
                 document["manual"] = manual.into();
             }
@@ -39,6 +50,17 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     };
     let _ = context.printer.data(shown.trim_end());
     Ok(ExitStatus::Success)
+}
+
+fn render_about(about: &About) -> String {
+    let mut lines = Vec::new();
+    lines.extend(about.version.as_ref().map(|version| format!("Version: {version}\n")));
+    lines.extend(about.description.as_ref().filter(|text| !text.is_empty()).map(|text| format!("{text}\n")));
+    if !about.settings.is_empty() {
+        lines.push("Settings:\n".to_owned());
+        lines.extend(about.settings.iter().map(|(name, meaning)| format!("  {name}\n      {meaning}\n")));
+    }
+    if lines.is_empty() { String::new() } else { format!("\n{}", lines.concat()) }
 }
 
 /// Turns a plugin's page into text for a terminal: without its title, and with tables as lists.

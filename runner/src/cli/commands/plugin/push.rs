@@ -55,6 +55,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let document = json!({ "reference": pinned.to_string(), "digest": digest, "manifest": pushed.manifest, "size": size, "signer": signer });
     show(context, &text, &document);
+    context
+        .printer
+        .say("a policy's `digest` takes the first digest; cosign and a reference with `@` take that of the manifest");
     Ok(ExitStatus::Success)
 }
 

@@ -11,11 +11,13 @@ use runner_devkit::authoring::Project;
 use runner_devkit::scenario::{Difference, Report, Scenario, Subject};
 use runner_devkit::{authoring, scenario};
 use runner_host::{PluginSource, Role, StandalonePlugin};
+use runner_node::policy::resolver::{self, Located};
 use runner_node::policy::rule_files::RuleFiles;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
+use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 
@@ -27,7 +29,7 @@ const BUILT: [&str; 6] = ["build", "dist", "node_modules", "target", "vendor", "
 
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The plugin: a `.wasm` component, `builtin:NAME`, or a project directory, which is built first
+    /// The plugin: a `.wasm` component, `builtin:NAME`, an accepted plugin, or a project directory, which is built first
     #[arg(value_name = "COMPONENT|PROJECT")]
     plugin: PathBuf,
     /// Scenario files and directories of them [default: the directory `scenarios` of the project, or of the current folder]
@@ -43,6 +45,8 @@ pub(in crate::cli) struct Args {
     /// Fetch nothing while building
     #[arg(long)]
     offline: bool,
+    #[command(flatten)]
+    store: StoreArgs,
 }
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
@@ -140,7 +144,8 @@ impl Args {
 
     /// Loads the component. Builds it first if a project was given.
     async fn plugin(&self, context: &Context) -> Result<StandalonePlugin, Failure> {
-        let (plugin, offline) = (self.plugin.clone(), self.offline);
+        let Located { path: plugin, name } = resolver::locate(&self.plugin, &self.store.to_absolute(), &context.defaults)?;
+        let offline = self.offline;
         let (printer, cache) = (context.printer, context.defaults.plugin_cache());
         let loading = tokio::task::spawn_blocking(move || {
             let component = match plugin.is_dir() {
@@ -154,7 +159,7 @@ impl Args {
                 }
                 false => plugin,
             };
-            StandalonePlugin::load(&component, None, cache.as_deref()).map_err(Failure::bad_input)
+            StandalonePlugin::load(&component, name.as_deref(), cache.as_deref()).map_err(Failure::bad_input)
         });
         loading.await.map_err(|e| Failure::bad_input(format!("the plugin could not be loaded: {e}")))?
     }

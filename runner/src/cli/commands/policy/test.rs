@@ -1,5 +1,6 @@
 //! `runner policy test`: a whole policy against scenario files, without a cluster.
 
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -79,9 +80,14 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
     drop(loaded);
 
     let loading = tokio::task::spawn_blocking(move || {
+        let mut components: BTreeMap<PathBuf, StandalonePlugin> = BTreeMap::new();
         let load = |(plugin, config): (ChosenPlugin, PluginConfig)| {
-            let component = load_component(&config, cache.as_deref())?;
-            Ok(PolicyPlugin::new(component, config, plugin.triggers, plugin.mandatory.is_some()))
+            let component = match components.entry(config.path.clone()) {
+                Entry::Occupied(loaded) => loaded.get().with_name(&config.name),
+                Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?).with_name(&config.name),
+            };
+            Ok(PolicyPlugin::new(component, config, plugin.triggers, plugin.mandatory.is_some())
+                .with_metrics(plugin.metrics))
         };
         chosen.into_iter().zip(configs).map(load).collect()
     });

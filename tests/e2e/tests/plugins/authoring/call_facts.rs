@@ -7,7 +7,8 @@ use std::path::Path;
 /// label of the run, who leaves, whether it is lost, who joins, its label, the number of voters afterwards, the reason
 /// for an override, and a label of the first member.
 ///
-/// Further lines have the author, the policies, and the history or its error.
+/// Further lines have the author, the policies, the history or its error, and a metric of each member. The member that
+/// leaves is no longer listed, so its metric is read by its id.
 const SCENARIO: &str = "\
 name: the plugin knows the time and the change
 now: 2031-05-06T07:08:00Z
@@ -33,6 +34,11 @@ change:
       overrideReason: flood
       outcome: removed
       hasChangedVoters: true
+  metrics:
+    fsync:
+      cp-1: {value: 120, rate: 4.5, quantile: 0.004}
+      cp-2: {value: 3}
+      cp-3: {error: the member does not answer}
 cluster:
   members: [{name: cp-1, labels: {zone: zürich}}, {name: cp-2}, {name: cp-3}]
 newcomer: {name: cp-4, labels: {zone: bern}}
@@ -45,8 +51,11 @@ expect:
     - entry unrecorded 32263608 false
     - entry remove 32263618 true
     - by bob 0123abcd cp-0 operator CHG-6 old flood removed
+    - metric 120 4.5 0.004
+    - 'unmeasured: the member does not answer'
+    - metric 3 absent absent
 ---
-name: an unreadable history is an error
+name: an unreadable history and an unknown metric are errors
 change:
   operation: replace
   labels: {ticket: CHG-7}
@@ -59,14 +68,15 @@ cluster:
 newcomer: {name: cp-4, labels: {zone: bern}}
 expect:
   findings: []
-  log: ['unreadable: no leader']
+  log: ['unreadable: no leader', 'unmeasured: ']
 ";
 
-/// The last two show that sources for earlier contracts still build, and have types.
+/// The last three show that sources for earlier contracts still build, and have types.
 const JAVASCRIPT_IMPORTS: &str = "\
-import { author, history, policies } from 'runner-plugin/change';
+import { author, history, memberMetric, policies } from 'runner-plugin/change';
 import { nowMs } from 'runner:plugin/clock@0.1.1';
 import { operation } from 'runner:plugin/change@0.1.2';
+import { initiator } from 'runner:plugin/change@0.1.3';
 ";
 
 const JAVASCRIPT: &str = "
@@ -75,6 +85,7 @@ const JAVASCRIPT: &str = "
     change?.joining?.name, change?.joining?.labels.zone, change?.votersAfter.length, change?.overrideReason,
     cluster.members()[0].labels().zone);
   if (nowMs() !== Date.now() || operation() !== change?.operation) throw new Error('the contracts differ');
+  if (initiator() !== change?.initiator) throw new Error('the contracts differ');
   console.log('author', author()?.user, author()?.sudoUser, author()?.host);
   for (const p of policies()) console.log('policy', p.name, p.digest);
   try {
@@ -85,6 +96,14 @@ const JAVASCRIPT: &str = "
     }
   } catch (error) {
     console.log('unreadable:', error instanceof Error && error.message);
+  }
+  for (const member of [...cluster.members(), null]) {
+    try {
+      const m = memberMetric(member?.id() ?? change?.leaving?.id ?? '', 'fsync');
+      console.log('metric', m.value, m.rate === undefined ? 'absent' : m.rate, m.quantile === undefined ? 'absent' : m.quantile);
+    } catch (error) {
+      console.log('unmeasured:', error instanceof Error && error.message);
+    }
   }
 ";
 
@@ -114,6 +133,12 @@ const PYTHON: &str = r#"
                 log.info(" ".join([*words, e.override_reason, e.outcome]))
     except Failure as failure:
         log.info(f"unreadable: {failure.message}")
+    for member in [*cluster.members(), None]:
+        try:
+            m = member.metric("fsync") if member else change.member_metric(c.leaving.id, "fsync")
+            log.info(" ".join(["metric", *("absent" if n is None else f"{n:g}" for n in (m.value, m.rate, m.quantile))]))
+        except Failure as failure:
+            log.info(f"unmeasured: {failure.message}")
 "#;
 
 const C: &str = r#"
@@ -139,6 +164,15 @@ const C: &str = r#"
     runner_log(RUNNER_INFO, "by %s %s %s %s %s %s %s %s", e->author->user, e->run, e->member, e->initiator,
                runner_find_label(e->labels, "ticket"), e->policies.items[0].name, e->override_reason, e->outcome);
   }
+  for (size_t i = 0; i <= members.len; i++) {
+    runner_measurement_t m;
+    error = i == members.len ? runner_member_metric_by_id(c->leaving->id, "fsync", &m)
+                             : runner_member_metric(runner_plugin_facts_borrow_member(members.ptr[i]), "fsync", &m);
+    if (error && isnan(m.value)) runner_log(RUNNER_INFO, "unmeasured: %s", error);
+    if (m.has_rate && m.has_quantile) runner_log(RUNNER_INFO, "metric %g %g %g", m.value, m.rate, m.quantile);
+    if (!error && !m.has_rate && !m.has_quantile && isnan(m.rate) && isnan(m.quantile))
+      runner_log(RUNNER_INFO, "metric %g absent absent", m.value);
+  }
 "#;
 
 const GO: &str = r#"
@@ -160,15 +194,33 @@ const GO: &str = r#"
 			fmt.Println("by", e.Author.User, e.Run, e.Member, e.Initiator, e.Labels["ticket"], e.Policies[0].Name, e.OverrideReason, e.Outcome)
 		}
 	}
+	show := func(number *float64) any {
+		if number == nil {
+			return "absent"
+		}
+		return *number
+	}
+	report := func(m plugin.Measurement, err error) {
+		if err != nil {
+			fmt.Println("unmeasured:", err)
+			return
+		}
+		fmt.Println("metric", m.Value, show(m.Rate), show(m.Quantile))
+	}
+	for _, member := range cluster.Members() {
+		report(member.Metric("fsync"))
+	}
+	report(plugin.MemberMetric(c.Leaving.ID, "fsync"))
 "#;
 
 const RUST: &str = r#"
         let c = runner_plugin::change::current().unwrap();
         let joining = c.joining.unwrap();
+        let leaving = c.leaving.unwrap();
         let minutes = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_secs() / 60;
         assert_eq!(runner_plugin::clock::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_secs(), minutes * 60);
         log::info(format!("{minutes} {} {} {} {} {} {} {} {} {} {}", c.operation, c.initiator, c.labels["ticket"],
-            c.leaving.unwrap().name, c.leaving_is_lost, joining.name, joining.labels["zone"], c.voters_after.len(),
+            leaving.name, c.leaving_is_lost, joining.name, joining.labels["zone"], c.voters_after.len(),
             c.override_reason.unwrap(), cluster.members()[0].labels()["zone"]));
         let a = runner_plugin::change::author().unwrap();
         log::info(format!("author {} {} {}", a.user, a.sudo_user.unwrap(), a.host));
@@ -181,6 +233,14 @@ const RUST: &str = r#"
             let Some(author) = e.author else { continue };
             log::info(format!("by {} {} {} {} {} {} {} {}", author.user, e.run.unwrap(), e.member.unwrap(), e.initiator.unwrap(),
                 e.labels["ticket"], e.policies[0].name, e.override_reason.unwrap(), e.outcome.unwrap()));
+        }
+        let show = |number: Option<f64>| number.map_or("absent".to_owned(), |number| number.to_string());
+        let of_leaving = runner_plugin::change::member_metric(&leaving.id.unwrap(), "fsync");
+        for measured in cluster.members().iter().map(|member| member.metric("fsync")).chain([of_leaving]) {
+            match measured {
+                Ok(m) => log::info(format!("metric {} {} {}", m.value, show(m.rate), show(m.quantile))),
+                Err(error) => log::info(format!("unmeasured: {error}")),
+            }
         }
 "#;
 
@@ -196,7 +256,7 @@ pub(crate) fn add_probe(project: &Path, language: &str) {
         "ts" => ("src/health-check.ts", vec![imports, ("({ cluster,", " change,"), ("settings }) => {", JAVASCRIPT)]),
         "python" => ("src/health_check.py", vec![("import finding\n", PYTHON_IMPORTS), ("the join.\"\"\"", PYTHON)]),
         "c" => {
-            let includes = "#define _POSIX_C_SOURCE 200809L\n#include <time.h>\n";
+            let includes = "#define _POSIX_C_SOURCE 200809L\n#include <math.h>\n#include <time.h>\n";
             ("src/health_check.c", vec![("*/\n", includes), ("(cluster, &members);", C)])
         }
         "go" => ("health_check.go", vec![("\"fmt\"\n", "\t\"time\"\n"), ("var found []plugin.Finding", GO)]),

@@ -34,5 +34,5 @@ fn the_fakes_serve_the_unit_tests_of_every_role() {
     let test = Path::new(env!("CARGO_MANIFEST_DIR")).join("../guests/js/sdk/fakes.js");
     fs::create_dir(place.path("many/test")).unwrap();
     fs::copy(test, place.path("many/test/fakes.test.js")).unwrap();
-    assert!(done(&place.npm_test("many")).contains("# pass 5"));
+    assert!(done(&place.npm_test("many")).contains("# pass 6"));
 }

@@ -2,6 +2,8 @@
 
 mod alert;
 mod commands;
+#[cfg(target_arch = "x86_64")]
+mod fast_disk;
 mod freeze;
 mod hourly;
 mod mistakes;

@@ -8,6 +8,7 @@ use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, eventually};
 mod facts;
 mod freshness;
 mod history;
+mod metrics;
 mod readiness;
 mod requirement;
 mod skipping;

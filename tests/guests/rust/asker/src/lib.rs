@@ -3,11 +3,11 @@
 //!
 //! | setting | default | meaning |
 //! | --- | --- | --- |
-//! | `ask` | none | any of `random`, `memory`, `secret` (the one named `hook`), `http` (a POST to the URL in the secret) and `flood` (`memory`, without end) |
+//! | `ask` | none | any of `history`, `random`, `memory`, `secret` (the one named `hook`), `http` (a POST to the URL in the secret) and `flood` (`memory`, without end) |
 //! | `fail` | `false` | whether it ends with an error |
 
 use runner_plugin::prelude::*;
-use runner_plugin::{http, probes, random, secrets};
+use runner_plugin::{change, http, probes, random, secrets};
 use serde::Deserialize;
 
 /// The notifier and its settings.
@@ -22,6 +22,7 @@ pub struct Asker {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Wish {
+    History,
     Random,
     Memory,
     Secret,
@@ -32,10 +33,14 @@ enum Wish {
 impl Plugin for Asker {}
 
 impl Notifier for Asker {
-    fn notify(&self, _: &[Event]) -> Result<()> {
+    fn notify(&self, events: &[Event]) -> Result<()> {
         let (mut said, mut hook) = (Vec::new(), String::new());
         for wish in &self.ask {
             said.push(match wish {
+                Wish::History => {
+                    let operations = Vec::from_iter(change::history()?.into_iter().map(|entry| entry.operation));
+                    format!("{} after {}", events.last().map_or("", |event| &event.kind), operations.join(" "))
+                }
                 Wish::Random => format!("a random number: {}", random::number()),
                 Wish::Memory => format!("memory: {} bytes", probes::memory()?.total),
                 Wish::Flood => loop {

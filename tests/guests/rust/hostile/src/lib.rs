@@ -14,9 +14,9 @@ mod bindings {
         inline: "
             package test:hostile;
             world hostile {
-                include runner:plugin/health-check-plugin@0.1.3;
-                include runner:plugin/promotion-plugin@0.1.3;
-                include runner:plugin/notifier-plugin@0.1.3;
+                include runner:plugin/health-check-plugin@0.1.4;
+                include runner:plugin/promotion-plugin@0.1.4;
+                include runner:plugin/notifier-plugin@0.1.4;
             }
         ",
         world: "test:hostile/hostile",

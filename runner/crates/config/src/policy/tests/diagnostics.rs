@@ -22,15 +22,15 @@ macro_rules! says {
 fn unknown_keys_and_the_nearest() {
     says!(plugin("setings: {}"), @r"
     policy.yaml:9:5: spec.plugins[1].setings: unknown key `setings`
-    hint: did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
+    hint: did you mean `settings`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn, metrics
     ");
     says!(plugin("failure_policy: Fail"), @r"
     policy.yaml:9:5: spec.plugins[1].failure_policy: unknown key `failure_policy`
-    hint: did you mean `failurePolicy`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
+    hint: did you mean `failurePolicy`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn, metrics
     ");
     says!(plugin("banana: 1"), @r"
     policy.yaml:9:5: spec.plugins[1].banana: unknown key `banana`
-    hint: expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn
+    hint: expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn, metrics
     ");
     says!(plugin("grants: {htpp: []}"), @r"
     policy.yaml:9:14: spec.plugins[1].grants.htpp: unknown key `htpp`
@@ -228,4 +228,40 @@ fn files_that_are_none() {
     insta::assert_snapshot!(said(folder.path()), @"FOLDER: is not a file");
     insta::assert_snapshot!(said(&folder.path().join("gone.yaml")), @"FOLDER/gone.yaml: cannot be read: No such file or directory (os error 2)");
     insta::assert_snapshot!(said(Path::new("/dev/zero")), @"/dev/zero: is not a file");
+}
+
+#[test]
+fn mistakes_in_metrics() {
+    says!(plugin("metric: {}"), @r"
+    policy.yaml:9:5: spec.plugins[1].metric: unknown key `metric`
+    hint: did you mean `metrics`?
+    ");
+    says!(plugin("metrics: [etcd_server_has_leader]"), @r"
+    policy.yaml:9:14: spec.plugins[1].metrics: expected a mapping, found a list
+    ");
+    says!(plugin("metrics: {m: {quantile: 0.5}}"), @r"
+    policy.yaml:9:18: spec.plugins[1].metrics.m: `series` is missing
+    ");
+    says!(plugin("metrics: {m: {series: 'a{b=c}'}}"), @r#"
+    policy.yaml:9:27: spec.plugins[1].metrics.m.series: "a{b=c}" is not a metric's name; write only the name, and labels under `labels`
+    "#);
+    says!(plugin("metrics: {m: {series: a_bucket}}"), @r"
+    policy.yaml:9:27: spec.plugins[1].metrics.m.series: write a histogram's name without `_bucket`: a
+    ");
+    says!(plugin("metrics: {m: {series: a, quantile: 99}}"), @r"
+    policy.yaml:9:40: spec.plugins[1].metrics.m.quantile: must be above 0 and at most 1; the 99th percentile is 0.99
+    ");
+    says!(plugin("metrics: {m: {series: a, window: 1h}}"), @r"
+    policy.yaml:9:38: spec.plugins[1].metrics.m.window: must be between 1s and 10m
+    ");
+}
+
+#[test]
+fn the_number_of_entries_is_limited() {
+    let with_entries = |count| spec(&format!("  plugins:\n{}", "  - source: a.wasm\n".repeat(count)));
+    assert!(read(with_entries(250)).is_ok());
+    says!(with_entries(251), @r"
+    policy.yaml:7:5: spec.plugins: 251 entries are more than the 250 that a policy can have
+    hint: one entry of CEL or Rego can have many rules
+    ");
 }

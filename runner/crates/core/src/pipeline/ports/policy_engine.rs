@@ -13,6 +13,7 @@ use crate::cluster::{MemberId, View};
 use crate::decision::describe_finding;
 use crate::event::EventKind;
 use crate::event::{Event, Usage};
+use crate::metrics::{MetricQuery, MetricsWindow};
 use crate::pipeline::Waiver;
 use crate::summary::{PolicySummary, UnusablePlugin};
 use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
@@ -166,8 +167,14 @@ pub trait PolicyEngine: Send + Sync {
     /// Says which change the following questions are about.
     fn set_change(&self, change: &Arc<Change>);
 
-    /// Says who makes that change, and what came before it. Without this call, a plugin that reads the history gets an error.
-    fn set_context(&self, context: &Arc<ChangeContext>);
+    /// Says who makes that change, and what came before it. Each plugin also gets its own part of the metrics.
+    fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow);
+
+    /// Returns what the plugins want to know about the members' metrics.
+    fn list_metrics(&self) -> Vec<MetricQuery>;
+
+    /// Waits until the plugins are loaded, and returns whether one of them is a notifier that reads the facts.
+    async fn has_notifier(&self) -> bool;
 
     /// Whether some plugin may be asked about a change of this kind.
     fn is_asked_about(&self, change: ChangeKind) -> bool;

@@ -10,7 +10,7 @@ use crate::clock::Moment;
 use crate::cluster::oracle::Forecast;
 use crate::cluster::{MemberId, MemberList};
 use crate::event::Event;
-use crate::history::{ClusterHistory, MemberRequest, RecentHistory};
+use crate::history::{ClusterHistory, MemberRequest};
 use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
@@ -109,9 +109,7 @@ pub(in crate::pipeline) struct MemberState {
 pub(in crate::pipeline) struct HistoryState {
     /// The history as the run has last read or written it.
     pub read: Option<ClusterHistory>,
-    /// The history as the plugins see it, if the run has read it for them.
-    pub shown: Option<RecentHistory>,
-    /// The voters and the time of that read, or `None` if the history may have changed since.
+    /// The voters and the time of the last read for the plugins, or `None` if the history may have changed since.
     pub shown_with: Option<(Vec<MemberId>, Instant)>,
     /// The request for which the entry was last written while the run has held the lock.
     pub opened_for: Option<MemberRequest>,

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use tokio::time::Instant;
 
 use crate::event::{Event, EventKind};
+use crate::pipeline::describe::describe_end;
 use crate::pipeline::findings;
 use crate::pipeline::run::Run;
 use crate::terms::{FailurePolicy, VerdictKind};
@@ -22,6 +23,8 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let earlier = tokio::time::timeout(limit / 3, std::mem::take(&mut run.reports.notices).finish());
     let waits = async { tokio::join!(earlier, findings::tell_monitored(run, limit / 2)).0 };
     let earlier = cancel.run_until_cancelled(waits).await.and_then(Result::ok);
+    // Without the facts, a notifier still gets the news.
+    let _ = cancel.run_until_cancelled(tokio::time::timeout(limit / 3, describe_end(run))).await;
     let mut events = run.reports.events.clone();
     events.push((run.services.complete_event)(finished.clone()));
     let engines: Vec<_> = run.engines().map(Arc::clone).collect();

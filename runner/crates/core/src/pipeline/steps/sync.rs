@@ -16,6 +16,7 @@ use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberMetrics};
 use crate::event::{EventKind, Progress};
 use crate::pipeline::backoff::Backoff;
+use crate::pipeline::describe::read_metrics;
 use crate::pipeline::findings::warn;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::learner_link::LinkWatch;
@@ -152,6 +153,9 @@ async fn voter(run: &mut Run, id: MemberId) -> Result<bool, Failure> {
 /// Asks every promotion plugin if that is due, with a new observation of the whole cluster. Returns whether all approve.
 async fn ask(run: &mut Run, id: MemberId, watch: &mut Watch) -> Result<bool, Failure> {
     if !watch.approval.is_due(run)? {
+        if let Some(view) = run.view.clone() {
+            read_metrics(run, &view).await;
+        }
         return Ok(false);
     }
     let view = match run.observe().await {

@@ -12,6 +12,7 @@ use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::runner;
 use runner_host::{Description, Role};
+use wasm_encoder::{ComponentSection as _, CustomSection};
 
 mod c;
 mod javascript;
@@ -78,6 +79,7 @@ pub fn build(
         Language::Python => python::build(&job)?,
         Language::C => c::build(&job)?,
     }
+    append_about(project, &unfinished)?;
     let took = start.elapsed();
     say(&format!("compiling {} for this machine ...", project.name));
     let start = Instant::now();
@@ -87,6 +89,18 @@ pub fn build(
     put(&unfinished, place)?;
     description.path = place.to_owned();
     Ok(Built { description, took, compiled })
+}
+
+/// Adds the project file's version, description and settings to the component.
+fn append_about(project: &Project, component: &Path) -> Result<(), Problem> {
+    let mut sections = Vec::new();
+    for (name, text) in project.read_about()?.list_sections() {
+        CustomSection { name: name.into(), data: text.as_bytes().into() }.append_to_component(&mut sections);
+    }
+    // The toolchain's file may be read-only, or a link to the one in its cache.
+    let read = std::fs::read(component).map_err(|e| files::problem("read", component, &e))?;
+    let written = std::fs::remove_file(component).and_then(|()| std::fs::write(component, [read, sections].concat()));
+    written.map_err(|e| files::problem("write", component, &e))
 }
 
 /// Moves the finished component to its place in one step, even on another file system.

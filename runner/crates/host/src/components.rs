@@ -1,0 +1,80 @@
+//! Reads and compiles the components of a run. Each digest is loaded once, however many plugins use it.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::Mutex;
+
+use super::cache::Cache;
+use super::engine::Engine;
+use super::load::{self, Compiled, PluginConfig};
+use super::load_error::LoadError;
+use super::source::{self, Bytes, Embedded};
+
+/// `None` stands for a component that would have to be compiled, and may not be.
+type Outcome = Result<Option<Arc<Compiled>>, LoadError>;
+
+/// A file's path, and the address of an embedded component.
+type Source = (PathBuf, Option<usize>);
+
+/// The components of one run, for as long as its plugins are being loaded.
+pub(super) struct Components {
+    pub(super) engine: Arc<Engine>,
+    pub(super) cache: Result<Option<Cache>, String>,
+    may_compile: bool,
+    read: Memo<Source, Result<Arc<Bytes>, LoadError>>,
+    compiled: Memo<[u8; 32], Outcome>,
+}
+
+/// Computes the value of each key once. Other threads that want the same key wait for that value.
+struct Memo<K, V>(Mutex<HashMap<K, Arc<OnceLock<V>>>>);
+
+impl Components {
+    pub(super) fn new(engine: Engine, cache: Result<Option<Cache>, String>, may_compile: bool) -> Self {
+        Self { engine: Arc::new(engine), cache, may_compile, read: Memo(Mutex::default()), compiled: Memo(Mutex::default()) }
+    }
+
+    /// Returns a plugin's compiled component. Blocks for seconds if the component is large and its compiled code is not cached.
+    /// If a digest is pinned, no other component is compiled. Calls `announce` with the size before it compiles a large component.
+    pub(super) fn get(&self, config: &PluginConfig, pinned: Option<&str>, announce: &dyn Fn(u64)) -> Outcome {
+        let source = (config.path.clone(), config.embedded.map(|embedded| embedded.0.as_ptr().addr()));
+        let read = || config.embedded.map_or_else(|| source::read(&config.path), Embedded::read).map(Arc::new);
+        let component = self.read.get(source, read)?;
+
+        let found = source::digest_text(&component.digest);
+        if let Some(pinned) = pinned.filter(|pinned| *pinned != found) {
+            return Err(LoadError::NotPinned { found, pinned: pinned.to_owned() });
+        }
+        let cache = self.cache.as_ref().ok().and_then(Option::as_ref);
+        let compile = || load::compile(&self.engine, &component, cache, self.may_compile, announce);
+        self.compiled.get(component.digest, || compile().map(|compiled| compiled.map(Arc::new)))
+    }
+}
+
+impl<K: Eq + std::hash::Hash, V: Clone> Memo<K, V> {
+    fn get(&self, key: K, compute: impl FnOnce() -> V) -> V {
+        let cell = Arc::clone(self.0.lock().entry(key).or_default());
+        cell.get_or_init(compute).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::source::PluginSource;
+
+    #[test]
+    fn two_files_with_one_digest_share_their_code_and_each_pin_counts() {
+        let folder = tempfile::tempdir().unwrap();
+        let components = Components::new(Engine::new(2).unwrap(), Ok(None), true);
+        let get = |name: &str, pinned| {
+            let path = folder.path().join(name);
+            std::fs::write(&path, wat::parse_str("(component)").unwrap()).unwrap();
+            components.get(&PluginConfig::new(PluginSource { path, name: None }), pinned, &|_| ())
+        };
+        let [first, second] = ["a.wasm", "b.wasm"].map(|name| get(name, None).ok().flatten().unwrap());
+        assert!(Arc::ptr_eq(&first, &second));
+        assert!(matches!(get("a.wasm", Some("sha256:0")), Err(LoadError::NotPinned { .. })));
+    }
+}
