@@ -9,16 +9,13 @@ use cel::common::traits::Indexer;
 use cel::common::types::{CelString, MAP_TYPE, Type};
 use cel::common::value::{CowVal, Val};
 use cel::{Context, ExecutionError, Value};
-use rule_facts::{Facts, history};
+use rule_facts::{Facts, history, metrics};
 use runner_plugin::prelude::*;
 
 use crate::Cel;
 use crate::definition::{Definition, Group};
 use crate::functions::METRIC;
 use crate::language;
-
-const NO_QUANTILE: &str =
-    "a metric has no quantile yet: it needs `quantile` in the policy, and a whole window with at least 10 observations";
 
 /// What the expressions of one call can name.
 pub(crate) struct Scope<'a> {
@@ -235,10 +232,8 @@ fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) ->
         format!("the object `{key}` does not exist; test for that with `has(objects.{key})`")
     } else if let Some(refusal) = refusal.filter(|_| !is_key_of("change")) {
         return Unjudged::Unknown(refusal);
-    } else if key == "quantile" && expression.contains(METRIC) {
-        return Unjudged::Unknown(NO_QUANTILE.to_owned());
-    } else if key == "rate" && expression.contains(METRIC) {
-        return Unjudged::Unknown("a metric has no rate yet: its readings do not span its window".to_owned());
+    } else if let Some(why) = metrics::explain_absence().filter(|_| metrics::FIELDS.contains(&key)) {
+        return Unjudged::Unknown(why);
     } else if key == "json" {
         "the response is not JSON; see its `status` and `text`".to_owned()
     } else if key == "newcomer" || (key == "joining" && is_key_of("change")) {

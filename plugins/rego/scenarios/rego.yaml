@@ -465,3 +465,98 @@ settings:
     }
 change: { metrics: { elections: { cp-1: { value: 0 }, cp-2: { error: no answer }, cp-3: { value: 0 } } } }
 expect: { error: "*no answer*" }
+---
+name: a rule in the form of an alert waits for its window
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if runner.metric(input.candidate, "fsync").quantile > 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { value: 3 } } } }
+samples: { lag: [0] }
+expect: { verdict: { wait: "*fsync* of cp-4 has not been measured*" } }
+---
+name: and for its observations
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if { m := runner.metric(input.candidate, "fsync"); q := m.quantile; not q < 0.016 }
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { value: 3, rate: 0.1 } } } }
+samples: { lag: [0] }
+expect: { verdict: { wait: "*0.1 a second*" } }
+---
+name: and approves a fast disk
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if runner.metric(input.candidate, "fsync").quantile > 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { rate: 9, quantile: 0.004 } } } }
+samples: { lag: [0] }
+expect: { verdict: approve }
+---
+name: a misspelt field of a metric approves nothing
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if runner.metric(input.candidate, "fsync").p99 > 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { rate: 9, quantile: 0.004 } } } }
+samples: { lag: [0] }
+expect: { verdict: { wait: "*no field*p99*" } }
+---
+name: a quantile that is still to come rejects nothing
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    reject if not runner.metric(input.candidate, "fsync").quantile < 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { value: 3 } } } }
+samples: { lag: [0] }
+expect: { verdict: wait }
+---
+name: one failed reading undoes no join
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if runner.metric(input.candidate, "fsync").quantile > 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { error: no answer } } } }
+samples: { lag: [0] }
+expect: { verdict: { wait: "no answer" } }
+---
+name: a repair needs no metric
+role: promotion
+settings:
+  modules:
+  - |
+    package main
+    wait if { input.change.operation == "promote"; runner.metric(input.candidate, "fsync").quantile > 0.016 }
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-4: { error: no answer } } } }
+samples: { lag: [0] }
+expect: { verdict: approve }
+---
+name: a check cannot pass for lack of a quantile
+role: health-check
+settings:
+  modules:
+  - |
+    package main
+    deny contains "slow" if runner.metric(input.cluster.members[0], "fsync").quantile > 0.016
+newcomer: { name: cp-4 }
+change: { metrics: { fsync: { cp-1: { value: 3 } } } }
+expect: { error: "*whole window*" }

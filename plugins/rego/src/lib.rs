@@ -12,6 +12,7 @@ use rules::RuleKind;
 mod check;
 mod functions;
 mod history;
+mod metrics;
 mod negations;
 mod objection;
 mod policy;
@@ -77,7 +78,12 @@ impl HealthCheck for Rego {
         for (kind, severity) in
             [(RuleKind::Deny, Severity::Error), (RuleKind::Violation, Severity::Error), (RuleKind::Warn, Severity::Warning)]
         {
-            findings.extend(policy.evaluate(kind)?.into_iter().map(|objection| objection.into_finding(severity)));
+            let objections = policy.evaluate(kind);
+            match metrics::take_unknown() {
+                Some(why) if kind == RuleKind::Warn => log::warn(why),
+                Some(why) => return Err(Error::new(why)),
+                None => findings.extend(objections?.into_iter().map(|objection| objection.into_finding(severity))),
+            }
         }
         Ok(findings)
     }
@@ -86,10 +92,19 @@ impl HealthCheck for Rego {
 impl Promotion for Rego {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
         let mut policy = self.prepare(&Facts::for_promotion(cluster, candidate, window))?;
-        if let Some(reason) = objection::join_messages(&policy.evaluate(RuleKind::Reject)?) {
+        // The next reading may have the metric, so the learner waits, whatever the rules have made of its absence.
+        let rejections = policy.evaluate(RuleKind::Reject);
+        if let Some(why) = metrics::take_unknown() {
+            return Ok(Verdict::wait(why));
+        }
+        if let Some(reason) = objection::join_messages(&rejections?) {
             return Ok(Verdict::reject(reason));
         }
-        let waits = policy.evaluate(RuleKind::Wait)?;
+        let waits = policy.evaluate(RuleKind::Wait);
+        if let Some(why) = metrics::take_unknown() {
+            return Ok(Verdict::wait(why));
+        }
+        let waits = waits?;
         let retry_after_ms = waits.iter().filter_map(|objection| objection.retry_after_ms).max();
         Ok(objection::join_messages(&waits).map_or(Verdict::Approve, |reason| Verdict::Wait { reason, retry_after_ms }))
     }

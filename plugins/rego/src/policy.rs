@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::objection::Objection;
 use crate::rules::{RuleKind, Rules, has_promotion_prefix};
-use crate::{Rego, RegoVersion, check, functions, history, negations, syntax};
+use crate::{Rego, RegoVersion, check, functions, history, metrics, negations, syntax};
 
 /// They exist only with `regorus.patch`, so a build without the patch fails. `cargo xtask builtins` applies it.
 const HOOKS: regorus::Hooks = regorus::Hooks {
@@ -19,6 +19,7 @@ const HOOKS: regorus::Hooks = regorus::Hooks {
     has_result_without_operand: negations::has_result_without_operand,
     note_absent_key: |object, key| {
         history::note_absent_key(object, key);
+        metrics::note_absent_key(object, key);
         negations::is_lacking_in_operation(object, key)
     },
 };

@@ -19,7 +19,7 @@ mod time;
 type Function = (&'static str, u8, fn(&[Value]) -> Result<Value>);
 
 const OTHERS: [Function; 7] = [
-    ("runner.metric", 2, read_metric),
+    ("runner.metric", 2, crate::metrics::read),
     ("sprintf", 2, |arguments| sprintf::format(arguments[0].as_string()?, arguments[1].as_array()?.iter()).map(Value::from)),
     ("glob.match", 3, glob::is_match),
     ("strings.replace_n", 2, replace_all),
@@ -53,15 +53,6 @@ pub(crate) fn accepts(span: &Span, name: &str, parts: &[Ref<Expr>], arguments: &
     let own = list_all().find(|(known, ..)| *known == name).map(|(.., function)| function(arguments));
     let result = own.or_else(|| BUILTINS.get(name).map(|(function, _)| function(span, parts, arguments, true)));
     result.is_some_and(|result| result.is_ok_and(|value| value != Value::Undefined))
-}
-
-/// A metric that is not known is an error, because an absent value would allow the change.
-fn read_metric(arguments: &[Value]) -> Result<Value> {
-    let Value::String(id) = &arguments[0]["id"] else {
-        anyhow::bail!("only a member has metrics; a newcomer has none before it is added");
-    };
-    let fields = rule_facts::metrics::read(id, arguments[1].as_string()?).map_err(Error::msg)?;
-    Ok(serde_json::Value::from_iter(fields).into())
 }
 
 /// Replaces in one pass. The interpreter's function would also replace in what it has put in.

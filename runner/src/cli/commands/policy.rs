@@ -18,6 +18,7 @@ use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
+use runner_node::policy::metric_uses;
 use runner_node::policy::profile_rules;
 use runner_node::policy::profile_rules::{Mandatory, ReadPolicy};
 use runner_node::workflows::policy_edit::PolicyEditor;
@@ -193,6 +194,11 @@ async fn check_plugins(
     let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
     loaded.ready().await.map_err(Failure::bad_input)?;
     refuse_mistakes(&told)?;
+    for plugin in chosen {
+        if let Some(mistake) = metric_uses::find_mistake(plugin) {
+            return Err(Failure::bad_input(format!("a rule of {} {mistake}", plugin.name)));
+        }
+    }
     let events = told.events();
     let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
     let mut warnings: Vec<_> =
@@ -232,6 +238,7 @@ fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<St
         // A rule that needs the member that joins would refuse every removal.
         let is_about_removals = mentions(&[r#"\"remove\""#, "'remove'"])
             || (plugin.triggers.operations.is_none()
+                && plugin.has_role(Role::HealthCheck, program)
                 && mentions(&["leaving", "votersAfter"])
                 && !mentions(&["joining", "newcomer"]));
         is_about_removals.then(|| {

@@ -97,7 +97,9 @@ impl MemberReadings {
         }
         let readings = self.series.get(series);
         let Some((now, latest)) = readings.and_then(VecDeque::back) else {
-            return Err(format!("the metrics of {member} have no series {series}"));
+            return Err(format!(
+                "the /metrics page of {member} has no series {series}; write its name and its labels exactly as there"
+            ));
         };
         if query.quantile.is_some() && latest.buckets.is_empty() {
             return Err(format!("{series} is not a histogram, so it has no quantile"));

@@ -100,6 +100,10 @@ impl Trial<'_> {
     /// Asks the health checks, and then the promotion plugins if a run would get that far.
     async fn decide(&mut self) -> Result<Decision, String> {
         let situation = Situation::new(self.scenario, Role::HealthCheck).map_err(Mistake::describe)?;
+        let is_named = |name: &&String| self.plugins.iter().any(|plugin| plugin.metrics.contains_key(*name));
+        if let Some(name) = situation.context.metrics.keys().find(|name| !is_named(name)) {
+            return Err(format!("change.metrics: no entry of the policy has the metric `{name}`"));
+        }
         let list = situation.view.list();
         let read_findings = |answered| if let Answered::Findings(findings) = answered { Some(findings) } else { None };
         for (answer, mode) in self.ask_all(&situation, situation.to_health_check(), read_findings).await? {

@@ -116,7 +116,6 @@ async fn what_is_not_known_waits_unless_the_change_is_a_repair() {
         ("metrics: {fsync: {cp-4: {value: 3, rate: 0.1}}}", "waiting"),
         ("metrics: {fsync: {cp-4: {error: no answer}}}", "waiting"),
         ("metrics: {fsync: {cp-1: {quantile: 0.004}}}", "waiting"),
-        ("metrics: {other: {cp-4: {quantile: 0.004}}}", "waiting"),
         ("operation: replace, leaving: cp-1", "waiting"),
         ("operation: replace, leaving: cp-1, leavingIsLost: true, metrics: {fsync: {cp-4: {error: no answer}}}", "allowed"),
     ];
