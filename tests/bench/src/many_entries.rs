@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use runner_harness::{RealCluster, Tls, newest};
 use serde_json::json;
 
@@ -45,7 +45,7 @@ pub(crate) async fn measure(runner: &Path, rounds: usize) -> Result<()> {
         let (printed, peak_resident_mib) = run_to_end(make_command(&["status"])).await?;
         times.push(began.elapsed().as_secs_f64());
         memory.push(peak_resident_mib);
-        eprintln!("bench: {}", printed.lines().filter(|line| line.contains("repair")).collect::<String>());
+        ensure!(printed.contains("could be replaced"), "status has not asked the entries:\n{printed}");
     }
     let (memory, time) = Spread::of(memory).zip(Spread::of(times)).context("at least one round")?;
     println!(
