@@ -71,7 +71,7 @@ groups:
         expr: max without (instance, pod) (runner_unrecorded_change) == 1
         labels: {severity: warning}
         annotations:
-          summary: "The members of {{ $labels.etcd_cluster }} have changed, and runner has not recorded that"
+          summary: "The members or the policies of {{ $labels.etcd_cluster }} have changed, and runner has not recorded that"
           description: "Another tool may have got past the cluster's policy. `runner history` shows the change."
   - name: runner-watchers
     rules:

@@ -18,7 +18,9 @@ use crate::stored_key::{self, KeyError};
 
 mod edit;
 mod entry;
+pub(crate) mod first_seen;
 mod members;
+mod policies;
 mod recent;
 mod report;
 #[cfg(test)]

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Participant};
-use crate::clock;
 use crate::cluster::{Member, MemberId, MemberStatus, MemberView, View};
 use crate::decision::{Round, Ruling, conclude_checks, conclude_round};
 use crate::pipeline::describe::read_labels;
@@ -32,8 +32,13 @@ pub struct Repair {
 }
 
 /// Returns the answers for each voter: by hand, and by the watcher if a learner stands by. Also returns why the plugins have not
-/// got the Nodes' labels.
-pub async fn rehearse(judges: &dyn PolicyEngine, view: &View, except: &[Selector]) -> (Vec<Repair>, Option<String>) {
+/// got the Nodes' labels. `now` is the time that the plugins see.
+pub async fn rehearse(
+    judges: &dyn PolicyEngine,
+    view: &View,
+    except: &[Selector],
+    now: Timestamp,
+) -> (Vec<Repair>, Option<String>) {
     let Some((leader, Ok(status))) = view.leader_view().map(|seen| (seen, &seen.status)) else { return (Vec::new(), None) };
     // The cluster would have no quorum, and a recovery asks no policy.
     if view.voters().count() <= view.quorum() {
@@ -52,7 +57,7 @@ pub async fn rehearse(judges: &dyn PolicyEngine, view: &View, except: &[Selector
 
     let mut repairs = Vec::new();
     for dead in view.voters().map(|seen| &seen.member) {
-        let scene = Scene { judges, view, labels: &labels, dead, leader, status };
+        let scene = Scene { judges, view, labels: &labels, dead, leader, status, now };
         let objection = scene.ask(None).await;
         repairs.push(Repair { voter: dead.label(), initiator: InitiatorKind::Operator, objection });
         // The watcher tries one standby after the other.
@@ -77,12 +82,13 @@ struct Scene<'a> {
     /// The successor is made in the leader's image.
     leader: &'a MemberView,
     status: &'a MemberStatus,
+    now: Timestamp,
 }
 
 impl Scene<'_> {
     /// Without a standby, a new machine takes the voter's name, addresses and labels.
     async fn ask(&self, standby: Option<&MemberView>) -> Option<String> {
-        let mut view = self.view.clone();
+        let mut view = View { observed_at: self.now, ..self.view.clone() };
         view.members.retain(|seen| seen.member.id != self.dead.id);
         if view.leader == Some(self.dead.id) {
             let next = view.voters().find(|seen| seen.healthy()).map(|seen| seen.member.id);
@@ -103,7 +109,7 @@ impl Scene<'_> {
 
         self.describe(&view, &successor.member, standby.is_some());
         let answers = self.judges.check(&Arc::new(view.clone()), &Newcomer { name, peer_urls, client_urls, version }).await;
-        let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), clock::now());
+        let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), self.now);
         if let Some(failure) = conclude_checks(&answers.into_iter().map(judge).collect::<Vec<_>>(), None) {
             return Some(failure.problem.message);
         }
@@ -111,7 +117,7 @@ impl Scene<'_> {
         view.members.retain(|seen| seen.member.id != id);
         view.members.push(successor.clone());
         self.describe(&view, &successor.member, standby.is_some());
-        let (status, now) = (self.status, clock::now());
+        let (status, now) = (self.status, self.now);
         let take_sample = |age: u32| Sample {
             at: now - Duration::from_secs(age.into()),
             leader_index: status.raft_index,

@@ -70,6 +70,21 @@ impl PluginConfig {
         Some((ComponentInterface::of_names(names.imports, names.exports).roles, source::digest_text(&component.digest)))
     }
 
+    /// Whether the plugin's answers may depend on the time of the call. Compiles nothing.
+    #[doc(hidden)]
+    pub fn may_read_clock(&self) -> bool {
+        if self.waivers.iter().any(|waiver| waiver.until.is_some()) {
+            return true;
+        }
+        // The interpreters read the clock for every rule, so only the rules' text can tell.
+        if matches!(self.find_builtin(), Some("cel-rules" | "rego")) {
+            return has_word_of_clock(&self.settings);
+        }
+        let component = self.embedded.map_or_else(|| source::read(&self.path), source::Embedded::read).ok();
+        let names = component.and_then(|component| ComponentNames::of(&self.name, &component.bytes).ok());
+        names.is_none_or(|names| names.imports.iter().any(|import| import.contains("clock")))
+    }
+
     /// Whether this is the built-in check of the disk.
     #[doc(hidden)]
     pub fn is_disk_check(&self) -> bool {
@@ -101,5 +116,16 @@ impl PluginConfig {
 
     fn find_builtin(&self) -> Option<&'static str> {
         Builtin::find(&self.path).filter(|_| self.embedded.is_none()).map(|builtin| builtin.name)
+    }
+}
+
+fn has_word_of_clock(settings: &Value) -> bool {
+    match settings {
+        Value::String(text) => text.split(|it: char| !it.is_alphanumeric()).any(|word| word == "time" || word == "now"),
+        Value::Array(items) => items.iter().any(has_word_of_clock),
+        Value::Object(fields) => {
+            fields.iter().any(|(key, value)| key != "message" && key != "remedy" && has_word_of_clock(value))
+        }
+        _ => false,
     }
 }

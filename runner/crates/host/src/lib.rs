@@ -11,6 +11,7 @@ pub use component_names::ComponentNames;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use limits::{Limits, MAX_SIZE};
 pub use load::{EARLIER_PIN_CODE, MISTAKE_CODE, PluginConfig};
+pub use load_error::GRANT_HINT_START;
 pub use loading::Loading;
 pub use policy_engine::{Plugins, RunSettings};
 pub use record::{Answered, CallRecord, Exchange, Identity, Question, Recorder, Secrets, ToldEvent};

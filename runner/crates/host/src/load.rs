@@ -230,7 +230,7 @@ pub(super) async fn link_and_instantiate(
 pub(super) async fn load(
     components: Arc<Components>,
     config: PluginConfig,
-    Loading { provider, sink, recorder, without_policy, .. }: Loading,
+    Loading { provider, sink, recorder, without_policy, now, .. }: Loading,
 ) -> Result<Option<Plugin>, Problem> {
     // An upgrade of runner replaces its built-in plugins, and must not stop the policies that have pinned them.
     let earlier_pin = config.find_earlier_pin();
@@ -258,6 +258,7 @@ pub(super) async fn load(
             .await
             .map_err(refuse)?;
     plugin.callee.recorder = recorder;
+    plugin.callee.now = now;
     for (name, secret) in prepare().await? {
         plugin.callee.redactor.learn(&name, &secret);
     }

@@ -189,11 +189,15 @@ pub(super) fn join(errors: Vec<Problem>) -> Option<Problem> {
     Some(all)
 }
 
+/// How the hint begins that says how to grant a capability.
+#[doc(hidden)]
+pub const GRANT_HINT_START: &str = "it wants to";
+
 /// Returns the hint that says how to grant a capability.
 fn to_grant(capability: Capability) -> String {
     let (name, example) = (capability.name(), capability.example());
     format!(
-        "it wants to {}; to allow that, add to its grants in the policy file, for example: {name}: {example}",
+        "{GRANT_HINT_START} {}; to allow that, add to its grants in the policy file, for example: {name}: {example}",
         capability.wish()
     )
 }

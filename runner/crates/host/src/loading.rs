@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures::future::join_all;
+use jiff::Timestamp;
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::Problem;
 use runner_core::event::{EventSink, Usage};
@@ -39,6 +40,8 @@ pub struct Loading {
     pub may_compile: bool,
     /// The names of the plugins that were given on the command line, where they can get no grants.
     pub without_policy: Arc<[String]>,
+    /// The time that the plugins see, or `None` for the time of each call.
+    pub now: Option<Timestamp>,
 }
 
 /// The plugins, each in the order of the configuration.

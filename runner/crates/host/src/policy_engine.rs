@@ -130,7 +130,7 @@ impl Plugins {
     ) -> Self {
         Self::load_with(
             configs,
-            Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy: Arc::default() },
+            Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy: Arc::default(), now: None },
         )
     }
 

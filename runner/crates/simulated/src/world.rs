@@ -319,6 +319,7 @@ impl World {
             policy: self.verdicts.clone(),
             policy_feed: Arc::new(Feed::new(self.verdicts.clone(), self.plan.gate)),
             complete_event: Arc::new(|event| event),
+            first_seen_file: None,
             monitors: self.monitors.clone().map(|m| m as Arc<dyn PolicyEngine>),
             platform: self.platform.clone(),
             sink: self.events.clone(),

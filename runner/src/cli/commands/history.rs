@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::history::{EntryKind, HistoryEntry};
+use runner_core::history::{HistoryEntry, MemberRole};
 use runner_node::workflows::history::{read_cluster, read_snapshot};
 
 use crate::cli::args::cluster::ClusterArgs;
@@ -39,10 +39,20 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.say("the history has no entry; it begins when runner next changes the members or the policies");
     } else {
         let rows = report.entries.iter().map(|entry| format_row(entry, format!("{:.0}", entry.time)));
-        let rows = rows.chain(report.difference.iter().map(|entry| format_row(entry, "no entry yet".to_owned())));
+        let rows = rows.chain(report.difference.iter().chain(&report.policy_difference).map(format_difference));
         print_table(["TIME", "OPERATION", "CHANGE", "BY", "OUTCOME", "NOTES"], rows, context);
     }
     Ok(ExitStatus::Success)
+}
+
+fn format_difference(entry: &HistoryEntry) -> [String; 6] {
+    let [time, operation, change, mut author, outcome, notes] = format_row(entry, "no entry yet".to_owned());
+    // A join writes its entry only before the promotion.
+    let changes = entry.list_changes();
+    if !changes.is_empty() && changes.iter().all(|change| change.role == MemberRole::Learner) {
+        "an unfinished join, or another tool".clone_into(&mut author);
+    }
+    [time, operation, change, author, outcome, notes]
 }
 
 fn format_row(entry: &HistoryEntry, time: String) -> [String; 6] {
@@ -52,8 +62,7 @@ fn format_row(entry: &HistoryEntry, time: String) -> [String; 6] {
     let latest = entry.get_latest_time();
     notes.extend((latest.duration_since(entry.time).as_mins() > 0).then(|| format!("until {latest:.0}")));
     notes.extend(entry.is_cut.then(|| "long texts were cut".to_owned()));
-    let outcome =
-        entry.outcome.as_deref().unwrap_or(if entry.operation == EntryKind::Unrecorded { "-" } else { "unfinished" });
+    let outcome = entry.outcome.as_deref().unwrap_or(if entry.author.is_none() { "-" } else { "unfinished" });
     [
         time,
         entry.operation.to_string(),

@@ -42,7 +42,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         prepared.plan = plan_standby(prepared.plan);
     }
     if args.dry_run {
-        return Ok(try_plan(prepared.plan, &prepared.run_config, None, context).await?.into());
+        return Ok(try_plan(prepared.plan, &prepared.run_config, &prepared.state, None, context).await?.into());
     }
     let outcome = prepared.join(context).await?;
     if let (Outcome::Joined | Outcome::StandingBy, true, ChosenLauncher::Process(config)) =

@@ -64,7 +64,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes || args.dry_run, context).await?);
     }
     if args.dry_run {
-        return Ok(try_plan(prepared.plan, &prepared.run_config, None, context).await?.into());
+        return Ok(try_plan(prepared.plan, &prepared.run_config, &prepared.state, None, context).await?.into());
     }
     Ok(prepared.join(context).await?.into())
 }

@@ -89,6 +89,24 @@ impl OwnPolicy {
         Ok(Some(RequirementStatus { requirement, is_met: objection.is_none(), met_by, objection }))
     }
 
+    /// Returns a sentence for each of this node's policies, and for the plugins of its profile.
+    pub(crate) fn describe(&self) -> Vec<String> {
+        let own = match &self.0 {
+            Ok(own) => own,
+            Err(failure) => return vec![format!("this node's policy cannot be read: {}", failure.message)],
+        };
+        let mut lines = Vec::new();
+        for policy in &own.policies {
+            lines.push(format!("this node has the policy {}, from {}", policy.id, policy.file.display()));
+        }
+        for plugin in &own.plugins {
+            lines.extend(
+                plugin.mandatory.iter().map(|profile| format!("the profile {profile} has the plugin {}", plugin.name)),
+            );
+        }
+        lines
+    }
+
     /// Calls the policy's notifiers, and warns if that fails.
     pub(crate) async fn notify(
         self,
@@ -114,6 +132,7 @@ impl OwnPolicy {
         view: &View,
         keys: &PolicyKeys,
         is_quick: bool,
+        at: Option<Timestamp>,
         defaults: &Defaults,
     ) -> Option<Rehearsal> {
         let set = match self.resolve(keys) {
@@ -126,7 +145,7 @@ impl OwnPolicy {
         if !config.has_policy() && keys.list_stored().is_empty() {
             return None;
         }
-        let stage = Stage { client: &*inquiry.client, view, keys, set: &set, is_quick };
+        let stage = Stage { client: &*inquiry.client, view, keys, set: &set, is_quick, at };
         Some(config.rehearse(stage, &defaults.distribution).await)
     }
 }
@@ -215,7 +234,18 @@ pub(crate) fn describe_repairs(rehearsal: &Rehearsal) -> Vec<(String, bool)> {
 /// Returns the answers, and what was not asked.
 pub(crate) fn render_rehearsal(rehearsal: &Rehearsal) -> Vec<String> {
     let skipped = rehearsal.skipped.iter().map(|what| one_line(&format!("not asked: {what}"), MAX_LINE_CHARS));
-    describe_repairs(rehearsal).into_iter().map(|(text, _)| text).chain(skipped).collect()
+    let answers = describe_repairs(rehearsal).into_iter().map(|(text, _)| text);
+    answers.chain(describe_time(rehearsal)).chain(skipped).collect()
+}
+
+/// Says for which time the answers hold, if another time may have other answers.
+fn describe_time(rehearsal: &Rehearsal) -> Option<String> {
+    if rehearsal.repairs.is_empty() || rehearsal.clock_readers.is_empty() {
+        return None;
+    }
+    let (at, names) = (rehearsal.at, one_line(&rehearsal.clock_readers.join(", "), MAX_LINE_CHARS));
+    let command = runner!("policy apply FILE --dry-run --at TIME");
+    Some(format!("that holds for {at:.0}, but {names} may read the clock; {command} asks about another time"))
 }
 
 /// Returns the warnings about policies that cannot be loaded or are not guarded. A rule's refusal is none.

@@ -194,7 +194,7 @@ impl Promotions {
     ) -> Result<Outcome, Failure> {
         let run_config = self.configure(learner_version);
         if self.is_dry_run {
-            return try_plan(plan, &run_config, None, context).await;
+            return try_plan(plan, &run_config, &self.state, None, context).await;
         }
         self.state.create()?;
         self.execute(plan, &run_config, begins, context).await
@@ -202,7 +202,7 @@ impl Promotions {
 
     /// Runs only the checks of a removal.
     pub(crate) async fn try_removal(&self, plan: JoinPlan, context: &Context) -> Result<Outcome, Failure> {
-        try_plan(plan, &self.configure(None), None, context).await
+        try_plan(plan, &self.configure(None), &self.state, None, context).await
     }
 
     /// Executes a removal.

@@ -49,6 +49,7 @@ impl From<Services> for pipeline::Services {
             lock: services.lock,
             policy_feed: Arc::new(Feed { engine: Arc::clone(&services.policy), known: Default::default() }),
             complete_event: Arc::new(|event| event),
+            first_seen_file: None,
             policy: Arc::new(Adapter(services.policy)),
             monitors: services.monitors.map(|monitors| Arc::new(Adapter(monitors)) as _),
             platform: services.platform.map(|platform| Arc::new(Adapter(platform)) as _),

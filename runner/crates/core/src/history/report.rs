@@ -14,6 +14,8 @@ pub struct HistoryReport {
     pub entries: Vec<HistoryEntry>,
     /// What the members have beyond the last entry. A join that is under way shows here, too.
     pub difference: Option<HistoryEntry>,
+    /// What the stored policies have beyond the entries. Only the whole history is compared with them.
+    pub policy_difference: Option<HistoryEntry>,
     /// What could not be read or compared.
     pub warnings: Vec<String>,
 }
@@ -30,6 +32,7 @@ impl HistoryReport {
         Self {
             warnings: history.unreadable.iter().map(describe).collect(),
             difference: history.entries.remove(&next),
+            policy_difference: None,
             entries: history.entries.into_values().collect(),
         }
     }
@@ -47,7 +50,12 @@ impl HistoryReport {
                 false => ClusterHistory::read_recent(cluster, endpoint).await?,
             };
             let list = if has_quorum { cluster.member_list(endpoint).await.ok() } else { None };
-            let mut report = Self::new(history, list.as_ref());
+            let mut policy_difference = None;
+            if is_whole && let Some(list) = &list {
+                let keys = cluster.read_policy_keys(endpoint).await.ok();
+                policy_difference = keys.and_then(|keys| history.find_policy_difference(&keys.list_stored_ids(), list));
+            }
+            let mut report = Self { policy_difference, ..Self::new(history, list.as_ref()) };
             if list.is_none() {
                 report.warnings.push(format!("{endpoint} reaches no quorum, so its history may lack the last changes"));
             }

@@ -12,7 +12,7 @@ use super::{Failure, history};
 use crate::call_facts::HISTORY_TIMEOUT;
 use crate::change::Occasion;
 use crate::cluster::{MemberId, MemberList, Result, View};
-use crate::history::{ClusterHistory, Members, RecentHistory, Scope};
+use crate::history::{ClusterHistory, Members, RecentHistory, Scope, first_seen};
 
 /// How often the history is read during a wait for an approval, and after a failure.
 const READ_INTERVAL: Duration = Duration::from_secs(5);
@@ -72,6 +72,9 @@ async fn read(run: &Run, view: &View) -> Result<(ClusterHistory, RecentHistory)>
     // The view is older than the history, so only a new list proves a difference.
     let list = cluster.member_list(endpoint).await?;
     let mut noticed = notice(&list);
+    if let Some(file) = &run.services.first_seen_file {
+        first_seen::apply_note(file, &stored, &mut noticed, &list, run.checks.is_dry_run);
+    }
     let shown = noticed.select_recent(&list, &run.plan.run);
     // Written although the run may be refused. Otherwise another tool's change would look new at every try, for ever.
     if let Some(write) = stored.plan_write(&noticed).filter(|_| !run.checks.is_dry_run)

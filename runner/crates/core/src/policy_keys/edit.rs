@@ -1,5 +1,7 @@
 //! What `policy apply`, `policy delete` and `policy require` make of the keys. No stale file may replace a newer rule.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_POLICIES, PolicyKeys, RETIRED_KEY, StoredPolicy};
@@ -9,8 +11,11 @@ use crate::requirement::{PolicyId, Requirement};
 use crate::runner;
 use crate::stored_key::{self, KeyError};
 
-/// How many digests the cluster remembers.
-const MAX_RETIRED: usize = 20;
+/// How many digests the cluster remembers for each name.
+const MAX_RETIRED_PER_NAME: usize = 20;
+
+/// How many digests it remembers in all. Deleted policies leave their names behind, and the key must stay small.
+const MAX_RETIRED: usize = 1000;
 
 /// The policies that were replaced or deleted, the oldest first.
 #[derive(Serialize, Deserialize)]
@@ -128,7 +133,7 @@ impl PolicyKeys {
 
         retired.retain(|policy| !has(before, policy) && !has(after, policy));
         retired.extend(before.iter().filter(|policy| !has(after, policy)).cloned());
-        retired.drain(..retired.len().saturating_sub(MAX_RETIRED));
+        forget_oldest(&mut retired);
         let mut keys = self.clone();
         if !retired.is_empty() || self.values.contains_key(key) {
             keys.values.insert(key.to_vec(), stored_key::encode(&Retired { policies: retired }).into_bytes());
@@ -137,8 +142,21 @@ impl PolicyKeys {
     }
 }
 
+fn forget_oldest(retired: &mut Vec<PolicyId>) {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    retired.reverse();
+    retired.retain(|policy| {
+        let count = counts.entry(policy.name.clone()).or_default();
+        *count += 1;
+        *count <= MAX_RETIRED_PER_NAME
+    });
+    retired.truncate(MAX_RETIRED);
+    retired.reverse();
+}
+
 fn refuse_outdated(message: String) -> Failure {
     Failure::refusal(Code::PolicyOutdated, message)
         .hint(format!("this file may be stale: {} shows what the cluster has now", runner!("policy get")))
         .hint("only if exactly this policy is to apply again for all nodes, add --go-back")
+        .hint("a pipeline that applies the head of a Git branch should always pass --go-back, so that a revert works")
 }

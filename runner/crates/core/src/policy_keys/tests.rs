@@ -42,6 +42,7 @@ fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
     the cluster has had the policy prod (sha256:2), and it was replaced or deleted [policy-outdated]
     hint: this file may be stale: `runner policy get` shows what the cluster has now
     hint: only if exactly this policy is to apply again for all nodes, add --go-back
+    hint: a pipeline that applies the head of a Git branch should always pass --go-back, so that a revert works
     ");
     let commented = StoredPolicy { text: "# 2".to_owned(), ..make("2") };
     assert_eq!(keys.with_stored(&commented, false).unwrap().list_stored(), [Ok(commented)]);
@@ -52,6 +53,16 @@ fn the_cluster_remembers_twenty_digests() {
     let versions: Vec<_> = (0..=21).map(|version| version.to_string()).collect();
     let keys = apply_all(&versions.iter().map(String::as_str).collect::<Vec<_>>());
     assert_eq!(["0", "1", "20"].map(|version| keys.with_stored(&make(version), false).is_ok()), [true, false, false]);
+}
+
+#[test]
+fn the_edits_of_another_policy_do_not_bring_a_deleted_one_back() {
+    let mut keys = apply_all(&["freeze"]).without_stored("prod").unwrap();
+    for version in 0..50 {
+        let id = PolicyId::new("other".to_owned(), format!("sha256:{version}"));
+        keys = keys.with_stored(&StoredPolicy::new(id, version.to_string(), BTreeMap::new()), false).unwrap();
+    }
+    assert_eq!(keys.with_stored(&make("freeze"), false).unwrap_err().code(), Some(Code::PolicyOutdated));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use runner_core::pipeline::Failure;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry, StoredPolicy, refuse_stored};
 use runner_core::requirement::AppliedPolicy;
 use runner_core::{runner, user_file};
-use runner_host::{Builtin, Limits};
+use runner_host::{Builtin, GRANT_HINT_START, Limits};
 
 use super::chosen_plugin::ChosenPlugin;
 use super::plugin_entries::{convert_limits, read_entries};
@@ -127,6 +127,14 @@ fn check_only_refuses(file: &PolicyFile) -> Result<(), Diagnostic> {
         (backup.is_some(), "backup", "a backup"),
     ];
     parts.into_iter().find(|(is_given, ..)| *is_given).map_or(Ok(()), |(_, key, what)| refuse(&[key], what))
+}
+
+/// Replaces the advice to add a grant, which a stored policy cannot have.
+pub fn explain_missing_grant(mut failure: Failure) -> Failure {
+    if failure.hints.iter().any(|hint| hint.starts_with(GRANT_HINT_START)) {
+        failure.hints = vec![format!("a cluster's policy cannot have grants: {}", describe_way())];
+    }
+    failure
 }
 
 fn describe_way() -> String {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jiff::Timestamp;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
 use runner_config::grants::Grants;
 use runner_core::Problem;
@@ -13,7 +14,7 @@ use runner_core::cluster::{Cluster, View};
 use runner_core::pipeline::{Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::rehearsal::{Repair, rehearse};
-use runner_core::runner;
+use runner_core::{clock, runner};
 use runner_host::{Builtin, Loading, Plugins};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -41,6 +42,10 @@ pub struct Rehearsal {
     pub unmet: Option<String>,
     /// For how many milliseconds the gate makes a successor wait after it has caught up.
     pub stability_ms: u128,
+    /// The time for which the answers hold.
+    pub at: Timestamp,
+    /// The plugins that were asked, and that may answer differently at another time.
+    pub clock_readers: Vec<String>,
     /// What could not be asked, one sentence each.
     pub skipped: Vec<String>,
 }
@@ -53,6 +58,8 @@ pub struct Stage<'a> {
     pub set: &'a PolicySet,
     /// Whether to compile no plugin, and to give up after a few seconds.
     pub is_quick: bool,
+    /// The time that the rules see, or `None` for the present.
+    pub at: Option<Timestamp>,
 }
 
 /// Checks the grants as a run does, and answers no request.
@@ -79,6 +86,7 @@ impl RunConfig {
         config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
 
         let mut rehearsal = Rehearsal {
+            at: stage.at.unwrap_or_else(clock::today),
             stability_ms: set.limits.gate.stability.as_millis(),
             unusable: set.unusable.iter().map(|refusal| refusal.problem.clone()).collect(),
             unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.problem.message),
@@ -97,7 +105,12 @@ impl RunConfig {
             Ok(prepared) => prepared,
             Err(failure) => return rehearsal.unusable.push(failure.problem),
         };
-        let loading = Loading { provider: Arc::new(Silent(loading.provider)), may_compile: !stage.is_quick, ..loading };
+        let loading = Loading {
+            provider: Arc::new(Silent(loading.provider)),
+            may_compile: !stage.is_quick,
+            now: Some(rehearsal.at),
+            ..loading
+        };
         let all = Plugins::load_with(configs, loading).with_settings(self.make_settings());
         let of_promotion = all.list_unusable(ChangeKind::Promote).await;
         for (plugin, same) in all.list_unusable(ChangeKind::Replace).await.into_iter().zip(of_promotion) {
@@ -126,11 +139,13 @@ impl RunConfig {
                     text += &format!("; {} compiles it", runner!("plugin inspect {}", builtin.source()));
                 }
                 rehearsal.skipped.push(text);
+            } else if plugin.config(program).is_ok_and(|config| config.may_read_clock()) {
+                rehearsal.clock_readers.push(name.clone());
             }
         }
         let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
         describe_call(&judges, stage.client, &stage.view.endpoints(), None).await;
-        let (repairs, unread) = rehearse(&judges, stage.view, &stage.set.watch.except).await;
+        let (repairs, unread) = rehearse(&judges, stage.view, &stage.set.watch.except, rehearsal.at).await;
         rehearsal.repairs = repairs;
         rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));
     }

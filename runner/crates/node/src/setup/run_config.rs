@@ -280,6 +280,7 @@ impl RunConfig {
             monitors,
             policy_feed,
             complete_event,
+            first_seen_file: None,
             platform,
             sink,
         })

@@ -63,7 +63,7 @@ impl RunConfig {
         site.kubeconfig = self.kubeconfig.clone();
         let provider = Arc::new(SystemProvider::new(site));
         let (cache_dir, without_policy) = (self.plugin_cache.clone(), self.plugin_input.without_policy.as_slice().into());
-        Ok((configs, Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy }))
+        Ok((configs, Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy, now: None }))
     }
 
     pub(super) fn make_settings(&self) -> RunSettings {

@@ -117,6 +117,11 @@ impl StateDir {
 }
 
 impl MemberState {
+    /// Returns the file with the time at which this node first saw an unrecorded change. All members of the node share it.
+    pub fn locate_first_seen(&self) -> PathBuf {
+        self.folder.with_file_name("unrecorded-change.json")
+    }
+
     /// Returns the folders of the other members that have a journal on this node.
     pub fn others(&self) -> Vec<Self> {
         let Some(path) = self.folder.parent().map(Path::to_owned) else { return Vec::new() };

@@ -183,9 +183,12 @@ impl PolicyEditor {
 
     async fn plan_entry(&self, after: &PolicyKeys) -> Result<Option<HistoryWrite>, ClusterError> {
         let Some(change) = PolicyChange::between(&self.keys, after) else { return Ok(None) };
-        let before = ClusterHistory::read_recent(&*self.client, &self.endpoint).await?;
+        let before = self.client.read_history(&self.endpoint, ClusterHistory::MAX_KEYS).await?;
+        let list = self.client.member_list(&self.endpoint).await?;
         let mut history = before.clone();
-        history.append(change.to_entry(&self.client.member_list(&self.endpoint).await?));
+        // The transaction fails unless the keys are still these.
+        history.notice_policies(&self.keys.list_stored_ids(), &list);
+        history.append(change.to_entry(&list));
         Ok(before.plan_write(&history))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 use runner_core::Problem;
@@ -19,6 +20,7 @@ pub(crate) mod probes;
 mod rehearsals;
 mod same_data;
 mod unrecorded;
+mod unrecorded_policies;
 mod voters;
 
 /// What the controller has seen at its last look.
@@ -77,7 +79,7 @@ impl Observer<'_> {
 pub(crate) async fn observe<H: Host>(host: &H, observer: &Observer<'_>, policy: SharedPolicy<H::Rules>) -> Infallible {
     let load = |occasion| host.load_notifiers(&policy.current.borrow().policy.rules, occasion);
     let (for_voters, for_alerts) = (|| load(Occasion::Voters), || load(Occasion::End));
-    let has_policy = || policy.current.borrow().keys.has_policy();
+    let get_keys = || Arc::clone(&policy.current.borrow().keys);
     let (voter_news, untold) = mpsc::unbounded_channel();
     let unrecorded = Sender::default();
     let alerts = alert::Alerts { observer, load: &for_alerts, cluster: host.get_name() };
@@ -88,7 +90,7 @@ pub(crate) async fn observe<H: Host>(host: &H, observer: &Observer<'_>, policy: 
         never = news::deliver_all(untold, &for_voters, observer) => never,
         never = same_data::follow(observer) => never,
         never = old_members::follow(observer) => never,
-        never = unrecorded::follow(observer, &has_policy, &unrecorded) => never,
+        never = unrecorded::follow(observer, &get_keys, &unrecorded) => never,
         never = rehearsals::follow(host, observer, policy.current.clone(), &policy.unusable) => never,
         never = alerts.follow("policy", "the watcher can use its policy again", policy.trouble.clone(), Clone::clone) => never,
         never = alerts.follow("history", "the alert about an unrecorded change has ended", unrecorded.subscribe(), Clone::clone) => never,

@@ -1,15 +1,18 @@
-//! Notices the changes of the members that no run has recorded, and adds them to the cluster's history.
+//! Notices the changes of the members that no run has recorded, adds them to the cluster's history, and raises the alert.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use runner_core::cluster::{Class, Result};
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::{Problem, clock};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep};
 
+use super::unrecorded_policies::PolicyFollower;
 use super::{Observer, Sighting};
 use crate::WatchEvent;
 
@@ -35,18 +38,24 @@ struct Follower {
     newest: Option<HistoryEntry>,
 }
 
-/// Follows the members. While the cluster has a policy, `alert` gets the newest unrecorded change of the last hour.
+/// Follows the members and the stored policies. `alert` gets the newest unrecorded change of the last hour. A change of the members
+/// counts only while the cluster has a policy.
 pub(super) async fn follow(
     observer: &Observer<'_>,
-    has_policy: &(dyn Fn() -> bool + Sync),
+    get_keys: &(dyn Fn() -> Arc<PolicyKeys> + Sync),
     alert: &Sender<Option<Problem>>,
 ) -> Infallible {
     let (mut follower, mut told_reason) = (Follower::default(), None);
+    let mut policies = PolicyFollower::default();
     loop {
         sleep(POLL_INTERVAL).await;
-        let known = follower.newest.clone();
+        let (known, known_of_policies) = (follower.newest.clone(), policies.newest.clone());
+        let mut looked = Box::pin(follower.look(observer.get_sighting())).await;
+        if looked.is_ok() {
+            looked = Box::pin(policies.look(observer.get_sighting(), &get_keys())).await;
+        }
         // The controller reports a cluster that does not answer.
-        if let Err(error) = Box::pin(follower.look(observer.get_sighting())).await
+        if let Err(error) = looked
             && error.class() == Class::Fatal
             && told_reason.replace(error.reason) != Some(error.reason)
         {
@@ -58,13 +67,19 @@ pub(super) async fn follow(
         }
 
         let mut problem = None;
-        if let Some(entry) =
-            follower.newest.as_ref().filter(|entry| clock::today().duration_since(entry.time) < ALERT_DURATION)
-        {
+        let is_recent = |entry: &&HistoryEntry| clock::today().duration_since(entry.time) < ALERT_DURATION;
+        if let Some(entry) = policies.newest.as_ref().filter(is_recent) {
+            let text = format!("the stored policies have changed: {}", entry.describe());
+            if policies.newest != known_of_policies {
+                observer.say(text.clone());
+            }
+            problem = Some(Problem::new(text));
+        }
+        if let Some(entry) = follower.newest.as_ref().filter(is_recent) {
             if follower.newest != known {
                 observer.say(format!("the members have changed: {}", entry.describe()));
             }
-            if has_policy() {
+            if get_keys().has_policy() {
                 problem = Some(Problem::new(format!("a change may have got past the policy: {}", entry.describe())));
             }
         }

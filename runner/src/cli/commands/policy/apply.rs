@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use jiff::Timestamp;
+use runner_core::change::ChangeKind;
 use runner_core::policy_keys::StoredPolicy;
+use runner_core::terms::Word as _;
 use runner_node::paths::absolute;
-use runner_node::policy::cluster_policies::pack;
+use runner_node::policy::cluster_policies::{explain_missing_grant, pack};
 use serde_json::json;
 use similar::TextDiff;
 
-use super::{check_plugins, confirm, notify, open_cluster};
+use super::{Checked, check_plugins, confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
@@ -32,6 +35,9 @@ pub(in crate::cli) struct Args {
     /// Show the difference and what the policy would say to a repair; change nothing
     #[arg(long)]
     dry_run: bool,
+    /// Ask what the policy would say to a repair at this time, such as 2027-12-24 or 2027-12-24T18:00:00Z [default: now]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    at: Option<Timestamp>,
     /// Store the policy although the cluster has had it before, and it was replaced or deleted
     #[arg(long)]
     go_back: bool,
@@ -55,7 +61,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let file = absolute(args.file.or(args.filename).unwrap_or_default());
     let (stored, policy) = pack(&file)?;
     let id = &stored.id;
-    let checked = check_plugins(id.clone(), file, &policy.plugins, defaults).await?;
+    let checked = check_plugins(id.clone(), file, &policy.plugins, defaults).await.map_err(explain_missing_grant)?;
     checked.warnings.iter().for_each(|warning| printer.print_warning(warning));
 
     let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
@@ -66,7 +72,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     difference.lines().for_each(|line| printer.say_verbatim(&printer.stderr.style.clean(line)));
 
     let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
-    let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, defaults)).await;
+    let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, defaults)).await;
     rehearsal.iter().flat_map(render_rehearsal).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
     let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
     list_warnings(&after, rehearsal.as_ref())
@@ -88,12 +94,33 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         (false, false) if lacks_marker => format!("the cluster stores the policy {id} already, and has its marker again"),
         (false, _) => format!("the cluster stores the policy {id} already; nothing was changed"),
         (true, true) => format!("the cluster would store the policy {id}; nothing was changed"),
-        (true, false) => format!("the cluster stores the policy {id}, which applies to every change from now on"),
+        (true, false) => {
+            format!("the cluster stores the policy {id}, which applies from now on{}", describe_scope(&checked))
+        }
     };
     let changed = (is_new || lacks_marker) && !args.dry_run;
     show(context, &text, &json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal }));
     notify(inquiry, editor, context).await;
     Ok(ExitStatus::Success)
+}
+
+/// A date stands for its beginning in UTC.
+fn parse_time(text: &str) -> Result<Timestamp, String> {
+    let parse_date = || format!("{text}T00:00:00Z").parse().ok();
+    text.parse()
+        .ok()
+        .or_else(parse_date)
+        .ok_or_else(|| "write a date such as 2027-12-24, or a time such as 2027-12-24T18:00:00Z".to_owned())
+}
+
+/// Names the changes that no plugin of the policy is asked about.
+fn describe_scope(checked: &Checked) -> String {
+    let is_unasked = |change: &&ChangeKind| checked.plugins.iter().all(|plugin| !plugin.operations.contains(change));
+    let unasked = Vec::from_iter(ChangeKind::ALL.iter().filter(is_unasked).map(ToString::to_string));
+    if checked.plugins.is_empty() || unasked.is_empty() {
+        return String::new();
+    }
+    format!("; its plugins are not asked about {}", unasked.join(" or "))
 }
 
 /// Returns a unified diff of the policy and its rule files.

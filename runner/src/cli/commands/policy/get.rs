@@ -6,14 +6,14 @@ use serde_json::json;
 use super::describe_missing;
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
-use crate::cli::args::store::show;
+use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::policy_status::StoredStatus;
+use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
-    /// The policy to print; without it, the policies are listed
+    /// The policy to print; without it, everything that applies on this node is listed
     name: Option<String>,
     /// Print this rule file of the policy instead, by the path that the policy gives it
     #[arg(long, value_name = "PATH", requires = "name")]
@@ -28,9 +28,22 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let keys = super::open_cluster(args.cluster, &args.state, context).await?.1.keys;
     let policies = StoredStatus::list(&keys);
     let Some(name) = args.name else {
-        let lines: Vec<_> = policies.iter().map(StoredStatus::render_text).collect();
-        let text = if lines.is_empty() { "the cluster stores no policy".to_owned() } else { lines.join("\n") };
-        show(context, &text, &json!({ "policies": policies }));
+        let mut lines: Vec<_> = policies.iter().map(StoredStatus::render_text).collect();
+        if lines.is_empty() {
+            lines.push("the cluster stores no policy".to_owned());
+        }
+        let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+        let requirement = own.judge(&keys).unwrap_or_else(|damaged| {
+            context.print_warning(&damaged.message);
+            None
+        });
+        lines.extend(requirement.as_ref().map(RequirementStatus::render_text));
+        lines.extend(own.describe());
+        show(
+            context,
+            &lines.join("\n"),
+            &json!({ "policies": policies, "requirement": requirement, "ofNode": own.describe() }),
+        );
         return Ok(ExitStatus::Success);
     };
 

@@ -55,7 +55,7 @@ impl Reading {
                         own.judge(&keys).map_err(|failure| context.commands.complete(&failure.message)).transpose();
                     stored = StoredStatus::list(&keys);
                     if rehearses && view.leader_view().is_some() {
-                        rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, &context.defaults)).await;
+                        rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, &context.defaults)).await;
                     }
                     diagnosis.causes.extend(list_warnings(&keys, rehearsal.as_ref()).into_iter().map(Cause::from));
                     diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));

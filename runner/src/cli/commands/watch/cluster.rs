@@ -197,7 +197,7 @@ impl Host for ClusterHost {
 
     async fn rehearse(&self, promotions: &Promotions, client: &dyn Cluster, view: &View, keys: &PolicyKeys) -> Rehearsal {
         let _turn = REHEARSAL_TURN.lock().await;
-        let stage = Stage { client, view, keys, set: &promotions.policies, is_quick: false };
+        let stage = Stage { client, view, keys, set: &promotions.policies, is_quick: false, at: None };
         let rehearsal = promotions.configure(None).rehearse(stage, &self.context.defaults.distribution).await;
 
         let answer = |initiator| Some((initiator, rehearsal.is_allowed(initiator)?));

@@ -13,6 +13,7 @@ mod readiness;
 mod requirement;
 mod skipping;
 mod stored;
+mod true_answers;
 mod watcher;
 
 const FREEZE: &str = "

@@ -1,5 +1,6 @@
 //! The services that a run uses: the cluster, the launcher, the plugins and the receiver of events.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::cluster::Cluster;
@@ -28,6 +29,8 @@ pub struct Services {
     pub policy_feed: Arc<dyn PolicyFeed>,
     /// Writes this invocation's flags into the commands of an event, before notifiers get the event.
     pub complete_event: Arc<dyn Fn(Event) -> Event + Send + Sync>,
+    /// Where this node notes when it first saw a change that the history lacks, if anywhere.
+    pub first_seen_file: Option<PathBuf>,
     /// The platform that the members run on, or `None` if none is known.
     pub platform: Option<Arc<dyn Platform>>,
     /// The receiver of all events.
