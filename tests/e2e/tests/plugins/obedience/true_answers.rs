@@ -1,5 +1,7 @@
 //! What `policy apply`, `policy get` and the history say about stored policies stays true when time passes or another tool acts.
 
+use std::fs;
+
 use runner_harness::{SOON, Stage, Tls, eventually, newest};
 use serde_json::{Value, json};
 
@@ -56,7 +58,7 @@ async fn a_policy_that_another_tool_has_deleted_leaves_a_trace() {
 async fn waiting_ends_the_refusal_of_a_dry_run_after_another_tools_change() {
     let stage = Stage::set(3, &newest(), Tls::Off).await;
     let rule = "
-  - {source: 'builtin:cel-rules', settings: {checks: [{expression: '!history.exists(e, e.hasChangedVoters && now - e.at < 3000)'}]}}";
+  - {source: 'builtin:cel-rules', settings: {checks: [{expression: '!history.exists(e, e.hasChangedVoters && now - e.at < 3600000)'}]}}";
     read_json(&stage, &["policy", "apply", show(&write_policy(&stage.cluster.scratch, "calm", rule)), "--yes"]).await;
     let client = stage.cluster.client_of(0).await;
     let id = client.clone().member_list().await.unwrap().members().iter().find(|it| it.name() == "m3").unwrap().id();
@@ -64,11 +66,14 @@ async fn waiting_ends_the_refusal_of_a_dry_run_after_another_tools_change() {
     eventually("the removal", SOON, async || client.clone().member_remove(id).await).await;
 
     run(&stage, None, &["join", "--dry-run"]).await.expect_code(11);
-    eventually("the end of the refusal", SOON, async || {
-        let code = run(&stage, None, &["join", "--dry-run"]).await.code();
-        if code == Some(0) { Ok(()) } else { Err(format!("{code:?}")) }
-    })
-    .await;
+    run(&stage, None, &["join", "--dry-run"]).await.expect_code(11);
+
+    // An earlier date in the note stands for the wait.
+    let file = stage.node.state_dir.join("unrecorded-change.json");
+    let mut note: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    note["firstSeen"] = json!("2020-01-01T00:00:00Z");
+    fs::write(&file, note.to_string()).unwrap();
+    run(&stage, None, &["join", "--dry-run"]).await.expect_code(0);
     assert_eq!(read_json(&stage, &["history"]).await["entries"].as_array().unwrap().len(), 1);
     run(&stage, None, &["join"]).await.expect_code(0);
 }
