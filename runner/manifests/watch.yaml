@@ -90,6 +90,9 @@ spec:
           env:
             - {name: RUNNER_STATE_DIR, value: /var/lib/runner/state}
             - {name: RUNNER_CACHE_DIR, value: /var/lib/runner/cache}
+            # For signed policies: the node's own store, its trust file, and the key and the secrets beside that file.
+            - {name: RUNNER_PLUGIN_DIR, value: /host/plugins}
+            - {name: RUNNER_TRUST, value: /host/etc/runner/trust.toml}
           ports:
             - {name: health, containerPort: 2383}
           livenessProbe:
@@ -110,12 +113,17 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           volumeMounts:
             - {name: state, mountPath: /var/lib/runner}
+            - {name: plugins, mountPath: /host/plugins}
+            - {name: trust, mountPath: /host/etc/runner, readOnly: true}
             - {name: ca, mountPath: /etc/kubernetes/pki/etcd/ca.crt, readOnly: true}
             - {name: cert, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.crt, readOnly: true}
             - {name: key, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.key, readOnly: true}
-      # Single files, because their folder also holds the CA's key.
       volumes:
         - {name: state, emptyDir: {}}
+        # The store outlasts the pod, so a watcher that restarts needs no registry.
+        - {name: plugins, hostPath: {path: /var/lib/runner/plugins, type: DirectoryOrCreate}}
+        - {name: trust, hostPath: {path: /etc/runner, type: DirectoryOrCreate}}
+        # Single files, because their folder also holds the CA's key.
         - {name: ca, hostPath: {path: /etc/kubernetes/pki/etcd/ca.crt, type: File}}
         - {name: cert, hostPath: {path: /etc/kubernetes/pki/etcd/healthcheck-client.crt, type: File}}
         - {name: key, hostPath: {path: /etc/kubernetes/pki/etcd/healthcheck-client.key, type: File}}

@@ -194,8 +194,11 @@ fn run(distribution: Distribution) -> ExitCode {
     let printer = Printer::detect(cli.global.color);
     trace(cli.global.verbose);
     core_files::forbid();
+    let defaults = active_profile::defaults(&distribution, cli.profile);
+    let in_force = defaults.as_ref().unwrap_or(&helpful);
+    command = command.name(leak_program_name(in_force));
     let commands =
-        PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag).keeping(helpful.find_node_policy());
+        PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag).keeping(in_force.find_node_policy());
     let telemetry = Telemetry::new(&matches);
     let subcommand = matches.subcommand_name().unwrap_or_default().to_owned();
     let failures =
@@ -204,7 +207,7 @@ fn run(distribution: Distribution) -> ExitCode {
         failures.print(error);
         ExitCode::from(error.outcome.exit_status())
     };
-    let defaults = active_profile::defaults(&distribution, cli.profile).and_then(|defaults| {
+    let defaults = defaults.and_then(|defaults| {
         args::cluster::refuse_passwords(&matches)?;
         if let Some(profile) = &defaults.profile {
             active_profile::refuse_banned(profile, &command, &matches)?;
@@ -242,8 +245,14 @@ fn command(defaults: &Defaults) -> clap::Command {
     let program = &defaults.distribution;
     // A vendor's program has a version of its own, to which runner's commit does not belong.
     let version = if *program == Distribution::runner() { env!("RUNNER_VERSION_TEXT") } else { program.version() };
-    let command = Cli::command().name(program.name()).bin_name(program.name()).version(version);
+    let name = leak_program_name(defaults);
+    let command = Cli::command().name(name).bin_name(name).version(version);
     short_help::group_commands(help::with_defaults(command, defaults))
+}
+
+/// clap takes only names that last as long as the program.
+fn leak_program_name(defaults: &Defaults) -> &'static str {
+    defaults.get_program_name().to_owned().leak()
 }
 
 impl Command {

@@ -4,20 +4,19 @@ use std::{env, path::PathBuf, process::Command, time::Duration};
 
 use anyhow::{Context as _, Result};
 
-use crate::{context::Context, process, say, scratch, setup};
+use crate::{context::Context, process, say, scratch};
 
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Obtains the tools, builds runner, and runs the test that the usual suite leaves out.
+/// Obtains the tools, and runs the tests that the usual suite leaves out.
 pub(crate) fn run(context: &Context) -> Result<()> {
     let installed = obtain_tools(context)?;
     let path = env::var_os("PATH").unwrap_or_default();
     let path = env::join_paths(installed.into_iter().chain(env::split_paths(&path)))?;
-    setup::for_cosign(context)?;
 
-    process::stream(&mut context.cargo(&["build", "--package", "runner"]))?;
-    let mut test = context.cargo(&["test", "--package", "runner-e2e", "--test", "supply", "--", "--ignored", "sigstore::"]);
-    process::stream(test.env("PATH", path).env("RUNNER_BIN", context.target.join("debug/runner")))
+    let mut test =
+        context.cargo(&["xtask", "test", "-p", "runner-e2e", "--test", "supply", "real_cosign", "--", "--ignored"]);
+    process::stream(test.env("PATH", path))
 }
 
 /// Returns the folder with the tools, or `None` if those on the `PATH` will do.

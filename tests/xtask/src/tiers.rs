@@ -11,11 +11,15 @@ use anyhow::{Context as _, Result, ensure};
 use crate::{context::Context, go_tests, linters, test::FULL_TIER_REASON};
 
 /// The reasons that `#[ignore = "…"]` may give, each with the beginning of the paths whose tests that command runs.
-const COMMANDS: [(&str, &str); 8] = [
+const COMMANDS: [(&str, &str); 9] = [
     (FULL_TIER_REASON, ""),
     ("cargo xtask node", "tests/e2e/tests/real_node/"),
     ("needs Chromium: cargo xtask browser", "tests/e2e/tests/engine/history/browser.rs"),
-    ("cargo xtask cosign", "tests/e2e/tests/supply/sigstore.rs"),
+    ("cargo xtask cosign", "tests/e2e/tests/supply/"),
+    (
+        "waits ten minutes: cargo xtask test -p runner-e2e --test supply by_itself -- --ignored",
+        "tests/e2e/tests/supply/signed_policies/outage.rs",
+    ),
     ("tests/released/record.sh", "tests/e2e/tests/engine/released/record"),
     (
         "writes gigabytes: cargo xtask test -p runner-e2e --test engine slow_script -- --ignored",

@@ -11,6 +11,8 @@ pub mod grants;
 pub mod kubeadm;
 pub mod policy;
 pub mod profile;
+pub mod trust;
 
+mod protected_file;
 mod spelled;
 mod text_value;

@@ -28,6 +28,9 @@ pub const MAX_POLICY_BYTES: u64 = 256 << 10;
 /// The most policies that a cluster stores.
 pub const MAX_POLICIES: usize = 16;
 
+/// The version of a signed policy's key. Earlier releases refuse every change because of that key, and never rewrite it.
+const SIGNED_VERSION: u64 = 2;
+
 const STORED_PREFIX: &str = "/runner.dev/policies/";
 const RETIRED_KEY: &str = "/runner.dev/policies-retired";
 
@@ -54,6 +57,9 @@ pub struct StoredPolicy {
     /// Its rule files, by the paths that the policy gives them.
     #[serde(default)]
     pub files: BTreeMap<String, String>,
+    /// For a signed policy: its artifact, as `oci://…@sha256:…`. The text and the rule files are then copies for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub artifact: Option<String>,
     /// When it was stored.
     #[serde(default)]
     pub set_at: Option<Timestamp>,
@@ -174,17 +180,21 @@ impl PolicyKeys {
 impl StoredPolicy {
     /// Creates a policy that this user stores now.
     pub fn new(id: PolicyId, text: String, files: BTreeMap<String, String>) -> Self {
-        Self { id, text, files, set_at: Some(clock::now()), set_by: Some(Author::current()) }
+        Self { id, text, files, artifact: None, set_at: Some(clock::now()), set_by: Some(Author::current()) }
     }
 
     /// Whether both have the same files, whoever has stored them.
     pub fn has_same_content(&self, other: &Self) -> bool {
-        (&self.id, &self.text, &self.files) == (&other.id, &other.text, &other.files)
+        (&self.id, &self.text, &self.files, &self.artifact) == (&other.id, &other.text, &other.files, &other.artifact)
     }
 
     /// Returns by how much the policy is too large for a cluster, if it is.
     pub fn find_excess(&self) -> Option<String> {
-        find_excess(stored_key::encode(self).as_bytes())
+        find_excess(self.encode().as_bytes())
+    }
+
+    fn encode(&self) -> String {
+        stored_key::encode_as(if self.artifact.is_some() { SIGNED_VERSION } else { stored_key::VERSION }, self)
     }
 }
 
@@ -203,7 +213,7 @@ fn decode_policy(key: &[u8], value: &[u8]) -> StoredEntry {
     if let Some(excess) = find_excess(value) {
         return Err(refuse_stored(&name, &format!("it has {excess}")));
     }
-    match stored_key::decode::<StoredPolicy>(key, value) {
+    match stored_key::decode_up_to::<StoredPolicy>(SIGNED_VERSION, key, value) {
         Ok(policy) if policy.id.name == name => Ok(policy),
         Ok(_) => Err(refuse_stored(&name, "its key has a policy of another name")),
         Err(KeyError::Later(key)) => Err(key.refuse()),

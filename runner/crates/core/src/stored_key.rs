@@ -21,10 +21,12 @@ const MAX_SHOWN_KEY_CHARS: usize = 200;
 
 /// A key that only a later release can read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the key {key} has version {version}, and this runner reads only version {VERSION}: upgrade runner")]
+#[error("the key {key} has version {version}, and this runner reads {}: upgrade runner", describe_versions(*.newest))]
 pub struct LaterKey {
     key: String,
     version: String,
+    /// The newest version of this key that this release reads.
+    newest: u64,
 }
 
 /// Why a key's value cannot be used.
@@ -63,16 +65,27 @@ impl LaterKey {
 
 /// Returns the JSON of a struct, with the version.
 pub fn encode(value: &impl Serialize) -> String {
-    serde_json::json!(Versioned { version: VERSION, value }).to_string()
+    encode_as(VERSION, value)
+}
+
+/// Does the same for a value that releases before this version must not read.
+pub(crate) fn encode_as(version: u64, value: &impl Serialize) -> String {
+    serde_json::json!(Versioned { version, value }).to_string()
 }
 
 /// Reads the value of this key. Every version but this release's counts as a later one, however it is written.
 pub fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T, KeyError> {
+    decode_up_to(VERSION, key, value)
+}
+
+/// Does the same for a key of which this release reads all versions up to `newest`.
+pub(crate) fn decode_up_to<T: DeserializeOwned>(newest: u64, key: &[u8], value: &[u8]) -> Result<T, KeyError> {
     let head: Head = serde_json::from_slice(value).map_err(|_| KeyError::Damaged)?;
     match head.version {
-        Some(version) if version != VERSION => Err(KeyError::Later(LaterKey {
+        Some(version) if !(VERSION..=newest).any(|known| version == known) => Err(KeyError::Later(LaterKey {
             key: show_key(key),
             version: one_line(&version.to_string(), MAX_SHOWN_KEY_CHARS),
+            newest,
         })),
         _ => serde_json::from_slice(value).map_err(|_| KeyError::Damaged),
     }
@@ -81,6 +94,10 @@ pub fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T, KeyErr
 /// Returns a key's name for a message. Anybody who can write to etcd chooses it.
 pub fn show_key(key: &[u8]) -> String {
     one_line(&String::from_utf8_lossy(key), MAX_SHOWN_KEY_CHARS)
+}
+
+fn describe_versions(newest: u64) -> String {
+    if newest == VERSION { format!("only version {VERSION}") } else { format!("versions up to {newest}") }
 }
 
 #[cfg(test)]

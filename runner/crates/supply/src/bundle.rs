@@ -18,6 +18,7 @@ use tar::{Archive, Builder, EntryType, Header};
 use super::candidate::Candidate;
 use super::lock::{self, Entry, Lock};
 use super::signature::{self, Signature};
+use super::signed_policy::{MAX_KEPT_BYTES, UnverifiedPolicy};
 use super::store::{component_file, signature_file};
 use super::{Digest, PublicKey, Store, SupplyError, check, files};
 use runner_core::text::one_line;
@@ -27,7 +28,7 @@ use runner_core::user_file::describe_excess;
 pub const MAX_POLICY: u64 = 4 << 20;
 
 /// The largest archive in bytes, packed and unpacked: it is held in memory, and fifty Python plugins are smaller.
-const MAX_ARCHIVE: u64 = 1 << 30;
+pub(super) const MAX_ARCHIVE: u64 = 1 << 30;
 
 const POLICY: &str = "policy.yaml";
 
@@ -35,6 +36,9 @@ const POLICY: &str = "policy.yaml";
 const POLICY_FILES: &str = "policy-files.json";
 const POLICY_FILES_VERSION: u64 = 1;
 const MAX_POLICY_FILES: u64 = 256 << 20;
+
+/// A signed policy with its signature. Only its components may follow it.
+pub(super) const SIGNED_POLICY: &str = "signed-policy.json";
 
 /// A policy's rule files and components, by their paths below the policy's folder.
 #[doc(hidden)]
@@ -74,12 +78,24 @@ impl Bundle {
     ///
     /// A plugin is not locked, or differs from what was accepted.
     pub fn collect(store: &Store, names: &[String], policy: Option<Vec<u8>>) -> Result<Self, SupplyError> {
+        Self::collect_with_versions(store, names, Vec::new(), policy)
+    }
+
+    /// Also collects these versions, each in the place of the one that has its name.
+    #[doc(hidden)]
+    pub fn collect_with_versions(
+        store: &Store,
+        names: &[String],
+        versions: Vec<Entry>,
+        policy: Option<Vec<u8>>,
+    ) -> Result<Self, SupplyError> {
         let all = store.lock()?;
         let mut lock = Lock::default();
         let every: Vec<String> = all.entries().iter().map(|entry| entry.name.clone()).collect();
         for name in if names.is_empty() { &every } else { names } {
             lock.put(all.get(name).ok_or_else(|| SupplyError::NotLocked(name.clone()))?.clone());
         }
+        versions.into_iter().for_each(|entry| lock.put(entry));
         let mut files = BTreeMap::new();
         for entry in lock.entries() {
             files.insert(component_file(&entry.digest), store.verified(entry)?);
@@ -96,8 +112,14 @@ impl Bundle {
     /// Creates a bundle with a policy and no accepted plugin.
     #[doc(hidden)]
     pub fn of_policy(policy: Vec<u8>) -> Self {
+        Self::of_parts(vec![(POLICY.to_owned(), policy)])
+    }
+
+    /// Creates a bundle with an empty lock, and these files after it.
+    pub(super) fn of_parts(mut parts: Vec<(String, Vec<u8>)>) -> Self {
         let lock = Lock::default();
-        Self { parts: vec![(lock::FILE.to_owned(), lock.to_text().into_bytes()), (POLICY.to_owned(), policy)], lock }
+        parts.insert(0, (lock::FILE.to_owned(), lock.to_text().into_bytes()));
+        Self { parts, lock }
     }
 
     /// Adds the files that the policy names. Fails with their size if they are too large.
@@ -175,6 +197,9 @@ impl Loaded {
         let bytes = files::read(path, MAX_ARCHIVE, "the bundle")?;
         let bad = |reason: String| SupplyError::BadBundle { path: path.to_owned(), reason };
         let mut parts = unpack(&bytes).map_err(bad)?;
+        if parts.contains_key(SIGNED_POLICY) {
+            return Err(bad("it holds a signed policy, and no accepted plugin".to_owned()));
+        }
         let lock = parts.remove(lock::FILE).ok_or_else(|| bad("it has no plugins.lock".to_owned()))?;
         let lock = Lock::parse(&lock, &path.join(lock::FILE))?;
         let policy = parts.remove(POLICY);
@@ -257,7 +282,7 @@ fn candidate(
 
 /// Returns the archive's files by name. The lock comes first, and limits which files may follow and how large they may
 /// be.
-fn unpack(bytes: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, String> {
+pub(super) fn unpack(bytes: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, String> {
     let unreadable = |e: std::io::Error| format!("it cannot be unpacked: {}", one_line(&e.to_string(), 200));
     let mut archive = Archive::new(GzDecoder::new(bytes));
     let mut parts: BTreeMap<String, Vec<u8>> = BTreeMap::new();
@@ -291,6 +316,10 @@ fn unpack(bytes: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, String> {
         if name == lock::FILE {
             allowed.extend(expected(&content)?);
         }
+        if name == SIGNED_POLICY {
+            let digests = UnverifiedPolicy::decode(&content)?.list_claimed_digests()?;
+            allowed.extend(digests.iter().map(|digest| (component_file(digest), runner_host::MAX_SIZE)));
+        }
         parts.insert(name, content);
     }
     Ok(parts)
@@ -300,6 +329,7 @@ fn unpack(bytes: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, String> {
 fn expected(lock: &[u8]) -> Result<BTreeMap<String, u64>, String> {
     let lock = Lock::parse(lock, Path::new(lock::FILE)).map_err(|e| e.to_string())?;
     let mut expected = BTreeMap::from([(POLICY.to_owned(), MAX_POLICY), (POLICY_FILES.to_owned(), MAX_POLICY_FILES)]);
+    expected.insert(SIGNED_POLICY.to_owned(), MAX_KEPT_BYTES);
     for entry in lock.entries() {
         expected.insert(component_file(&entry.digest), entry.size.min(runner_host::MAX_SIZE));
         expected.extend(entry.signer.iter().map(|signer| (signature_file(&signer.signature), signature::MAX_SIZE)));

@@ -298,8 +298,8 @@ impl SupplyError {
             ],
             Self::NameTaken(name) => {
                 vec![format!(
-                    "run {} to see the difference and accept it, or \
-                     give the new plugin another name with --name",
+                    "run {} to see the difference and accept it; only if this is \
+                     an unrelated plugin, give it another name with --name",
                     runner!("plugin update {name} SOURCE")
                 )]
             }

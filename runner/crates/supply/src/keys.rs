@@ -60,7 +60,8 @@ impl PublicKey {
     }
 
     /// Parses a public key in PEM.
-    pub(super) fn from_pem(text: &str) -> Result<Self, String> {
+    #[doc(hidden)]
+    pub fn from_pem(text: &str) -> Result<Self, String> {
         let (label, der) = pem(text)?;
         match label.as_str() {
             "PUBLIC KEY" => Self::from_der(&der),

@@ -4,11 +4,14 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Digest, SupplyError};
+use super::{Digest, Reference, SupplyError};
 use runner_core::text::one_line;
 
 /// The file's name in the store.
 pub(super) const FILE: &str = "plugins.lock";
+
+/// The file with the other versions of the accepted plugins. It has the lock's format, but may have a name several times.
+pub(super) const OTHER_VERSIONS_FILE: &str = "other-versions.lock";
 
 /// The largest lock that is read, in bytes: enough for thousands of plugins.
 pub(super) const MAX_SIZE: u64 = 4 << 20;
@@ -26,6 +29,8 @@ const HEADER: &str =
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lock {
     entries: Vec<Entry>,
+    /// The other accepted versions of those plugins, the last accepted one first.
+    others: Vec<Entry>,
 }
 
 /// One accepted plugin.
@@ -75,6 +80,18 @@ struct Versioned {
     version: u32,
 }
 
+impl Entry {
+    /// Whether this plugin has another tag or digest of the same repository. If the other one is signed, this one must have the same
+    /// signer.
+    #[doc(hidden)]
+    pub fn is_other_version_of(&self, other: &Self) -> bool {
+        let read_repository = |entry: &Self| entry.source.parse::<Reference>().ok().map(|reference| reference.name());
+        let read_key = |entry: &Self| entry.signer.as_ref().map(|signer| signer.key);
+        let is_same_repository = read_repository(self).is_some() && read_repository(self) == read_repository(other);
+        is_same_repository && self.source != other.source && (other.signer.is_none() || read_key(self) == read_key(other))
+    }
+}
+
 impl Lock {
     /// The accepted plugins, sorted by name.
     pub fn entries(&self) -> &[Entry] {
@@ -86,26 +103,60 @@ impl Lock {
         self.entries.iter().find(|entry| entry.name == name)
     }
 
-    /// Adds a plugin, or replaces the one with the same name.
-    pub(super) fn put(&mut self, entry: Entry) {
-        self.remove(&entry.name.clone());
-        self.entries.push(entry);
-        self.entries.sort_by(|a, b| a.name.cmp(&b.name));
+    /// Returns the accepted versions that a plugin's name does not stand for. A policy selects one by its tag or its digest.
+    pub fn list_other_versions(&self) -> &[Entry] {
+        &self.others
     }
 
-    /// Removes a plugin and returns its entry, if there was one.
+    /// Adds a plugin. The one that had its name becomes another version.
+    pub(super) fn put(&mut self, entry: Entry) {
+        self.others.retain(|other| !is_same_version(other, &entry));
+        let replaced = self.take(&entry.name);
+        self.entries.push(entry);
+        self.entries.sort_by(|a, b| a.name.cmp(&b.name));
+        if let Some(replaced) = replaced {
+            self.put_other(replaced);
+        }
+    }
+
+    /// Adds a version of an accepted plugin, and leaves the name with the version that has it.
+    pub(super) fn put_other(&mut self, entry: Entry) {
+        self.others.retain(|other| !is_same_version(other, &entry));
+        if self.get(&entry.name).is_some_and(|current| !is_same_version(current, &entry)) {
+            self.others.insert(0, entry);
+        }
+    }
+
+    /// Removes a plugin with all of its versions. Returns its entry, if there was one.
     pub(super) fn remove(&mut self, name: &str) -> Option<Entry> {
+        self.remove_others(name);
+        self.take(name)
+    }
+
+    /// Removes the other versions of a plugin, and returns them.
+    pub(super) fn remove_others(&mut self, name: &str) -> Vec<Entry> {
+        self.others.extract_if(.., |other| other.name == name).collect()
+    }
+
+    fn take(&mut self, name: &str) -> Option<Entry> {
         let at = self.entries.iter().position(|entry| entry.name == name)?;
         Some(self.entries.remove(at))
     }
 
     /// Returns the lock as text, with its seal.
     pub(super) fn to_text(&self) -> String {
-        let document = Document { version: VERSION, plugins: self.entries.clone() };
-        let mut text = HEADER.to_owned() + &serde_json::to_string_pretty(&document).unwrap_or_default();
-        text.push('\n');
-        let seal = Digest::of(text.as_bytes());
-        text + &format!("{SEAL}{seal}\n")
+        encode(&self.entries)
+    }
+
+    /// Returns the other versions as text, with their seal.
+    pub(super) fn encode_others(&self) -> String {
+        encode(&self.others)
+    }
+
+    /// Adds the other versions from their file. Leaves out those of a plugin that an earlier release has removed.
+    pub(super) fn decode_others(&mut self, bytes: &[u8], path: &Path) -> Result<(), SupplyError> {
+        decode(bytes, path)?.into_iter().rev().for_each(|entry| self.put_other(entry));
+        Ok(())
     }
 
     /// Parses a lock. The seal shows whether it is as runner wrote it; it does not stop an attacker who may write to
@@ -116,32 +167,51 @@ impl Lock {
     /// The text is not a lock, is of a newer version, or was changed by something other than runner. `path` is for the
     /// message.
     pub(super) fn parse(bytes: &[u8], path: &Path) -> Result<Self, SupplyError> {
-        let bad = |reason: String| SupplyError::BadLock { path: path.to_owned(), reason };
-        let text = std::str::from_utf8(bytes).map_err(|_| bad("it is not text".to_owned()))?;
-        let at = text.rfind(SEAL).filter(|at| *at == 0 || text[..*at].ends_with('\n'));
-        let at = at.ok_or_else(|| bad("it has no seal and may be truncated".to_owned()))?;
-        let (content, seal) = (&text[..at], text[at + SEAL.len()..].trim_end());
-        let json: String = content.lines().filter(|line| !line.starts_with('#')).collect::<Vec<_>>().join("\n");
-        let unreadable = |e: serde_json::Error| bad(one_line(&e.to_string(), 200));
-        let Versioned { version } = serde_json::from_str(&json).map_err(unreadable)?;
-        if version > VERSION {
-            return Err(SupplyError::NewerLock { path: path.to_owned(), found: version, known: VERSION });
-        }
-        if seal.parse::<Digest>().ok() != Some(Digest::of(content.as_bytes())) {
-            return Err(SupplyError::BrokenSeal(path.to_owned()));
-        }
-        let document: Document = serde_json::from_str(&json).map_err(unreadable)?;
         let mut lock = Self::default();
-        for entry in document.plugins {
-            if !is_name(&entry.name) {
-                return Err(bad(format!("{:?} is not a valid plugin name", one_line(&entry.name, 80))));
-            }
+        for entry in decode(bytes, path)? {
             if lock.get(&entry.name).is_some() {
-                return Err(bad(format!("it lists {} twice", entry.name)));
+                return Err(SupplyError::BadLock {
+                    path: path.to_owned(),
+                    reason: format!("it lists {} twice", entry.name),
+                });
             }
             lock.put(entry);
         }
         Ok(lock)
+    }
+}
+
+fn is_same_version(one: &Entry, other: &Entry) -> bool {
+    one.name == other.name && one.source == other.source && one.digest == other.digest
+}
+
+fn encode(entries: &[Entry]) -> String {
+    let document = Document { version: VERSION, plugins: entries.to_vec() };
+    let mut text = HEADER.to_owned() + &serde_json::to_string_pretty(&document).unwrap_or_default();
+    text.push('\n');
+    let seal = Digest::of(text.as_bytes());
+    text + &format!("{SEAL}{seal}\n")
+}
+
+fn decode(bytes: &[u8], path: &Path) -> Result<Vec<Entry>, SupplyError> {
+    let bad = |reason: String| SupplyError::BadLock { path: path.to_owned(), reason };
+    let text = std::str::from_utf8(bytes).map_err(|_| bad("it is not text".to_owned()))?;
+    let at = text.rfind(SEAL).filter(|at| *at == 0 || text[..*at].ends_with('\n'));
+    let at = at.ok_or_else(|| bad("it has no seal and may be truncated".to_owned()))?;
+    let (content, seal) = (&text[..at], text[at + SEAL.len()..].trim_end());
+    let json: String = content.lines().filter(|line| !line.starts_with('#')).collect::<Vec<_>>().join("\n");
+    let unreadable = |e: serde_json::Error| bad(one_line(&e.to_string(), 200));
+    let Versioned { version } = serde_json::from_str(&json).map_err(unreadable)?;
+    if version > VERSION {
+        return Err(SupplyError::NewerLock { path: path.to_owned(), found: version, known: VERSION });
+    }
+    if seal.parse::<Digest>().ok() != Some(Digest::of(content.as_bytes())) {
+        return Err(SupplyError::BrokenSeal(path.to_owned()));
+    }
+    let document: Document = serde_json::from_str(&json).map_err(unreadable)?;
+    match document.plugins.iter().find(|entry| !is_name(&entry.name)) {
+        Some(entry) => Err(bad(format!("{:?} is not a valid plugin name", one_line(&entry.name, 80)))),
+        None => Ok(document.plugins),
     }
 }
 

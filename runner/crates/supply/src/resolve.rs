@@ -44,6 +44,22 @@ pub fn resolve(source: &str, store: Option<&Store>) -> Result<Resolved, SupplyEr
     locked(store, entry)
 }
 
+/// Returns the accepted version with the pinned digest, if `source` can stand for that version, too. A name stands for every
+/// version. A tag or a path stands only for those that came from there, so that a stale pin beside a new tag stays an error.
+#[doc(hidden)]
+pub fn select_pinned(found: Resolved, source: &str, pin: &str, store: Option<&Store>) -> Result<Resolved, SupplyError> {
+    let Some(current) = &found.entry else { return Ok(found) };
+    let lock = store.map(Store::lock).transpose()?.unwrap_or_default();
+    let is_pinned = |other: &&Entry| {
+        let is_named = source == other.name || other.source == current.source;
+        other.name == current.name && is_named && other.digest.to_string() == pin
+    };
+    match lock.list_other_versions().iter().find(is_pinned) {
+        Some(other) if current.digest != other.digest => locked(store, other),
+        _ => Ok(found),
+    }
+}
+
 /// Resolves a component's file. Refuses it if it was accepted as a source and has changed since.
 ///
 /// # Errors
@@ -58,7 +74,8 @@ pub fn resolve_file(path: &Path, store: Option<&Store>) -> Result<Resolved, Supp
     let lock = store.map(Store::lock).transpose()?.unwrap_or_default();
     // A file in the store itself belongs to its entry, too.
     let of = |entry: &&Entry| Path::new(&entry.source) == real || store.is_some_and(|s| s.component_path(entry) == real);
-    let Some(entry) = lock.entries().iter().find(of) else {
+    let find_other = || lock.list_other_versions().iter().filter(of).find(|other| other.digest == digest);
+    let Some(entry) = lock.entries().iter().find(of).or_else(find_other) else {
         return Ok(Resolved { path: path.to_owned(), digest, entry: None });
     };
     if digest != entry.digest {
@@ -76,7 +93,7 @@ fn locked(store: Option<&Store>, entry: &Entry) -> Result<Resolved, SupplyError>
 
 /// Finds the entry of the reference's repository: by tag if the reference has one, otherwise by digest.
 fn find<'a>(lock: &'a Lock, asked: &Reference) -> Option<&'a Entry> {
-    let of_repository = lock.entries().iter().filter_map(|entry| {
+    let of_repository = lock.entries().iter().chain(lock.list_other_versions()).filter_map(|entry| {
         let source: Reference = entry.source.parse().ok()?;
         (source.name() == asked.name()).then_some((entry, source))
     });
@@ -86,7 +103,10 @@ fn find<'a>(lock: &'a Lock, asked: &Reference) -> Option<&'a Entry> {
         (None, None) => false,
     };
     let candidates: Vec<_> = of_repository.collect();
-    let fitting = candidates.iter().find(|candidate| fits(candidate)).map(|(entry, _)| *entry);
+    let fitting: Vec<&Entry> = candidates.iter().filter(|candidate| fits(candidate)).map(|(entry, _)| *entry).collect();
+    // A tag that has moved belongs to several versions.
+    let with_digest = fitting.iter().find(|entry| asked.digest.is_some() && entry.manifest == asked.digest);
+    let fitting = with_digest.or(fitting.first()).copied();
     // If the digest is not an accepted one, return what is accepted of this repository, so that the error can name it.
     fitting.or_else(|| candidates.first().map(|(entry, _)| *entry).filter(|_| asked.tag.is_none()))
 }

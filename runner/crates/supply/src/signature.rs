@@ -83,27 +83,33 @@ impl Signature {
     pub(super) fn verify(&self, component: &[u8]) -> Result<Verified, String> {
         let key = self.key()?;
         let fingerprint = key.fingerprint();
-        let manifest = match &self.over {
-            SignedContent::Component => {
-                key.verify(component, &self.signature)?;
-                return Ok(Verified { key: fingerprint, manifest: None });
-            }
-            SignedContent::Manifest { payload, manifest, repository } => {
-                key.verify(payload.as_bytes(), &self.signature)?;
-                Payload::check(payload.as_bytes(), repository, &Digest::of(manifest.as_bytes()))?;
-                manifest
-            }
-            SignedContent::Statement { statement, manifest } => {
-                sigstore::verify_statement(statement, &self.signature, &Digest::of(manifest.as_bytes()), &key)?;
-                manifest
-            }
-        };
+        if self.over == SignedContent::Component {
+            key.verify(component, &self.signature)?;
+            return Ok(Verified { key: fingerprint, manifest: None });
+        }
 
+        let manifest = self.verify_manifest(&key)?;
         let layer = Manifest::parse(manifest.as_bytes()).and_then(|m| Ok(m.plugin()?.digest))?;
         if layer != Digest::of(component) {
             return Err(format!("its manifest names another component, {}", layer.short()));
         }
         Ok(Verified { key: fingerprint, manifest: Some(Digest::of(manifest.as_bytes())) })
+    }
+
+    /// Verifies every link from this key to a manifest, and returns the manifest.
+    pub(super) fn verify_manifest(&self, key: &PublicKey) -> Result<&str, String> {
+        match &self.over {
+            SignedContent::Component => Err("it is the signature of a file".to_owned()),
+            SignedContent::Manifest { payload, manifest, repository } => {
+                key.verify(payload.as_bytes(), &self.signature)?;
+                Payload::check(payload.as_bytes(), repository, &Digest::of(manifest.as_bytes()))?;
+                Ok(manifest)
+            }
+            SignedContent::Statement { statement, manifest } => {
+                sigstore::verify_statement(statement, &self.signature, &Digest::of(manifest.as_bytes()), key)?;
+                Ok(manifest)
+            }
+        }
     }
 }
 

@@ -1,4 +1,6 @@
 //! The plugin store: components and signatures by digest, and the lock that says what they are.
+//!
+//! No file is ever removed. A journal, a recording or a cluster's policy may need it, and the store knows none of them.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -57,17 +59,45 @@ impl Store {
     ///
     /// The lock is not as runner wrote it.
     pub fn lock(&self) -> Result<Lock, SupplyError> {
-        let path = self.path().join(lock::FILE);
-        match self.folder.read(lock::FILE, lock::MAX_SIZE) {
-            Ok(bytes) => Lock::parse(&bytes, &path),
-            Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(Lock::default()),
-            Err(e) => Err(SupplyError::BadLock { path, reason: e.to_string() }),
+        let read = |name: &str| {
+            let path = self.path().join(name);
+            match self.folder.read(name, lock::MAX_SIZE) {
+                Ok(bytes) => Ok(Some((bytes, path))),
+                Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
+                Err(e) => Err(SupplyError::BadLock { path, reason: e.to_string() }),
+            }
+        };
+        let Some((bytes, path)) = read(lock::FILE)? else { return Ok(Lock::default()) };
+        let mut lock = Lock::parse(&bytes, &path)?;
+        if let Some((bytes, path)) = read(lock::OTHER_VERSIONS_FILE)? {
+            lock.decode_others(&bytes, &path)?;
         }
+        Ok(lock)
+    }
+
+    /// Returns the path of the component with this digest. The file is not checked.
+    #[doc(hidden)]
+    pub fn locate_component(&self, digest: &Digest) -> PathBuf {
+        self.path().join(component_file(digest))
+    }
+
+    /// Reads a file of the store, or returns `None` if there is none.
+    pub(super) fn read(&self, name: &str, limit: u64) -> Result<Option<Vec<u8>>, SupplyError> {
+        match self.folder.read(name, limit) {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(e) => Err(unusable(&self.path().join(name), &e)),
+        }
+    }
+
+    /// Writes a whole file. One that is named by its digest needs no [`Change`], because every writer has the same content.
+    pub(super) fn write(&self, name: &str, bytes: &[u8]) -> Result<(), SupplyError> {
+        self.folder.write(name, bytes).map_err(|e| unusable(self.path(), &e))
     }
 
     /// The path of an entry's component. The file is not checked.
     pub fn component_path(&self, entry: &Entry) -> PathBuf {
-        self.path().join(component_file(&entry.digest))
+        self.locate_component(&entry.digest)
     }
 
     /// Returns the component of an entry, after checking everything that the lock says about it: digest, contract,
@@ -135,7 +165,8 @@ impl Change<'_> {
         &self.lock
     }
 
-    /// Accepts these plugins in one step, replacing those of the same name. The lock is written last.
+    /// Accepts these plugins in one step. Each takes its name from the plugin that has it, which stays accepted as another version.
+    /// The lock is written last.
     ///
     /// # Errors
     ///
@@ -143,16 +174,37 @@ impl Change<'_> {
     pub fn accept(&mut self, candidates: &[Candidate]) -> Result<(), SupplyError> {
         let mut lock = self.lock.clone();
         for candidate in candidates {
-            self.write(&component_file(&candidate.entry.digest), &candidate.component)?;
-            if let (Some(signer), Some(signature)) = (&candidate.entry.signer, &candidate.signature) {
-                self.write(&signature_file(&signer.signature), &signature.to_bytes())?;
-            }
+            self.write_files(candidate)?;
             lock.put(candidate.entry.clone());
         }
         self.commit(lock)
     }
 
-    /// Removes a plugin, and returns its entry.
+    /// Accepts a further version of an accepted plugin. The name still stands for the version that has it.
+    ///
+    /// # Errors
+    ///
+    /// No plugin has the candidate's name, or the store cannot be written to.
+    pub fn accept_other_version(&mut self, candidate: &Candidate) -> Result<(), SupplyError> {
+        let mut lock = self.copy_lock_with(&candidate.entry.name)?;
+        self.write_files(candidate)?;
+        lock.put_other(candidate.entry.clone());
+        self.commit(lock)
+    }
+
+    /// Ends the acceptance of all versions of a plugin but the one that has its name, and returns them.
+    ///
+    /// # Errors
+    ///
+    /// No plugin has this name, or the store cannot be written to.
+    pub fn remove_other_versions(&mut self, name: &str) -> Result<Vec<Entry>, SupplyError> {
+        let mut lock = self.copy_lock_with(name)?;
+        let removed = lock.remove_others(name);
+        self.commit(lock)?;
+        Ok(removed)
+    }
+
+    /// Ends the acceptance of all versions of a plugin, and returns its entry.
     ///
     /// # Errors
     ///
@@ -164,29 +216,35 @@ impl Change<'_> {
         Ok(entry)
     }
 
-    fn write(&self, name: &str, bytes: &[u8]) -> Result<(), SupplyError> {
-        self.store.folder.write(name, bytes).map_err(|e| unusable(self.store.path(), &e))
+    fn copy_lock_with(&self, name: &str) -> Result<Lock, SupplyError> {
+        match self.lock.get(name) {
+            Some(_) => Ok(self.lock.clone()),
+            None => Err(SupplyError::NotLocked(format!("named {name}"))),
+        }
     }
 
-    fn commit(&mut self, lock: Lock) -> Result<(), SupplyError> {
-        self.write(lock::FILE, lock.to_text().as_bytes())?;
-        self.lock = lock;
-        self.sweep();
+    fn write_files(&self, candidate: &Candidate) -> Result<(), SupplyError> {
+        self.store.write(&component_file(&candidate.entry.digest), &candidate.component)?;
+        if let (Some(signer), Some(signature)) = (&candidate.entry.signer, &candidate.signature) {
+            self.store.write(&signature_file(&signer.signature), &signature.to_bytes())?;
+        }
         Ok(())
     }
 
-    /// Removes files that no entry needs. Best effort: a leftover is never read.
-    fn sweep(&self) {
-        let entries = self.lock.entries();
-        let components = entries.iter().map(|entry| component_file(&entry.digest));
-        let signatures = entries.iter().filter_map(|entry| Some(signature_file(&entry.signer.as_ref()?.signature)));
-        let needed: Vec<String> = components.chain(signatures).collect();
-        for name in self.store.folder.names().unwrap_or_default() {
-            let ours = is_draft(&name) || (name.starts_with("sha256-") && !needed.contains(&name));
-            if ours {
-                let _ = self.store.folder.remove(&name);
-            }
+    fn commit(&mut self, lock: Lock) -> Result<(), SupplyError> {
+        // The file may still have the versions of a plugin that an earlier release has removed.
+        let has_others_file = self.store.path().join(lock::OTHER_VERSIONS_FILE).exists();
+        if has_others_file || !lock.list_other_versions().is_empty() {
+            self.store.write(lock::OTHER_VERSIONS_FILE, lock.encode_others().as_bytes())?;
         }
+        self.store.write(lock::FILE, lock.to_text().as_bytes())?;
+        self.lock = lock;
+
+        // A leftover is never read, so a failure does not matter.
+        for name in self.store.folder.names().unwrap_or_default().iter().filter(|name| is_draft(name)) {
+            let _ = self.store.folder.remove(name);
+        }
+        Ok(())
     }
 }
 

@@ -165,14 +165,16 @@ impl<'a, H: Host> PolicyKeeper<'a, H> {
         }
 
         let (old, new) = (&before.policy, &after.policy);
-        if new.stored != old.stored {
+        // A policy that cannot be used is still stored, and has a message of its own.
+        if new.stored != old.stored && new.unusable.is_empty() {
             let names = if new.stored.is_empty() { "no policy any more".to_owned() } else { list_names(&new.stored) };
             self.observer.say(format!("the cluster stores {names}"));
         }
         if new.own != old.own {
             self.observer.say(format!("the policy has changed, and is now {}", list_names(&new.own)));
         }
-        let has_changed = new.own != old.own || after.keys != before.keys || after.error != before.error;
+        let has_other_stored = new.stored != old.stored || new.unusable != old.unusable;
+        let has_changed = new.own != old.own || has_other_stored || after.keys != before.keys || after.error != before.error;
         self.has_changed |= has_changed;
         self.current.send_if_modified(|current| {
             *current = after;

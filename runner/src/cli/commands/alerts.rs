@@ -11,7 +11,7 @@ pub(crate) struct Args {}
 
 /// Prints the rules. Sends no request.
 pub(crate) fn run(_: &Args, context: &Context) -> CommandResult {
-    let rules = RULES.replace("`runner ", &format!("`{} ", context.defaults.distribution.name()));
+    let rules = RULES.replace("`runner ", &format!("`{} ", context.defaults.get_program_name()));
     // It is not an error if nothing reads stdout any more.
     let _ = context.printer.data(rules.trim_end());
     Ok(ExitStatus::Success)

@@ -21,6 +21,7 @@ use runner_node::policy::chosen_plugin::ChosenPlugin;
 use runner_node::policy::metric_uses;
 use runner_node::policy::profile_rules;
 use runner_node::policy::profile_rules::{Mandatory, ReadPolicy};
+use runner_node::policy::signed::Obtained;
 use runner_node::workflows::policy_edit::PolicyEditor;
 use runner_report::Buffer;
 use runner_supply::Store;
@@ -39,6 +40,8 @@ use runner_core::human::count_noun;
 mod apply;
 mod delete;
 mod get;
+pub(super) mod pull;
+mod push;
 mod require;
 mod test;
 
@@ -56,7 +59,11 @@ pub(crate) enum Command {
     },
     /// Test a whole policy against scenario files: a change in, the expected decision out, no cluster
     Test(test::Args),
-    /// Store a policy in the cluster, where it applies to every change by any node or watcher
+    /// Push a policy with its rule files and its components to a registry, signed if a key is given
+    Push(push::Args),
+    /// Fetch a signed policy into this node's store, and say whether the node can obey it
+    Pull(pull::Args),
+    /// Store a policy in the cluster, where every node and watcher obeys it
     Apply(Box<apply::Args>),
     /// List the policies that the cluster stores, or print one
     #[command(visible_alias = "list")]
@@ -103,6 +110,8 @@ struct CheckedPlugin {
 pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
     let shown = match command {
         Command::Test(args) => return test::run(&args, context).await,
+        Command::Push(args) => return push::run(args, context).await,
+        Command::Pull(args) => return pull::run(args, context).await,
         Command::Apply(args) => return apply::run(*args, context).await,
         Command::Get(args) => return get::run(*args, context).await,
         Command::Delete(args) => return delete::run(*args, context).await,
@@ -135,11 +144,11 @@ async fn open_cluster(
     Ok((inquiry, editor))
 }
 
-/// Tells this node's notifiers what the editor has changed, if anything.
-async fn notify(inquiry: Inquiry, editor: PolicyEditor, context: &Context) {
+/// Tells the notifiers what the editor has changed, if anything. Those of the cluster are the ones that the `keys` have.
+async fn notify(inquiry: Inquiry, editor: &PolicyEditor, keys: &PolicyKeys, context: &Context) {
     if let Some((record, policies)) = editor.describe_change() {
         let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
-        own.notify(&record, Some(policies), inquiry.trust, editor.view.endpoints(), context).await;
+        own.notify(&keys.list_stored(), &record, Some(policies), inquiry.trust, editor.view.endpoints(), context).await;
     }
 }
 
@@ -180,6 +189,22 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     let passed_over = file.passed_over.iter().map(other).collect();
     Ok(Checked { passed_over, ..check_plugins(id, file.path, &chosen, defaults).await? })
+}
+
+/// Compiles the plugins of a signed policy that this node has obtained, and warns of what the node still lacks.
+async fn check_obtained(obtained: &Obtained, context: &Context) -> Result<Checked, Failure> {
+    let policy = &obtained.policy;
+    let checked = check_plugins(
+        policy.applied.id.clone(),
+        policy.applied.file.clone(),
+        &policy.list_checkable_plugins(),
+        &context.defaults,
+    )
+    .await?;
+    if let Some(secrets) = &obtained.missing_secrets {
+        context.print_warning(&format!("this machine lacks {secrets}, which every node and watcher needs"));
+    }
+    Ok(checked)
 }
 
 async fn check_plugins(

@@ -9,6 +9,7 @@ use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
 use runner_node::policy::profile_rules::Mandatory;
+use runner_node::policy::signed::read_key;
 use serde::Serialize;
 
 use crate::cli::args::store::{StoreArgs, show};
@@ -67,6 +68,11 @@ fn rows(defaults: &Defaults) -> Result<Vec<Row>, Failure> {
     for (i, plugin) in Mandatory::of(defaults, store.as_ref())?.plugins.iter().enumerate() {
         let value = format!("{} {}", plugin.name, plugin.digest.as_deref().unwrap_or_default());
         rows.push(Row { key: format!("plugins[{i}]"), value, from: from(&["plugins", &i.to_string()]) });
+    }
+    for (i, entry) in profile.additions.trust.iter().enumerate() {
+        let repositories = Vec::from_iter(entry.repositories.iter().map(|pattern| pattern.0.as_str())).join(", ");
+        let value = format!("{repositories}: {}", read_key(entry).map_err(Failure::bad_input)?.fingerprint().short());
+        rows.push(Row { key: format!("trust[{i}]"), value, from: from(&["trust", &i.to_string()]) });
     }
     for (i, banned) in profile.profile.banned.iter().enumerate() {
         let value = format!("{}: {}", banned.flag.0, banned.reason.0);

@@ -31,7 +31,7 @@ pub(crate) struct ManArgs {
 /// Prints the script for this command line to stdout.
 pub(crate) fn completion(args: &CompletionArgs, mut command: clap::Command, context: &Context) -> CommandResult {
     let mut script = Vec::new();
-    let name = context.defaults.distribution.name();
+    let name = context.defaults.get_program_name();
     clap_complete::generate(args.shell, &mut command, name, &mut script);
     let _ = context.printer.data(String::from_utf8_lossy(&script).trim_end());
     Ok(ExitStatus::Success)

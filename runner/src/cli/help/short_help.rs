@@ -15,7 +15,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher policy plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 57] = [
+const PAGES: [(&str, &str, &str); 59] = [
     ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
     ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir dry-run"),
     ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
@@ -60,10 +60,10 @@ const PAGES: [(&str, &str, &str); 57] = [
     ("plugin wit", "", ""),
     ("plugin inspect", "builtin:cel-rules", "policy"),
     ("plugin add", "oci://registry.example/team/zones:1 --key cosign.pub", "name key digest"),
-    ("plugin list", "--builtin", "builtin store"),
+    ("plugin list", "--builtin", "builtin other-versions store"),
     ("plugin verify", "", "store"),
     ("plugin update", "zones", "key store"),
-    ("plugin remove", "zones", "store"),
+    ("plugin remove", "zones", "other-versions store"),
     ("plugin pull", "oci://registry.example/team/zones:1 --to zones.wasm", "to key"),
     ("plugin push", "zones.wasm oci://registry.example/team/zones:1", "plain-http"),
     ("plugin bundle", "plugins.tar --policy policy.yaml", "policy store"),
@@ -73,6 +73,8 @@ const PAGES: [(&str, &str, &str); 57] = [
     ("policy", "check policy.yaml", ""),
     ("policy check", "policy.yaml", "store"),
     ("policy test", "policy.yaml", "only junit"),
+    ("policy push", "policy.yaml oci://registry.example/policies/prod:2", "sign-key plain-http"),
+    ("policy pull", "oci://registry.example/policies/prod:2", "store"),
     ("policy apply", "policy.yaml", "yes dry-run endpoints"),
     ("policy get", "production", "file endpoints"),
     ("policy delete", "production", "yes endpoints"),

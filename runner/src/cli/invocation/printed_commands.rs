@@ -26,6 +26,9 @@ const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "
 const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume", "rollback", "snapshot", "start"];
 /// The subcommands of `policy` that work on a cluster. They get every flag that they accept, too.
 const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
+/// The subcommands that only need to find this node's plugin store.
+const STORE_SUBCOMMANDS: [&str; 2] = ["plugin unbundle", "policy pull"];
+const STORE_FLAGS: [&str; 2] = ["store", "profile"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
 const DROPPED_FLAGS: [&str; 17] = [
@@ -81,6 +84,8 @@ impl PrintedCommands {
                 (words, names.map(str::to_owned).collect())
             });
         let accepted = accepted.chain(NODE_SUBCOMMANDS.map(|name| (name.to_owned(), NODE_FLAGS.map(str::to_owned).into())));
+        let accepted =
+            accepted.chain(STORE_SUBCOMMANDS.map(|name| (name.to_owned(), STORE_FLAGS.map(str::to_owned).into())));
 
         let mut flags = Vec::new();
         if let Some((name, matches)) = matches.subcommand()

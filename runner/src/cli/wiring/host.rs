@@ -1,7 +1,10 @@
 //! Lets the node's workflows print, hear signals and execute runs.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use runner_core::Problem;
+use runner_core::cluster::Cluster as _;
 use runner_core::event::EventSink as _;
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
@@ -10,6 +13,7 @@ use runner_node::host::{Host, OpenRun, Signals};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
 use runner_report::RunRecord;
+use tokio::time::timeout;
 
 use super::execution::execute_until;
 use super::policy_status::OwnPolicy;
@@ -17,6 +21,9 @@ use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
 use crate::cli::print::output::print_findings;
+
+/// How long the news of a recovery waits for the cluster's policies, which may have notifiers.
+const POLICY_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[async_trait(?Send)]
 impl Host for Context {
@@ -68,7 +75,11 @@ impl Host for Context {
     }
 
     async fn notify(&self, milestones: &Milestones, trust: Trust, endpoints: Vec<String>) {
-        OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults).notify(milestones, None, trust, endpoints, self).await;
+        // A recovery that has failed leaves no member to ask, and has said so.
+        let read_keys = async { trust.client_if_known().ok()?.read_policy_keys(endpoints.first()?).await.ok() };
+        let keys = timeout(POLICY_READ_TIMEOUT, read_keys).await.ok().flatten().unwrap_or_default();
+        let own = OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults);
+        own.notify(&keys.list_stored(), milestones, None, trust, endpoints, self).await;
     }
 
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure> {

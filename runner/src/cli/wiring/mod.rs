@@ -6,4 +6,6 @@ pub(crate) mod host;
 pub(crate) mod inquiry;
 pub(crate) mod policy_status;
 pub(crate) mod promotions;
+pub(crate) mod signed_policy;
+pub(crate) mod stored_status;
 pub(crate) mod trial;

@@ -11,14 +11,14 @@ use runner_core::pipeline::{Failure, Finding};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
-use runner_core::summary::Author;
 use runner_core::text::one_line;
 use runner_launch::UnmanagedLauncher;
 use runner_node::defaults::Defaults;
 use runner_node::policy::choice::NodePolicy;
-use runner_node::policy::cluster_policies::ClusterPolicy;
 use runner_node::policy::request::PolicyRequest;
 use runner_node::policy::set::{PolicySet, Sources};
+use runner_node::policy::signed::PolicySupply;
+use runner_node::policy::stored_set::StoredSet;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::rehearsal::{Rehearsal, Stage};
 use runner_node::setup::run_config::run_config;
@@ -29,13 +29,16 @@ use super::inquiry::Inquiry;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 
-const MAX_LINE_CHARS: usize = 2000;
+pub(super) const MAX_LINE_CHARS: usize = 2000;
 
 /// A gate with a longer stability is named: the cluster lacks a voter for that long.
 const MAX_UNNAMED_STABILITY: Duration = Duration::from_secs(10);
 
 /// The policy of a command without `--policy` on this node.
-pub(crate) struct OwnPolicy(Result<NodePolicy, Failure>);
+pub(crate) struct OwnPolicy {
+    own: Result<NodePolicy, Failure>,
+    pub(crate) supply: PolicySupply,
+}
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -52,33 +55,21 @@ pub(crate) struct RequirementStatus {
     objection: Option<String>,
 }
 
-/// A policy that the cluster stores.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct StoredStatus {
-    name: String,
-    digest: Option<String>,
-    set_at: Option<Timestamp>,
-    set_by: Option<Author>,
-    /// Why it refuses every change.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<String>,
-}
-
 impl OwnPolicy {
     pub(crate) fn read(store: &StoreArgs, defaults: &Defaults) -> Self {
-        Self(PolicyRequest::without_flags(store.to_absolute()).read(defaults))
+        let store = store.to_absolute();
+        Self { supply: PolicySupply::new(&store, defaults), own: PolicyRequest::without_flags(store).read(defaults) }
     }
 
-    fn resolve(&self, keys: &PolicyKeys) -> Result<PolicySet, Failure> {
-        Ok(PolicySet::resolve(Sources::new(self.0.clone()?, keys.list_stored())))
+    fn resolve(&self, stored: &[StoredEntry]) -> Result<PolicySet, Failure> {
+        Ok(PolicySet::resolve(Sources::new(self.own.clone()?, StoredSet::read(stored, &self.supply))))
     }
 
     /// Fails if the requirement's key is damaged.
     pub(crate) fn judge(&self, keys: &PolicyKeys) -> Result<Option<RequirementStatus>, Failure> {
         let Some(requirement) = keys.read_requirement().map_err(|refusal| refusal.without_code())? else { return Ok(None) };
-        let applied = self.resolve(keys).map(|set| set.list_policies()).unwrap_or_default();
-        let objection = match &self.0 {
+        let applied = self.resolve(&keys.list_stored()).map(|set| set.list_policies()).unwrap_or_default();
+        let objection = match &self.own {
             Err(failure) if requirement.later_key.is_none() => {
                 Some(format!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
             }
@@ -91,7 +82,7 @@ impl OwnPolicy {
 
     /// Returns a sentence for each of this node's policies, and for the plugins of its profile.
     pub(crate) fn describe(&self) -> Vec<String> {
-        let own = match &self.0 {
+        let own = match &self.own {
             Ok(own) => own,
             Err(failure) => return vec![format!("this node's policy cannot be read: {}", failure.message)],
         };
@@ -107,9 +98,10 @@ impl OwnPolicy {
         lines
     }
 
-    /// Calls the policy's notifiers, and warns if that fails.
+    /// Calls the notifiers of this node's policy and of the `stored` ones, and warns if that fails.
     pub(crate) async fn notify(
         self,
+        stored: &[StoredEntry],
         milestones: &Milestones,
         changed: Option<Vec<PolicyId>>,
         trust: Trust,
@@ -118,7 +110,12 @@ impl OwnPolicy {
     ) {
         let notify = async {
             let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
-            let config = run_config(&context.defaults, trust, launcher, self.0?, None);
+            let set = self.resolve(stored)?;
+            for refusal in &set.unusable {
+                context.print_warning(&format!("a policy's notifiers are not called: {}", refusal.message));
+            }
+            let mut config = run_config(&context.defaults, trust, launcher, set.sources.own, None);
+            config.plugins.extend(set.of_cluster.plugins);
             Box::pin(config.notify(milestones, changed, endpoints, &context.defaults.distribution)).await
         };
         let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
@@ -135,7 +132,7 @@ impl OwnPolicy {
         at: Option<Timestamp>,
         defaults: &Defaults,
     ) -> Option<Rehearsal> {
-        let set = match self.resolve(keys) {
+        let set = match self.resolve(&keys.list_stored()) {
             Ok(set) => set,
             Err(failure) => return Some(Rehearsal { unusable: vec![failure.problem], ..Rehearsal::default() }),
         };
@@ -172,34 +169,6 @@ impl RequirementStatus {
         }
         lines.extend(set_at.zip(set_by.as_ref()).map(|(at, by)| format!("required since {at:.0}, by {by}")));
         lines.iter().map(|line| one_line(line, MAX_LINE_CHARS)).collect::<Vec<_>>().join("\n  ")
-    }
-}
-
-impl StoredStatus {
-    pub(crate) fn list(keys: &PolicyKeys) -> Vec<Self> {
-        let describe = |(name, entry): (String, StoredEntry)| {
-            let read = ClusterPolicy::read(&entry);
-            let (set_at, set_by) = entry.map(|stored| (stored.set_at, stored.set_by)).unwrap_or_default();
-            let error = read.as_ref().err().map(|refusal| refusal.message.clone());
-            Self { name, digest: read.ok().map(|policy| policy.applied.id.digest), set_at, set_by, error }
-        };
-        keys.list_names().into_iter().zip(keys.list_stored()).map(describe).collect()
-    }
-
-    pub(crate) fn get_name(&self) -> &str {
-        &self.name
-    }
-
-    pub(crate) fn render_text(&self) -> String {
-        let since =
-            self.set_at.zip(self.set_by.as_ref()).map(|(at, by)| format!(", since {at:.0}, by {by}")).unwrap_or_default();
-        let text = match &self.digest {
-            Some(digest) => {
-                format!("the cluster stores the policy {}{since}", PolicyId::new(self.name.clone(), digest.clone()))
-            }
-            None => self.error.clone().unwrap_or_default(),
-        };
-        one_line(&text, MAX_LINE_CHARS)
     }
 }
 

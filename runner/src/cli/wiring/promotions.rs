@@ -13,12 +13,14 @@ use runner_node::host::OpenRun;
 use runner_node::policy::effective::{GivenTimeout, WatchFlags};
 use runner_node::policy::request::PolicyRequest;
 use runner_node::policy::set::{Files, PolicySet, Sources};
+use runner_node::policy::stored_set::StoredSet;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned;
 use runner_node::setup::planned::{Planned, RunLimits};
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
+use runner_supply::ProgressFn;
 
 use super::execution::execute_until;
 use super::trial::try_plan;
@@ -113,7 +115,7 @@ impl PromotionArgs {
         if let Some(policy) = entry.and_then(|entry| entry.policy.as_deref()) {
             request.replace_files(policy);
         }
-        let sources = Sources::new(request.read(&defaults)?, Vec::new());
+        let sources = Sources::new(request.read(&defaults)?, StoredSet::default());
         cluster.trust.check()?;
         Ok(Promotions {
             trust: cluster.trust.trust(&defaults),
@@ -171,8 +173,13 @@ impl Promotions {
     }
 
     /// Returns the same under today's policies, or `None` if they have not changed. See [`PolicySet::refresh`].
-    pub(crate) fn refresh(&self, stored: &[StoredEntry], files: Files) -> Result<Option<Self>, Failure> {
-        let refreshed = self.policies.refresh(stored, files, &self.defaults)?;
+    pub(crate) async fn refresh(
+        &self,
+        stored: &[StoredEntry],
+        files: Files,
+        progress: ProgressFn<'_>,
+    ) -> Result<Option<Self>, Failure> {
+        let refreshed = self.policies.refresh(stored, files, &self.defaults, progress).await?;
         Ok(refreshed.map(|policies| Self { policies, ..self.clone() }))
     }
 

@@ -3,6 +3,8 @@
 mod access;
 mod registries;
 mod resolver;
+mod signed_policies;
 mod sigstore;
 mod store;
 mod user_files;
+mod versions;

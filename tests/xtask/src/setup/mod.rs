@@ -205,12 +205,6 @@ pub(crate) fn for_machine(context: &Context) -> Result<(etcd::Server, PathBuf)> 
     Ok((server, client))
 }
 
-/// Obtains the registry for the test with the real cosign.
-pub(crate) fn for_cosign(context: &Context) -> Result<()> {
-    let _held = begin(context)?;
-    Outcome(services::obtain(context, &[services::REGISTRY])).require_all()
-}
-
 /// Takes the lock, and removes what killed runs left behind.
 fn begin(context: &Context) -> Result<Held<'_>> {
     let held = context.lock.hold()?;

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::quantity::HumanDuration;
-use crate::document::{Diagnostic, Node, nearest};
+use crate::document::Diagnostic;
 
 pub(crate) const KEY: &str = "metrics";
 
@@ -98,24 +98,4 @@ impl Metric {
         let series = Series { name: self.series, labels: self.labels };
         MetricQuery { series, window: self.window.unwrap_or(DEFAULT_WINDOW).0, quantile: self.quantile }
     }
-}
-
-/// Returns the document without the `metrics` of the entries in the list under these keys.
-pub(crate) fn remove_from(document: &Node, keys: &[&str]) -> Node {
-    let mut rest = document.clone();
-    rest.take_from_items(keys, KEY);
-    rest
-}
-
-/// Completes the hint about an unknown key of a plugin entry, whose type does not know `metrics`.
-pub(crate) fn offer_key(mut diagnostic: Diagnostic) -> Diagnostic {
-    const LAST_KEY: &str = ", notifyOn";
-    let given = diagnostic.path.rsplit('.').next().unwrap_or_default();
-    for hint in diagnostic.hints.iter_mut().filter(|hint| hint.ends_with(LAST_KEY)) {
-        *hint = match nearest(given, [KEY]) {
-            Some(_) => format!("did you mean `{KEY}`?"),
-            None => format!("{hint}, {KEY}"),
-        };
-    }
-    diagnostic
 }

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::backup::Backup;
 use super::metrics;
 use super::model::JoinPolicy;
-use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
+use crate::document::{Diagnostic, ExtraKey, Format, Location, Node, Repeated, nearest};
 
 const FORMAT: Format = Format::new("policy");
 
@@ -94,8 +94,8 @@ impl PolicyFile {
             let what = format!("contains no JoinPolicy, only {}", kinds.join(", "));
             return Err(Diagnostic::of_file(path, what).hint(HOW_TO_BEGIN));
         };
-        let policy: JoinPolicy =
-            metrics::remove_from(&document, &["spec", "plugins"]).decode(path).map_err(metrics::offer_key)?;
+        let metrics_key = ExtraKey { parent: &["spec", "plugins"], name: metrics::KEY };
+        let policy: JoinPolicy = document.decode_without(&[metrics_key], path)?;
         let diagnose = |keys: &[&str], what| document.diagnostic(path, &[&["spec"], keys].concat(), what);
         let metrics = document.decode::<OnlyMetrics>(path)?.spec.check(diagnose)?;
         let file = Self { path: path.to_owned(), policy, passed_over, metrics, document };

@@ -61,7 +61,7 @@ pub struct Profile {
     /// The mandatory plugins, which are always asked.
     #[serde(default)]
     pub plugins: Vec<Plugin>,
-    /// Mandatory plugins whose settings may be changed by a policy and the command line.
+    /// Mandatory plugins whose settings may be changed by a policy and the command line, and whose grants by a policy.
     #[serde(default)]
     pub adjustable: Vec<PluginName>,
     /// The flags that are refused.

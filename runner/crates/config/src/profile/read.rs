@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use runner_core::metrics::MetricQueries;
 use runner_core::runner;
 
-use super::certificates::{self, CertificateFiles};
+use super::additions::{self, Additions};
+use super::certificates::CertificateFiles;
 use super::model::{Profile, name_in_program};
-use super::trust;
 use crate::document::{Diagnostic, Format, Location, Node};
 use crate::policy::metrics;
+use crate::protected_file;
 
-pub(super) const FORMAT: Format = Format::new("profile");
+const FORMAT: Format = Format::new("profile");
 
 /// A profile, and the file that it was read from.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,6 +24,9 @@ pub struct ProfileFile {
     pub profile: Profile,
     /// The table `[certificates]`. It is not in [`Profile`], which other programs build field by field.
     pub certificates: CertificateFiles,
+    /// The other keys that [`Profile`] lacks.
+    #[doc(hidden)]
+    pub additions: Additions,
     /// Those of each plugin entry.
     metrics: Vec<MetricQueries>,
     document: Node,
@@ -36,7 +40,7 @@ impl ProfileFile {
     ///
     /// Returns the first mistake in the file, with its place, or why the file is not trusted.
     pub fn read(path: &Path) -> Result<Self, Diagnostic> {
-        Self::of_bytes(path, &trust::read(path)?)
+        Self::of_bytes(path, &protected_file::read(&FORMAT, path)?)
     }
 
     /// Reads a profile from its text, without checking its owner. `path` is what messages call the file; plugins'
@@ -55,13 +59,12 @@ impl ProfileFile {
             true => m.hint("a profile begins with `apiVersion = \"runner.dev/v1alpha1\"` and `name = \"…\"`"),
             false => m,
         };
-        let mut rest = metrics::remove_from(&document, &["plugins"]);
-        rest.take(certificates::TABLE);
-        let profile: Profile = rest.decode(path).map_err(begin).map_err(metrics::offer_key)?;
+        let profile: Profile = document.decode_without(additions::KEYS, path).map_err(begin)?;
+        let additions = Additions::decode(&document, path)?;
         let certificates = CertificateFiles::decode(&document, path)?;
         let metrics =
             document.decode::<metrics::Entries>(path)?.check(|keys, what| document.diagnostic(path, keys, what))?;
-        let file = Self { path: path.to_owned(), profile, certificates, metrics, document };
+        let file = Self { path: path.to_owned(), profile, certificates, additions, metrics, document };
         file.check()?;
         Ok(file)
     }

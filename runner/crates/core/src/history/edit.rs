@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 
+use super::entry::RESTORED_OUTCOME;
 use super::{ClusterHistory, EntryKind, HistoryEntry, MemberRequest, MemberRole, Members};
 use crate::clock;
 use crate::cluster::MemberList;
@@ -112,7 +113,14 @@ impl ClusterHistory {
     ) {
         let Some(baseline) = self.find_baseline() else { return };
         let known = baseline.find_members_after(&Members::of(&list.members));
+        // Only a restore gives a cluster's data another cluster id.
+        let is_restored = baseline.cluster != format!("{:x}", list.cluster_id)
+            && list.members.iter().all(|member| known.get_role(member.id) == MemberRole::Absent);
+        let number = self.choose_next_number();
         self.append_difference(known, own, list, scope, seen_at.max(Some(baseline.time)));
+        if is_restored && let Some(entry) = self.entries.get_mut(&number) {
+            entry.outcome = Some(RESTORED_OUTCOME.to_owned());
+        }
     }
 
     fn append_difference(

@@ -16,6 +16,9 @@ use crate::{clock, stored_key};
 /// The characters of a text, and the elements of a list, to which an entry that is too large is cut at first.
 const FIRST_CUT_LENGTH: usize = 1024;
 
+/// The outcome of an unrecorded change that was a restore by hand.
+pub(super) const RESTORED_OUTCOME: &str = "restored";
+
 words! {
     /// What an entry is about.
     pub enum EntryKind {
@@ -155,6 +158,8 @@ impl HistoryEntry {
         let mut clauses = self.members_before.describe_changes(after);
         if self.operation == EntryKind::Recover {
             return format!("{member} was recovered as the only member");
+        } else if self.operation == EntryKind::Unrecorded && self.outcome.as_deref() == Some(RESTORED_OUTCOME) {
+            return "restored from a snapshot, which gave every member a new id".to_owned();
         } else if self.run.is_some() && self.outcome.is_none() && !clauses.is_empty() {
             // The run may have been killed before its request, and another tool may have done the same later.
             return format!("began to change {member}; this run or another tool has {}", clauses.join(", "));

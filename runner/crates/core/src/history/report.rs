@@ -50,12 +50,17 @@ impl HistoryReport {
                 false => ClusterHistory::read_recent(cluster, endpoint).await?,
             };
             let list = if has_quorum { cluster.member_list(endpoint).await.ok() } else { None };
-            let mut policy_difference = None;
+            let (mut policy_difference, mut uncompared) = (None, None);
             if is_whole && let Some(list) = &list {
-                let keys = cluster.read_policy_keys(endpoint).await.ok();
-                policy_difference = keys.and_then(|keys| history.find_policy_difference(&keys.list_stored_ids(), list));
+                match cluster.read_policy_keys(endpoint).await {
+                    Ok(keys) => policy_difference = history.find_policy_difference(&keys.list_stored_ids(), list),
+                    Err(error) => {
+                        uncompared = Some(format!("the stored policies were not compared with the history: {error}"))
+                    }
+                }
             }
             let mut report = Self { policy_difference, ..Self::new(history, list.as_ref()) };
+            report.warnings.extend(uncompared);
             if list.is_none() {
                 report.warnings.push(format!("{endpoint} reaches no quorum, so its history may lack the last changes"));
             }

@@ -179,3 +179,16 @@ fn a_killed_runs_change_counts_from_when_it_is_seen() {
     store.0.values_mut().for_each(String::clear);
     assert!(store.read(1).select_recent(&list("ab"), "next").is_err());
 }
+
+#[test]
+fn other_members_under_another_cluster_id_are_a_restore() {
+    for is_restored in [true, false] {
+        let mut history = ClusterHistory::default();
+        history.append(HistoryEntry::of_command(EntryKind::Policy, "stored", &list("abc")));
+        let mut today = list("xy");
+        today.cluster_id += u64::from(is_restored);
+        history.notice(&today, Scope::Members, None);
+        let (_, entry) = history.find_last_change().unwrap();
+        assert_eq!((entry.operation, entry.outcome.is_some()), (EntryKind::Unrecorded, is_restored));
+    }
+}

@@ -44,7 +44,7 @@ impl PolicyKeys {
 
         let before = before.map(|before| before.id);
         let mut after = self.with_succession(before.as_slice(), std::slice::from_ref(&policy.id), goes_back)?;
-        after.values.insert(Self::name_key(&policy.id.name).into_bytes(), stored_key::encode(policy).into_bytes());
+        after.values.insert(Self::name_key(&policy.id.name).into_bytes(), policy.encode().into_bytes());
         Ok(after.with_marker())
     }
 

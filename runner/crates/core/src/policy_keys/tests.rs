@@ -119,10 +119,10 @@ fn a_key_that_cannot_be_used_refuses_and_hides_no_other() {
 #[test]
 fn a_key_of_a_later_release_is_never_rewritten() {
     for key in ["/runner.dev/policies/prod", RETIRED_KEY, Requirement::KEY] {
-        let keys = put(apply_all(&["1"]), key, r#"{"version":2}"#);
+        let keys = put(apply_all(&["1"]), key, r#"{"version":3}"#);
         assert_eq!(keys.with_stored(&make("2"), true).unwrap_err().code(), Some(Code::UpgradeNeeded), "{key}");
         let after = keys.without_stored("prod").unwrap_or(keys);
-        assert_eq!(after.values[key.as_bytes()], br#"{"version":2}"#);
+        assert_eq!(after.values[key.as_bytes()], br#"{"version":3}"#);
     }
 }
 
@@ -140,4 +140,15 @@ fn the_number_of_policies_is_limited() {
     let crowded =
         (0..PolicyKeys::MAX_KEYS).fold(PolicyKeys::default(), |keys, n| put(keys, &format!("/runner.dev/policies-{n}"), ""));
     assert!(crowded.list_stored()[0].is_err());
+}
+
+#[test]
+fn only_a_signed_policy_has_a_key_that_earlier_releases_refuse() {
+    let key = PolicyKeys::name_key("prod").into_bytes();
+    for artifact in [None, Some("oci://r.example/prod@sha256:0".to_owned())] {
+        let policy = StoredPolicy { artifact, ..make("1") };
+        let keys = PolicyKeys::default().with_stored(&policy, false).unwrap();
+        let is_later = matches!(stored_key::decode::<StoredPolicy>(&key, &keys.values[&key]), Err(KeyError::Later(_)));
+        assert_eq!((is_later, keys.list_stored()), (policy.artifact.is_some(), vec![Ok(policy)]));
+    }
 }

@@ -88,18 +88,34 @@ impl PrivateEtcd {
         }
         let status = self.child.wait().await.map_err(cannot)?;
         // etcd raises the signal again once it has closed its files.
-        if !status.success() && status.signal() != Some(Signal::TERM.as_raw()) {
+        let is_terminated = status.success() || status.signal() == Some(Signal::TERM.as_raw());
+        if !is_terminated && !has_only_lost_its_listeners(self.read_log()) {
             return Err(explain_end(status, &self.log_file));
         }
         Ok(self.read_discarded().unwrap_or(0))
     }
 
     fn read_discarded(&self) -> Option<u64> {
-        let mut file = File::open(&self.log_file).ok()?;
-        file.seek(SeekFrom::Start(self.log_offset)).ok()?;
-        let line = BufReader::new(file).lines().map_while(Result::ok).find(|line| line.contains(DISCARDED_FIELD))?;
+        let line = self.read_log().find(|line| line.contains(DISCARDED_FIELD))?;
         serde_json::from_str::<serde_json::Value>(&line).ok()?[DISCARDED_FIELD].as_u64()
     }
+
+    /// Returns the lines that this start has logged, or none if the log cannot be read.
+    fn read_log(&self) -> impl Iterator<Item = String> {
+        let open = || {
+            let mut file = File::open(&self.log_file).ok()?;
+            file.seek(SeekFrom::Start(self.log_offset)).ok()?;
+            Some(BufReader::new(file).lines().map_while(Result::ok))
+        };
+        open().into_iter().flatten()
+    }
+}
+
+/// Whether etcd has closed its data, and then failed only because its listeners were closed, too. That happens on a busy machine if
+/// the signal comes right after etcd has reported that it serves (the `select` of `startEtcdOrProxyV2` in server/etcdmain/etcd.go).
+fn has_only_lost_its_listeners(log: impl Iterator<Item = String>) -> bool {
+    let mut after_close = log.skip_while(|line| !line.contains(r#""msg":"closed etcd server""#));
+    after_close.any(|line| line.contains(r#""msg":"listener failed""#))
 }
 
 fn explain_end(status: ExitStatus, log_file: &Path) -> Problem {
@@ -133,4 +149,17 @@ fn list_arguments(dirs: &Directories, spec: &MemberSpec, minor: u32) -> Vec<Stri
     arguments.extend(dirs.wal.as_ref().map(|wal| format!("--wal-dir={}", wal.display())));
     arguments.extend(has_flag(minor, "max-learners").then(|| format!("--max-learners={MAX_LEARNERS}")));
     arguments
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_listener_is_harmless_only_after_etcd_has_closed_its_data() {
+        let judge =
+            |messages: &[&str]| has_only_lost_its_listeners(messages.iter().map(|it| format!(r#"{{"msg":"{it}"}}"#)));
+        assert!(judge(&["closed etcd server", "successfully notified init daemon", "listener failed"]));
+        assert!(!judge(&["listener failed"]) && !judge(&["closed etcd server", "failed to commit tx"]) && !judge(&[]));
+    }
 }

@@ -23,7 +23,8 @@ pub fn layered(defaults: &Defaults, documents: &Documents) -> Defaults {
     if let Some(cluster) = &documents.cluster {
         all.pki_dir = cluster.certificates_dir.clone().unwrap_or(all.pki_dir);
         all.data_dir = cluster.data_dir.clone().unwrap_or(all.data_dir);
-        all.node.etcd_args = cluster.extra_args.iter().map(|(name, value)| format!("--{name}={value}")).collect();
+        let of_document: Vec<_> = cluster.extra_args.iter().map(|(name, value)| format!("--{name}={value}")).collect();
+        all.node.etcd_args = [all.node.args_besides(&of_document), of_document].concat();
         all.node.etcd_env = cluster.extra_envs.iter().cloned().collect();
         all.node.merged_urls = cluster.merged_urls.clone();
         all.node.pod_env = cluster.pod_envs.clone();

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_config::policy::{Backup, Watch};
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
 use runner_core::terms::LauncherKind;
@@ -80,6 +81,10 @@ pub struct Defaults {
     pub seed: Seed,
     /// What to do with a learner that the plugins do not approve in time.
     pub on_approval_timeout: OnApprovalTimeout,
+    /// The backup of a run whose policies have none.
+    pub backup: Option<Backup>,
+    /// What the watcher does where its policy and its arguments say nothing.
+    pub watch: Watch,
     /// The values of a kubeadm document for this node.
     pub node: FromKubeadm,
     /// The program, with its built-in profile and plugins.
@@ -134,10 +139,18 @@ impl Defaults {
             silent_learner: SilentLearner::Restart,
             seed: Seed::Auto,
             on_approval_timeout: OnApprovalTimeout::Undo,
+            backup: None,
+            watch: Watch::default(),
             node: FromKubeadm::default(),
             distribution: Distribution::runner(),
             profile: None,
         }
+    }
+
+    /// Returns the name under which users call the program.
+    pub fn get_program_name(&self) -> &str {
+        let of_profile = self.profile.as_ref().and_then(|profile| profile.additions.program_name.as_deref());
+        of_profile.unwrap_or(self.distribution.name())
     }
 
     /// Returns this node's policy, unless it certainly has none: one that cannot be read must not be passed over.

@@ -60,10 +60,23 @@ impl Defaults {
         self.silent_learner = profile.silent_learner.map_or(self.silent_learner, |given| given.0);
         self.seed = profile.seed.map_or(self.seed, |given| given.0);
         self.on_approval_timeout = profile.on_approval_timeout.map_or(self.on_approval_timeout, |given| given.0);
+        self.apply_additions(&file);
         if let Some(AbsolutePath(root)) = &profile.root {
             self.move_below(root);
         }
         Self { profile: Some(file), ..self }
+    }
+
+    fn apply_additions(&mut self, file: &ProfileFile) {
+        let root = file.profile.root.as_ref().map_or(Path::new("/"), |root| &root.0);
+        let below_root = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
+        let additions = &file.additions;
+        if let Some(policy) = &additions.policy {
+            self.node_policy = Some(below_root(policy));
+        }
+        self.backup = additions.backup.clone().map(|backup| policy::Backup { folder: below_root(&backup.folder), ..backup });
+        self.watch = additions.watch.clone();
+        self.node.etcd_args.clone_from(&additions.etcd_args);
     }
 
     /// Moves every path below this folder. Folders that would depend on the current user become root's.

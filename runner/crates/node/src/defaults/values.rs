@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use runner_config::policy::Watch;
 use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
 use runner_tls::pki::Pki;
@@ -18,6 +19,7 @@ impl Defaults {
     /// Fails if a folder depends on the home folder and the user has none.
     pub fn values(&self) -> Result<Vec<(String, String)>, Failure> {
         let path = |path: &Path| path.display().to_string();
+        let none = || "none".to_owned();
         let time = |time: Duration| humantime::format_duration(time).to_string();
         let certificate = |name: &str| path(&absolute(self.pki_dir.join(format!("{name}.crt"))));
         let pki = &self.pki_layout;
@@ -38,6 +40,7 @@ impl Defaults {
             ("paths.manifests", self.manifests_dir.as_deref().map_or_else(kubelet, path)),
             ("paths.kubeconfig", path(&self.kubeconfig)),
             ("paths.etcd", path(&self.etcd)),
+            ("paths.policy", self.node_policy.as_deref().map_or_else(none, path)),
             ("ports.peer", self.peer_port.to_string()),
             ("ports.client", self.client_port.to_string()),
             ("ports.metrics", self.metrics_url.clone()),
@@ -45,6 +48,7 @@ impl Defaults {
             ("launcher.image", self.node.image.clone().unwrap_or_else(|| "none".to_owned())),
             ("launcher.unitName", self.unit_name.clone()),
             ("launcher.unitDir", path(&self.unit_dir)),
+            ("launcher.etcdArgs", if self.node.etcd_args.is_empty() { none() } else { self.node.etcd_args.join(" ") }),
             ("pki.ca", path(&files.ca_cert())),
             ("pki.peerCa", path(&files.peer_ca_cert().unwrap_or_else(|| files.ca_cert()))),
             ("pki.server", path(&files.server().0)),
@@ -64,6 +68,9 @@ impl Defaults {
             ("names.lease", self.kubernetes.lease.clone()),
             ("names.progress", self.kubernetes.progress.clone()),
             ("names.lock", self.lock_prefix.clone()),
+            ("programName", self.get_program_name().to_owned()),
+            ("backup", self.backup.as_ref().map_or_else(none, |backup| serde_json::json!(backup).to_string())),
+            ("watch", if self.watch == Watch::default() { none() } else { serde_json::json!(self.watch).to_string() }),
         ];
         let named = |(key, value): (&str, String)| (key.to_owned(), value);
         Ok(before.into_iter().map(named).chain(timeouts).chain(after.into_iter().map(named)).collect())

@@ -1,11 +1,11 @@
 //! Collects what a policy's digest covers for a bundle, and puts it beside the policy on the target.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use runner_config::policy::PolicyFile;
 use runner_core::pipeline::Failure;
 use runner_host::{Builtin, MAX_SIZE};
-use runner_supply::{self as supply, PolicyFiles, Store, is_below_folder};
+use runner_supply::{self as supply, Entry, PolicyFiles, Store, is_below_folder};
 
 use super::plugin_entries::components;
 use super::rule_files::RuleFiles;
@@ -14,8 +14,8 @@ use super::rule_files::RuleFiles;
 #[derive(Default)]
 pub struct Needs {
     pub files: PolicyFiles,
-    /// The names of its accepted plugins.
-    pub accepted: Vec<String>,
+    /// The versions of accepted plugins that it names.
+    pub accepted: Vec<Entry>,
     /// The files that a bundle cannot hold, because they do not lie below the policy's folder.
     pub outside: Vec<String>,
 }
@@ -39,33 +39,47 @@ pub fn list_needs(file: &PolicyFile, store: Option<&Store>) -> Result<Needs, Fai
                 let content = supply::read_file(&file.folder().join(&path), MAX_SIZE, "the component")?;
                 needs.files.insert(path.to_string_lossy().into_owned(), content);
             }
-            needs.accepted.extend(resolved.entry.map(|entry| entry.name));
+            needs.accepted.extend(resolved.entry);
         }
     }
     needs.outside.extend(needs.files.extract_if(.., |path, _| !is_below_folder(Path::new(path))).map(|(path, _)| path));
     Ok(needs)
 }
 
-/// Writes the policy and its files. Changes nothing if one of them exists with other content.
-pub fn install(path: &Path, policy: &[u8], files: &PolicyFiles) -> Result<(), Failure> {
+/// A file of a bundle that is missing on this node, or has other content there.
+pub struct PendingFile<'a> {
+    pub path: PathBuf,
+    pub content: &'a [u8],
+    /// What the file has now, if it exists.
+    pub replaced: Option<Vec<u8>>,
+}
+
+/// Lists the files that would be written for a policy at this path. The policy comes last, because it applies at once.
+pub fn list_pending<'a>(path: &Path, policy: &'a [u8], files: &'a PolicyFiles) -> Result<Vec<PendingFile<'a>>, Failure> {
     let folder = path.parent().unwrap_or(Path::new(""));
-    // The policy comes last, because it applies at once.
     let all = files.iter().map(|(name, content)| (folder.join(name), &content[..])).chain([(path.to_owned(), policy)]);
-    let (present, absent): (Vec<_>, Vec<_>) = all.partition(|(path, _)| path.exists());
-    for (path, content) in present {
-        let there = supply::read_file(&path, MAX_SIZE, "the file")?;
+    let mut pending = Vec::new();
+    for (path, content) in all {
+        let replaced = if path.exists() { Some(supply::read_file(&path, MAX_SIZE, "the file")?) } else { None };
         // A rule file loses its byte order mark on the way.
-        if there != content && there.strip_prefix("\u{feff}".as_bytes()) != Some(content) {
-            return Err(Failure::bad_input(format!("{} already exists with different content", path.display()))
-                .hint("give another file with --policy, or move this one aside"));
+        let is_same = |there: &Vec<u8>| there == content || there.strip_prefix("\u{feff}".as_bytes()) == Some(content);
+        if !replaced.as_ref().is_some_and(is_same) {
+            pending.push(PendingFile { path, content, replaced });
         }
     }
-    for (file, content) in absent {
-        if let Some(parent) = file.parent().filter(|_| file != path) {
+    Ok(pending)
+}
+
+/// Writes the pending files of the policy at this path.
+pub fn install(path: &Path, pending: &[PendingFile<'_>]) -> Result<(), Failure> {
+    for file in pending {
+        if file.path != path
+            && let Some(parent) = file.path.parent()
+        {
             let created = std::fs::create_dir_all(parent);
             created.map_err(|error| Failure::bad_input(format!("cannot create {}: {error}", parent.display())))?;
         }
-        supply::write_file(&file, content)?;
+        supply::write_file(&file.path, file.content)?;
     }
     Ok(())
 }

@@ -150,13 +150,16 @@ impl PolicyRequest {
             let loosening =
                 find_looser_plugin(demanded, &plugins).or(self.find_looser_setting(own_spec, limits.gate, &watch));
             applied.altered_by = loosening.map(str::to_owned);
-            if let Some(mut backup) = own_spec.backup.clone() {
-                backup.folder.extend(&source.backup_subfolder);
-                if !backups.contains(&backup) {
-                    backups.push(backup);
-                }
+            if let Some(backup) = own_spec.backup.clone()
+                && !backups.contains(&backup)
+            {
+                backups.push(backup);
             }
         }
+        if backups.is_empty() {
+            backups.extend(defaults.backup.clone());
+        }
+        backups.iter_mut().for_each(|backup| backup.folder.extend(&source.backup_subfolder));
         let input = PluginInput {
             labels: self.labels.clone(),
             override_reason: self.override_reason.clone(),

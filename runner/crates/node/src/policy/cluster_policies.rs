@@ -1,21 +1,23 @@
 //! The policies that a cluster stores: what they may have, and their way from a file into a key and back.
 //!
 //! Whoever can write to etcd must get nothing from a node that way. So a node runs only its own built-in plugins for them, without
-//! grants, and opens no path that they name.
+//! grants, and opens no path that they name. Only a [signed](super::signed) policy can have components and grants.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use runner_config::grants::Grants;
 use runner_config::policy::{Diagnostic, HumanDuration, MAX_SIZE, PolicyFile, Spec, Timeouts, Watch};
+use runner_config::trust::SecretName;
 use runner_core::pipeline::Failure;
-use runner_core::policy_keys::{PolicyKeys, StoredEntry, StoredPolicy, refuse_stored};
-use runner_core::requirement::AppliedPolicy;
+use runner_core::policy_keys::{PolicyKeys, StoredPolicy, refuse_stored};
+use runner_core::requirement::{AppliedPolicy, PolicyId};
 use runner_core::{runner, user_file};
 use runner_host::{Builtin, GRANT_HINT_START, Limits};
 
 use super::chosen_plugin::ChosenPlugin;
-use super::plugin_entries::{convert_limits, read_entries};
+use super::plugin_entries::{Entry, convert_limits, read_entries};
 use super::rule_files::RuleFiles;
 
 /// A run that waits for an approval holds the join lock.
@@ -29,27 +31,40 @@ pub struct ClusterPolicy {
     pub plugins: Vec<ChosenPlugin>,
 }
 
+/// What brings a policy to the nodes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Carrier {
+    /// Only a key of etcd, which anybody may have written.
+    Key,
+    /// A signed artifact.
+    Artifact,
+}
+
 impl ClusterPolicy {
-    pub fn read(entry: &StoredEntry) -> Result<Self, Failure> {
-        let stored = entry.as_ref().map_err(Failure::clone)?;
-        let name = &stored.id.name;
-        let key = PathBuf::from(PolicyKeys::name_key(name));
-        let read = || {
-            let file = PolicyFile::of_bytes(&key, stored.text.as_bytes())?;
-            if file.policy.metadata.name.0 != *name {
-                return Err(file.diagnostic(&["metadata", "name"], "this is not the name of the key"));
-            }
-            Self::of_file(file, RuleFiles::Stored(&stored.files))
-        };
-        read().map_err(|diagnostic: Diagnostic| refuse_stored(name, &Failure::bad_input(diagnostic).message))
+    /// Reads a policy that has no artifact.
+    pub(super) fn read_unsigned(stored: &StoredPolicy) -> Result<Self, Failure> {
+        let read = || Self::of_file(parse_stored(stored, Carrier::Key)?, RuleFiles::Stored(&stored.files));
+        read().map_err(|diagnostic| refuse_stored(&stored.id.name, &Failure::bad_input(diagnostic).message))
+    }
+
+    /// Returns the plugins for a check on a machine that need not have the nodes' secrets. A check reads no secret, but would read a
+    /// CA, which a signed policy takes from the same directory.
+    pub fn list_checkable_plugins(&self) -> Vec<ChosenPlugin> {
+        let mut plugins = self.plugins.clone();
+        for grant in plugins.iter_mut().flat_map(|plugin| &mut plugin.grants.http) {
+            grant.ca_file.take_if(|file| !file.exists());
+        }
+        plugins
     }
 
     fn of_file(file: PolicyFile, rule_files: RuleFiles<'_>) -> Result<Self, Diagnostic> {
-        check_only_refuses(&file)?;
         let (entries, id) = read_entries(&file, rule_files, None)?;
+        Self::of_entries(file, entries.into_iter().collect::<Result<_, _>>()?, id)
+    }
+
+    pub(super) fn of_entries(file: PolicyFile, entries: Vec<Entry>, id: PolicyId) -> Result<Self, Diagnostic> {
         let mut plugins: Vec<ChosenPlugin> = Vec::new();
         for entry in entries {
-            let entry = entry?;
             if plugins.iter().any(|plugin| plugin.name == entry.plugin.name) {
                 let what = format!("two plugins are named {}: give one of them a `name`", entry.plugin.name);
                 return Err(file.plugin_diagnostic(entry.index, "source", what));
@@ -60,34 +75,60 @@ impl ClusterPolicy {
     }
 }
 
+/// Parses the text of a key, and checks that it has nothing but what this carrier may bring.
+pub(super) fn parse_stored(stored: &StoredPolicy, carrier: Carrier) -> Result<PolicyFile, Diagnostic> {
+    let name = &stored.id.name;
+    let file = PolicyFile::of_bytes(&PathBuf::from(PolicyKeys::name_key(name)), stored.text.as_bytes())?;
+    if file.policy.metadata.name.0 != *name {
+        return Err(file.diagnostic(&["metadata", "name"], "this is not the name of the key"));
+    }
+    check_only_refuses(&file, carrier)?;
+    Ok(file)
+}
+
 /// Reads a file and its rule files for a cluster. Refuses a policy that no node would take from there.
 pub fn pack(path: &Path) -> Result<(StoredPolicy, ClusterPolicy), Failure> {
-    let text = user_file::read_text(path, MAX_SIZE)
-        .map_err(|error| Failure::bad_input(format!("cannot read {}: {error}", path.display())))?;
-    let file = PolicyFile::of_bytes(path, text.as_bytes()).map_err(Failure::bad_input)?;
-    // kubeadm's documents have tokens and keys.
-    if let Some(other) = file.passed_over.first() {
-        let text = format!("{}:{}: the cluster would store this {}, too", path.display(), other.line, other.kind);
-        return Err(Failure::bad_input(text).hint("move the policy to a file of its own"));
-    }
-    check_only_refuses(&file).map_err(Failure::bad_input)?;
-    let files = RuleFiles::Folder(file.folder()).collect(&file).map_err(Failure::bad_input)?;
+    let PolicyTexts { file, text, files } = PolicyTexts::read(path, Carrier::Key)?;
     let policy = ClusterPolicy::of_file(file, RuleFiles::Stored(&files)).map_err(Failure::bad_input)?;
     let stored = StoredPolicy::new(policy.applied.id.clone(), text, files);
-    match stored.find_excess() {
-        Some(excess) => {
-            Err(Failure::bad_input(format!("with its rule files, {} has {excess}", path.display())).hint(describe_way()))
+    check_size(&stored, path)?;
+    Ok((stored, policy))
+}
+
+/// A policy file that a cluster may store, with the texts that go into its key.
+pub(super) struct PolicyTexts {
+    pub(super) file: PolicyFile,
+    pub(super) text: String,
+    pub(super) files: BTreeMap<String, String>,
+}
+
+impl PolicyTexts {
+    pub(super) fn read(path: &Path, carrier: Carrier) -> Result<Self, Failure> {
+        let text = user_file::read_text(path, MAX_SIZE)
+            .map_err(|error| Failure::bad_input(format!("cannot read {}: {error}", path.display())))?;
+        let file = PolicyFile::of_bytes(path, text.as_bytes()).map_err(Failure::bad_input)?;
+        // kubeadm's documents have tokens and keys.
+        if let Some(other) = file.passed_over.first() {
+            let text = format!("{}:{}: the cluster would store this {}, too", path.display(), other.line, other.kind);
+            return Err(Failure::bad_input(text).hint("move the policy to a file of its own"));
         }
-        None => Ok((stored, policy)),
+        check_only_refuses(&file, carrier).map_err(Failure::bad_input)?;
+        let files = RuleFiles::Folder(file.folder()).collect(&file).map_err(Failure::bad_input)?;
+        Ok(Self { file, text, files })
     }
 }
 
+/// Fails if the policy from this file is too large for its key.
+pub(super) fn check_size(stored: &StoredPolicy, path: &Path) -> Result<(), Failure> {
+    let Some(excess) = stored.find_excess() else { return Ok(()) };
+    Err(Failure::bad_input(format!("with its rule files, {} has {excess}", path.display())).hint(describe_way()))
+}
+
 /// Fails unless the policy can only refuse or delay a change.
-fn check_only_refuses(file: &PolicyFile) -> Result<(), Diagnostic> {
+pub(super) fn check_only_refuses(file: &PolicyFile, carrier: Carrier) -> Result<(), Diagnostic> {
     let refuse = |keys: &[&str], what: &str| {
-        let mut diagnostic = file.diagnostic(&[&["spec"], keys].concat(), format!("a cluster's policy cannot have {what}"));
-        diagnostic.hints.push(describe_way());
-        Err(diagnostic)
+        let diagnostic = file.diagnostic(&[&["spec"], keys].concat(), format!("a cluster's policy cannot have {what}"));
+        Err(diagnostic.hint(describe_way()))
     };
     // Without `..`, so that a new setting is refused until somebody decides about it.
     let Spec { plugins, gate: _, timeouts, on_approval_timeout, stale_learner, silent_learner, seed, backup, watch } =
@@ -96,10 +137,14 @@ fn check_only_refuses(file: &PolicyFile) -> Result<(), Diagnostic> {
         let (given, usual) = (convert_limits(&plugin.limits), Limits::default());
         let is_larger =
             given.cpu > usual.cpu || given.wall > usual.wall || given.memory > usual.memory || given.bytes > usual.bytes;
+        let is_built_in = Builtin::is_source(Path::new(&plugin.source.0));
+        check_carried(file, index, carrier)?;
         let parts = [
-            (!Builtin::is_source(Path::new(&plugin.source.0)), "source", "a plugin that is not built into runner"),
-            (plugin.digest.is_some(), "digest", "a pinned digest, which an earlier release would not know"),
-            (plugin.grants != Grants::default(), "grants", "grants"),
+            (
+                is_built_in && plugin.digest.is_some(),
+                "digest",
+                "a pinned built-in plugin, which an earlier release would not know",
+            ),
             (is_larger, "limits", "limits above the defaults"),
         ];
         if let Some((_, key, what)) = parts.into_iter().find(|(is_given, ..)| *is_given) {
@@ -129,12 +174,39 @@ fn check_only_refuses(file: &PolicyFile) -> Result<(), Diagnostic> {
     parts.into_iter().find(|(is_given, ..)| *is_given).map_or(Ok(()), |(_, key, what)| refuse(&[key], what))
 }
 
-/// Replaces the advice to add a grant, which a stored policy cannot have.
+/// Fails if the entry with this number has a component or a grant that the carrier cannot bring.
+fn check_carried(file: &PolicyFile, index: usize, carrier: Carrier) -> Result<(), Diagnostic> {
+    let plugin = &file.policy.spec.plugins[index];
+    let refuse = |key: &str, what: &str| {
+        let what = format!("a cluster's policy must be signed to have {what}");
+        Err(file.plugin_diagnostic(index, key, what).hint(describe_signing()))
+    };
+    match carrier {
+        Carrier::Key if !Builtin::is_source(Path::new(&plugin.source.0)) => refuse("source", "a plugin that is not built in"),
+        Carrier::Key if plugin.grants != Grants::default() => refuse("grants", "grants"),
+        Carrier::Key => Ok(()),
+        Carrier::Artifact => SecretName::list_granted(&plugin.grants).map(drop).map_err(|source| {
+            file.plugin_diagnostic(index, "grants", format!("a signed policy cannot have {source}")).hint(
+                "name each secret, certificate and key as a file without a directory, such as `{file: token}`: each node has \
+                 that file in the `secretsDir` of its trust entry",
+            )
+        }),
+    }
+}
+
+/// Replaces the advice to add a grant, which only a signed policy can have.
 pub fn explain_missing_grant(mut failure: Failure) -> Failure {
     if failure.hints.iter().any(|hint| hint.starts_with(GRANT_HINT_START)) {
-        failure.hints = vec![format!("a cluster's policy cannot have grants: {}", describe_way())];
+        failure.hints = vec![format!("a cluster's policy must be signed to have grants: {}", describe_signing())];
     }
     failure
+}
+
+fn describe_signing() -> String {
+    format!(
+        "push the policy with {}, sign it, and apply that reference; each node needs a trust entry for it",
+        runner!("policy push FILE oci://HOST/REPOSITORY:TAG")
+    )
 }
 
 fn describe_way() -> String {

@@ -49,8 +49,10 @@ impl PolicyRequest {
         }
         let limits = merge_limits(self, spec, defaults, overrides);
         let watch = match &self.watch {
-            Some(given) => given.merge(spec.watch.clone(), overrides)?,
-            None => spec.watch.clone(),
+            // A flag that differs from a default overrides no policy.
+            Some(given) if spec.watch == Watch::default() => given.merge(defaults.watch.clone(), &mut Vec::new())?,
+            Some(given) => given.merge(watch::fill_gaps(&spec.watch, &defaults.watch), overrides)?,
+            None => watch::fill_gaps(&spec.watch, &defaults.watch),
         };
         Ok((limits, watch))
     }

@@ -18,4 +18,6 @@ pub mod request;
 pub mod resolver;
 pub mod rule_files;
 pub mod set;
+pub mod signed;
 pub mod store;
+pub mod stored_set;

@@ -26,7 +26,7 @@ pub fn granted(policy: &Path, component: &Path, store: Option<&Store>) -> Result
         folder.is_dir() && real(component).parent() == Some(&folder)
     };
     let of_store = |plugin: &&policy::Plugin| {
-        let found = resolver::resolve(Path::new(&plugin.source.0), file.folder(), store);
+        let found = resolver::resolve_entry(plugin, file.folder(), store);
         found.iter().flatten().any(|resolved| real(&resolved.path) == real(component))
     };
     let plugins = &file.policy.spec.plugins;
@@ -54,19 +54,41 @@ pub fn read_entries(
     rule_files: RuleFiles<'_>,
     store: Option<&Store>,
 ) -> Result<(Vec<Result<Entry, Diagnostic>>, PolicyId), Diagnostic> {
+    read_entries_with(file, rule_files, &|index, plugin| list_of_node(file, index, plugin, store))
+}
+
+/// An entry's components with their digests, before anything of the entry is applied to them.
+pub(super) type Components = Result<Vec<(ChosenPlugin, Digest)>, Diagnostic>;
+
+/// Returns the components that the entry with this number names on this node.
+pub(super) fn list_of_node(file: &PolicyFile, index: usize, plugin: &policy::Plugin, store: Option<&Store>) -> Components {
+    let found = components(file.folder(), plugin, store, &|key, what| file.plugin_diagnostic(index, key, what))?;
+    let convert = |resolved: Resolved| {
+        let digest = resolved.digest;
+        (ChosenPlugin::resolved(resolved), digest)
+    };
+    Ok(found.into_iter().map(convert).collect())
+}
+
+/// Does the same as [`read_entries`] with the components that `list_components` finds for each entry.
+pub(super) fn read_entries_with(
+    file: &PolicyFile,
+    rule_files: RuleFiles<'_>,
+    list_components: &dyn Fn(usize, &policy::Plugin) -> Components,
+) -> Result<(Vec<Result<Entry, Diagnostic>>, PolicyId), Diagnostic> {
     let (mut entries, mut content) = (Vec::new(), file.to_canonical_json()?);
     for (index, plugin) in file.policy.spec.plugins.iter().enumerate() {
         let at = |key: &str, what: String| file.plugin_diagnostic(index, key, what);
-        let read = |resolved: Resolved| {
-            let digest = resolved.digest.to_string();
-            let mut plugin = applied(file.folder(), plugin, ChosenPlugin::resolved(resolved));
+        let read = |(plain, digest): (ChosenPlugin, Digest)| {
+            let digest = digest.to_string();
+            let mut plugin = applied(file.folder(), plugin, plain);
             plugin.metrics = file.list_metrics(index);
             if let serde_json::Value::Object(settings) = &mut plugin.settings {
                 plugin.rule_files = rule_files.inline(&plugin.path, settings).map_err(|what| at("settings", what))?;
             }
             Ok(Entry { index, plugin, digest })
         };
-        match components(file.folder(), plugin, store, &at) {
+        match list_components(index, plugin) {
             Ok(found) => entries.extend(found.into_iter().map(read)),
             Err(diagnostic) => entries.push(Err(diagnostic)),
         }
@@ -96,7 +118,7 @@ pub fn components(
     store: Option<&Store>,
     at: &dyn Fn(&str, String) -> Diagnostic,
 ) -> Result<Vec<Resolved>, Diagnostic> {
-    let found = resolver::resolve(Path::new(&plugin.source.0), folder, store).map_err(|failure| {
+    let found = resolver::resolve_entry(plugin, folder, store).map_err(|failure| {
         let mut diagnostic = at("source", failure.problem.message);
         diagnostic.hints = failure.problem.hints;
         diagnostic

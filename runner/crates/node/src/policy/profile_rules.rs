@@ -10,7 +10,7 @@ use runner_core::pipeline::{Failure, FailurePolicy, Mode};
 use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_host as plugins;
-use runner_supply::Store;
+use runner_supply::{Digest, Store};
 
 use super::chosen_plugin::ChosenPlugin;
 use super::plugin_entries::{self, Entry};
@@ -79,12 +79,16 @@ impl Mandatory {
 
     /// Reads a policy's plugins. Applies its entries about mandatory plugins, as far as the profile allows.
     pub fn apply_policy(&mut self, file: &PolicyFile, store: Option<&Store>) -> Result<ReadPolicy, Failure> {
-        let (entries, id) =
-            plugin_entries::read_entries(file, RuleFiles::Folder(file.folder()), store).map_err(Failure::bad_input)?;
+        let list_components = |index: usize, entry: &policy::Plugin| match self.find_embedded(entry) {
+            Some(found) => Ok(vec![found]),
+            None => plugin_entries::list_of_node(file, index, entry, store),
+        };
+        let (entries, id) = plugin_entries::read_entries_with(file, RuleFiles::Folder(file.folder()), &list_components)
+            .map_err(Failure::bad_input)?;
         let mut read = ReadPolicy { id, added: Vec::new(), mandatory: Vec::new(), unread: Vec::new() };
         for entry in entries {
             let taken = entry.and_then(|Entry { index, plugin, digest }| {
-                Ok((self.takes(file, index, &file.policy.spec.plugins[index], &digest, &plugin.name)?, plugin))
+                Ok((self.takes(file, index, &file.policy.spec.plugins[index], &digest, &plugin)?, plugin))
             });
             match taken {
                 Ok((true, plugin)) => read.mandatory.extend(self.plugins.iter().find(|it| it.name == plugin.name).cloned()),
@@ -93,6 +97,14 @@ impl Mandatory {
             }
         }
         Ok(read)
+    }
+
+    /// Returns the mandatory plugin that an entry names as `embedded:NAME`. Such a plugin has no file that a policy could name.
+    fn find_embedded(&self, entry: &policy::Plugin) -> Option<(ChosenPlugin, Digest)> {
+        let inside = entry.source.0.strip_prefix("embedded:")?;
+        let mandatory = self.plugins.iter().find(|plugin| plugin.embedded.as_deref() == Some(inside))?;
+        let digest = mandatory.digest.as_ref()?.parse().ok()?;
+        Some((ChosenPlugin { mandatory: None, ..mandatory.clone() }, digest))
     }
 
     /// Applies a policy's entry to a mandatory plugin. Returns false if the entry is about another plugin.
@@ -106,8 +118,9 @@ impl Mandatory {
         i: usize,
         entry: &policy::Plugin,
         digest: &str,
-        name: &str,
+        given: &ChosenPlugin,
     ) -> Result<bool, Diagnostic> {
+        let name = given.name.as_str();
         let Some(chosen) = self.plugins.iter_mut().find(|plugin| plugin.name == name) else { return Ok(false) };
         let profile = chosen.mandatory.clone().unwrap_or_default();
         let refused = |key: &str, what: &str| {
@@ -129,7 +142,8 @@ impl Mandatory {
             let key = if entry.operations.is_some() { "operations" } else { "notifyOn" };
             return Err(refused(key, "which alone says when it is asked"));
         }
-        if entry.grants != Grants::default() {
+        let has_grants = entry.grants != Grants::default();
+        if has_grants && !adjustable(self.profile.as_deref(), name) {
             return Err(refused("grants", "which alone sets its grants"));
         }
         if !file.list_metrics(i).is_empty() {
@@ -151,6 +165,9 @@ impl Mandatory {
                 return Err(refused("settings", "which fixes its settings"));
             }
             chosen.settings = settings;
+        }
+        if has_grants {
+            chosen.grants = given.grants.clone();
         }
         Ok(true)
     }

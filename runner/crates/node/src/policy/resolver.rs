@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_config::policy::Plugin;
 use runner_core::pipeline::Failure;
 use runner_supply::{self as supply, Resolved, Store};
 
@@ -20,6 +21,14 @@ pub fn resolve(source: &Path, folder: &Path, store: Option<&Store>) -> Result<Ve
     }
     let files = runner_host::find(&[locate_component(folder, source)]).map_err(Failure::bad_input)?;
     files.iter().map(|file| Ok(supply::resolve_file(file, store)?)).collect()
+}
+
+/// Does the same for an entry of a policy or a profile, whose `digest` selects one of the accepted versions.
+pub fn resolve_entry(entry: &Plugin, folder: &Path, store: Option<&Store>) -> Result<Vec<Resolved>, Failure> {
+    let source = &entry.source.0;
+    let found = resolve(Path::new(source), folder, store)?;
+    let Some(pin) = &entry.digest else { return Ok(found) };
+    found.into_iter().map(|resolved| Ok(supply::select_pinned(resolved, source, &pin.0, store)?)).collect()
 }
 
 /// Returns the file of a plugin that is only looked at. A path stands for itself, so that a changed file can be examined.

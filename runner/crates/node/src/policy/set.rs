@@ -6,13 +6,15 @@ use runner_config::policy::{Backup, Watch};
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::StoredEntry;
 use runner_core::requirement::AppliedPolicy;
+use runner_supply::ProgressFn;
 
 use super::choice::{NodePolicy, add_plugins};
 use super::chosen_plugin::ChosenPlugin;
-use super::cluster_policies::ClusterPolicy;
 use super::effective::GivenTimeout;
 use super::policy_source::Stamp;
 use super::request::PolicyRequest;
+use super::signed::PolicySupply;
+use super::stored_set::{Renewal, StoredSet};
 use crate::defaults::Defaults;
 use crate::setup::planned::RunLimits;
 
@@ -25,7 +27,7 @@ pub struct Sources {
     /// What the files have become during a run. The run obeys both these rules and `own`.
     pub later: Option<NodePolicy>,
     /// The policies that the cluster stores now. A deleted one no longer applies.
-    pub stored: Vec<StoredEntry>,
+    pub stored: StoredSet,
     /// What the files held when they were last read, or `None` if they must be read again.
     pub stamp: Option<Stamp>,
 }
@@ -61,7 +63,7 @@ pub struct PolicySet {
 
 impl Sources {
     /// Returns the sources of a command that has just read this node's policy.
-    pub fn new(own: NodePolicy, stored: Vec<StoredEntry>) -> Self {
+    pub fn new(own: NodePolicy, stored: StoredSet) -> Self {
         Self { stamp: own.source.stamp.clone(), own, request: None, later: None, stored }
     }
 
@@ -101,15 +103,9 @@ impl PolicySet {
         let (mut limits, mut watch, mut backups) = (own.limits, own.watch.clone(), own.backups.clone());
         let mut plugins = own.plugins.clone();
 
-        let (mut of_cluster, mut unusable, mut longest_approval) = (Layer::default(), Vec::new(), None);
-        for policy in sources.stored.iter().map(ClusterPolicy::read) {
-            let policy = match policy {
-                Ok(policy) => policy,
-                Err(refusal) => {
-                    unusable.push(refusal);
-                    continue;
-                }
-            };
+        let unusable = sources.stored.unusable.iter().map(|unusable| unusable.refusal.clone()).collect();
+        let (mut of_cluster, mut longest_approval) = (Layer::default(), None);
+        for policy in sources.stored.usable.iter().map(|(_, policy)| policy.clone()) {
             if !is_overridden {
                 limits.gate = limits.gate.tighten(policy.spec.gate.over(limits.gate));
             }
@@ -140,25 +136,48 @@ impl PolicySet {
         Self { sources, of_cluster, of_later_files, limits, watch, backups, unusable }
     }
 
-    /// Returns the set under these stored policies, or `None` if its sources are the same.
+    /// Returns the set under these stored policies, or `None` if its sources are the same. Fetches the signed policies that this
+    /// node lacks.
     ///
     /// # Errors
     ///
     /// Fails if the files cannot be used.
-    pub fn refresh(&self, stored: &[StoredEntry], files: Files, defaults: &Defaults) -> Result<Option<Self>, Failure> {
-        let stamp =
-            if files == Files::Keep { self.sources.stamp.clone() } else { Some(self.sources.own.source.take_stamp()) };
-        let has_new_files = files == Files::Read || stamp != self.sources.stamp;
-        if !has_new_files && stored == self.sources.stored {
-            return Ok(None);
+    pub async fn refresh(
+        &self,
+        stored: &[StoredEntry],
+        files: Files,
+        defaults: &Defaults,
+        progress: ProgressFn<'_>,
+    ) -> Result<Option<Self>, Failure> {
+        let own = &self.sources.own;
+        let stamp = if files == Files::Keep { self.sources.stamp.clone() } else { Some(own.source.take_stamp()) };
+        let mut sources = None;
+        if files == Files::Read || stamp != self.sources.stamp {
+            let today = sources.insert(Sources { stamp, ..self.sources.clone() });
+            match &self.sources.request {
+                Some(request) => today.replace_own(request.read(defaults)?)?,
+                None => today.add_later(own.source.read(defaults)?),
+            }
         }
-        let mut sources = Sources { stored: stored.to_vec(), stamp, ..self.sources.clone() };
-        match &self.sources.request {
-            _ if !has_new_files => {}
-            Some(request) => sources.replace_own(request.read(defaults)?)?,
-            None => sources.add_later(sources.own.source.read(defaults)?),
+
+        let renewal = match files {
+            // In an emergency, a registry that is down costs one try.
+            _ if own.input.override_reason.is_some() => Renewal::Never,
+            Files::Keep => Renewal::Never,
+            Files::ReadIfChanged => Renewal::IfDue,
+            Files::Read => Renewal::Always,
+        };
+        let open_supply = || PolicySupply::new(&own.source.store, defaults);
+        if let Some(stored) = self.sources.stored.renew(stored, renewal, open_supply, progress).await {
+            sources.get_or_insert_with(|| self.sources.clone()).stored = stored;
         }
-        Ok(Some(Self::resolve(sources)))
+        Ok(sources.map(Self::resolve))
+    }
+
+    /// Returns why stored policies cannot be used, apart from those that a change would fetch. Also says whether there are such.
+    pub fn list_obstacles(&self) -> (Vec<Failure>, bool) {
+        let (unfetched, others): (Vec<_>, Vec<_>) = self.sources.stored.unusable.iter().partition(|it| it.is_unfetched);
+        (others.into_iter().map(|unusable| unusable.refusal.clone()).collect(), !unfetched.is_empty())
     }
 
     /// Fails if a watcher cannot work under this set, because it lacks the Kubernetes API or a directory.
@@ -173,7 +192,8 @@ impl PolicySet {
         if own.source.backup_subfolder.is_none() {
             return Ok(());
         }
-        if !has_kubernetes && let Some(plugin) = own.plugins.iter().find(|plugin| !plugin.grants.kubernetes.is_empty()) {
+        let mut plugins = own.plugins.iter().chain(&self.of_cluster.plugins);
+        if !has_kubernetes && let Some(plugin) = plugins.find(|plugin| !plugin.grants.kubernetes.is_empty()) {
             let text = format!("the plugin {} reads Kubernetes objects, and this cluster has no `kubeconfig`", plugin.name);
             return Err(Failure::bad_input(text));
         }

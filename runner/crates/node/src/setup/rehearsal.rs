@@ -85,13 +85,17 @@ impl RunConfig {
         config.policies = set.list_policies();
         config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
 
+        let (obstacles, has_unfetched) = set.list_obstacles();
         let mut rehearsal = Rehearsal {
             at: stage.at.unwrap_or_else(clock::today),
             stability_ms: set.limits.gate.stability.as_millis(),
-            unusable: set.unusable.iter().map(|refusal| refusal.problem.clone()).collect(),
+            unusable: obstacles.into_iter().map(|refusal| refusal.problem).collect(),
             unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.problem.message),
             ..Rehearsal::default()
         };
+        if has_unfetched {
+            rehearsal.skipped.push("the signed policies that this node has not fetched yet".to_owned());
+        }
         let limit = if stage.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
         if timeout(limit, config.ask_plugins(&stage, program, &mut rehearsal)).await.is_err() {
             rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs()));

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{AddedRules, JoinPlan, Mode, PolicyEngine, PolicyFeed, Refreshed};
+use runner_core::event::Event;
+use runner_core::pipeline::{AddedRules, Finding, JoinPlan, Mode, PolicyEngine, PolicyFeed, Refreshed};
 use runner_core::policy_keys::StoredEntry;
 use runner_host::Plugins;
 use tokio::sync::Mutex;
@@ -17,6 +18,7 @@ use super::run_plugins::PluginPlace;
 use crate::defaults::Defaults;
 use crate::policy::choice::NodePolicy;
 use crate::policy::set::{Files, Layer, PolicySet, Sources};
+use crate::policy::stored_set::StoredSet;
 
 pub(super) struct RunPolicies {
     config: RunConfig,
@@ -47,7 +49,7 @@ impl RunPolicies {
             overrides: Vec::new(),
             input: config.plugin_input.clone(),
         };
-        let current = Mutex::new((PolicySet::resolve(Sources::new(own, Vec::new())), None));
+        let current = Mutex::new((PolicySet::resolve(Sources::new(own, StoredSet::default())), None));
         Self { config, change, place, defaults, current }
     }
 
@@ -68,10 +70,10 @@ impl RunPolicies {
         }
 
         let of_cluster = self.configure(set.of_cluster.clone());
-        if set.sources.stored != before.sources.stored {
+        if has_other_stored(set, before) {
             rules.notes.extend(of_cluster.list_stored_notes(self.change, program));
         }
-        if !set.sources.stored.is_empty() {
+        if !set.sources.stored.entries.is_empty() {
             match of_cluster.load_plugins(self.place.clone(), program) {
                 Ok(plugins) => {
                     let (judges, monitors) = split_by_mode(&plugins);
@@ -108,14 +110,18 @@ impl PolicyFeed for RunPolicies {
     async fn refresh(&self, stored: &[StoredEntry], reads_files: bool) -> Refreshed {
         let (set, load_error) = &mut *self.current.lock().await;
         let files = if reads_files { Files::ReadIfChanged } else { Files::Keep };
-        let (refreshed, read_error) = match set.refresh(stored, files, &self.defaults) {
+        let progress = |text: &str| self.place.sink.emit(Event::now(Finding::info("cluster-policy", text).to_event()));
+        let (refreshed, read_error) = match set.refresh(stored, files, &self.defaults, &progress).await {
             Ok(refreshed) => (refreshed, None),
             // The cluster's policies apply even while the files cannot be used.
-            Err(failure) => (set.refresh(stored, Files::Keep, &self.defaults).unwrap_or_default(), Some(failure.problem)),
+            Err(failure) => (
+                set.refresh(stored, Files::Keep, &self.defaults, &progress).await.unwrap_or_default(),
+                Some(failure.problem),
+            ),
         };
         let mut rules = None;
         if let Some(refreshed) = refreshed {
-            if refreshed.sources.stored != set.sources.stored || refreshed.of_later_files != set.of_later_files {
+            if has_other_stored(&refreshed, set) || refreshed.of_later_files != set.of_later_files {
                 let (loaded, error) = self.load(&refreshed, set).await;
                 rules = Some(loaded);
                 *load_error = error;
@@ -125,6 +131,13 @@ impl PolicyFeed for RunPolicies {
         let file_error = if reads_files { read_error.or(load_error.clone()) } else { None };
         Refreshed { rules, file_error }
     }
+}
+
+/// Whether the cluster's keys differ between two sets, or what this node can make of them.
+fn has_other_stored(one: &PolicySet, other: &PolicySet) -> bool {
+    one.sources.stored.entries != other.sources.stored.entries
+        || one.of_cluster.policies != other.of_cluster.policies
+        || one.unusable != other.unusable
 }
 
 /// Returns the enforced plugins, and those in monitor mode if there are any.

@@ -39,7 +39,7 @@ impl Trust {
     }
 
     /// Does the same, but without etcd's user if there is no password.
-    pub(crate) fn client_if_known(&self) -> Result<EtcdCluster, Failure> {
+    pub fn client_if_known(&self) -> Result<EtcdCluster, Failure> {
         self.client().or_else(|_| Self { user: None, ..self.clone() }.client())
     }
 

@@ -16,6 +16,11 @@ pub(super) const DOCKER_INDEX: &str = "application/vnd.docker.distribution.manif
 pub(super) const IMAGE_CONFIG: &str = "application/vnd.oci.image.config.v1+json";
 const WASM_CONFIG: &str = "application/vnd.wasm.config.v0+json";
 const WASM_LAYER: &str = "application/wasm";
+const POLICY_CONFIG: &str = "application/vnd.runner.policy.config.v1+json";
+const POLICY_LAYER: &str = "application/vnd.runner.policy.v1+json";
+
+/// A policy's configuration. A registry needs one, and shows its media type as the kind of the artifact.
+pub(super) const EMPTY_CONFIG: &[u8] = b"{}";
 
 /// The annotation with the name of a layer's file; `oras pull` writes no layer without it.
 const TITLE: &str = "org.opencontainers.image.title";
@@ -33,7 +38,7 @@ pub(crate) struct Manifest {
     schema_version: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     media_type: Option<String>,
-    config: Descriptor,
+    pub(super) config: Descriptor,
     #[serde(default)]
     pub(super) layers: Vec<Descriptor>,
 }
@@ -96,6 +101,28 @@ impl Manifest {
         let mut layer = Descriptor::of(WASM_LAYER, component);
         layer.annotations.insert(TITLE.to_owned(), format!("{name}.wasm"));
         Self::new(Descriptor::of(WASM_CONFIG, config), vec![layer])
+    }
+
+    /// The manifest of a policy: a layer with its document, and one for each component.
+    pub(super) fn of_policy<'a>(document: &[u8], components: impl Iterator<Item = &'a [u8]>) -> Self {
+        let mut first = Descriptor::of(POLICY_LAYER, document);
+        first.annotations.insert(TITLE.to_owned(), "policy.json".to_owned());
+        let mut layers = vec![first];
+        for component in components {
+            let mut layer = Descriptor::of(WASM_LAYER, component);
+            layer.annotations.insert(TITLE.to_owned(), format!("{}.wasm", layer.digest.hex()));
+            layers.push(layer);
+        }
+        Self::new(Descriptor::of(POLICY_CONFIG, EMPTY_CONFIG), layers)
+    }
+
+    /// Returns the layer with a policy's document, or says what the artifact is instead.
+    pub(crate) fn find_policy_layer(&self) -> Result<&Descriptor, String> {
+        match self.layers.first() {
+            Some(layer) if layer.media_type == POLICY_LAYER => Ok(layer),
+            _ if self.plugin().is_ok() => Err("it is a plugin".to_owned()),
+            _ => Err(format!("its first layer does not have the media type {POLICY_LAYER}")),
+        }
     }
 
     /// Parses an image manifest.
@@ -173,6 +200,7 @@ impl Manifest {
     /// Why this is not the manifest of a plugin, as a sentence without a full stop.
     pub(crate) fn plugin(&self) -> Result<&Descriptor, String> {
         let layer = match self.layers.as_slice() {
+            [first, ..] if first.media_type == POLICY_LAYER => return Err("it is a policy".to_owned()),
             [layer] => layer,
             layers => return Err(format!("it has {} layers, but a plugin has exactly one", layers.len())),
         };

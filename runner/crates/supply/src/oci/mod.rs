@@ -6,6 +6,7 @@
 pub use client::Access;
 pub(super) use manifest::Manifest;
 pub(super) use pull::{Pulled, pull};
+pub(super) use push::push_policy;
 pub use push::{Pushed, push};
 pub(super) use signatures::find_signature;
 
@@ -13,6 +14,7 @@ mod auth;
 mod client;
 mod manifest;
 mod pull;
+mod pull_policy;
 mod push;
 mod referrers;
 mod retry;

@@ -39,11 +39,7 @@ pub(super) struct RawManifest {
 pub(crate) async fn pull(reference: &Reference, access: &Access, progress: ProgressFn<'_>) -> Result<Pulled, SupplyError> {
     let mut registry = Registry::open(reference, access, "pull")?;
     let what = reference.to_string();
-    let raw = manifest(&mut registry, &reference.target(), &what).await?;
-    let raw = raw.ok_or_else(|| SupplyError::NotFound(what.clone()))?;
-    if let Some(expected) = reference.digest.filter(|expected| *expected != raw.digest) {
-        return Err(SupplyError::WrongDigest { what: format!("the manifest of {what}"), found: raw.digest, expected });
-    }
+    let raw = fetch_named_manifest(&mut registry, reference).await?;
     let not_a_plugin = |why| SupplyError::NotAPlugin { what: what.clone(), why };
     let raw = match Manifest::in_index(&raw.bytes).map_err(not_a_plugin)? {
         None => raw,
@@ -69,6 +65,20 @@ pub(crate) async fn pull(reference: &Reference, access: &Access, progress: Progr
     }
     let component = blob(&mut registry, layer, &format!("the component of {what}"), Some(progress)).await?;
     Ok(Pulled { component, manifest: raw.bytes })
+}
+
+/// Fetches the manifest that the reference names. Fails unless it has the reference's digest.
+pub(super) async fn fetch_named_manifest(
+    registry: &mut Registry,
+    reference: &Reference,
+) -> Result<RawManifest, SupplyError> {
+    let what = reference.to_string();
+    let raw = manifest(registry, &reference.target(), &what).await?;
+    let raw = raw.ok_or_else(|| SupplyError::NotFound(what.clone()))?;
+    if let Some(expected) = reference.digest.filter(|expected| *expected != raw.digest) {
+        return Err(SupplyError::WrongDigest { what: format!("the manifest of {what}"), found: raw.digest, expected });
+    }
+    Ok(raw)
 }
 
 /// Fetches a manifest by its tag or digest. Returns `None` if it does not exist.

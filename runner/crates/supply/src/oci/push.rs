@@ -1,7 +1,7 @@
-//! Pushes a plugin to a registry.
+//! Pushes a plugin or a policy to a registry.
 
 use super::client::{Access, Registry};
-use super::manifest::{Manifest, WasmConfig};
+use super::manifest::{EMPTY_CONFIG, Manifest, WasmConfig};
 use super::upload::{put_manifest, upload};
 use super::{pull, signatures};
 use crate::reference::Reference;
@@ -33,6 +33,36 @@ pub async fn push(
     key: Option<&SigningKey>,
     progress: ProgressFn<'_>,
 ) -> Result<Pushed, SupplyError> {
+    let config = WasmConfig::of(names, &Digest::of(&component), created).to_bytes();
+    let manifest = Manifest::of_plugin(&config, &component, reference.last_part());
+    manifest.blobs(&reference.to_string())?;
+    publish(&manifest, config, vec![component], reference, access, key, progress).await
+}
+
+/// Does the same for a policy's document and its components. The same content always gives the same manifest.
+pub(crate) async fn push_policy(
+    document: Vec<u8>,
+    components: Vec<Vec<u8>>,
+    reference: &Reference,
+    access: &Access,
+    key: Option<&SigningKey>,
+    progress: ProgressFn<'_>,
+) -> Result<Pushed, SupplyError> {
+    let manifest = Manifest::of_policy(&document, components.iter().map(Vec::as_slice));
+    let layers = std::iter::once(document).chain(components).collect();
+    publish(&manifest, EMPTY_CONFIG.to_vec(), layers, reference, access, key, progress).await
+}
+
+/// Uploads an artifact. `layers` has the content of the manifest's layers, in their order.
+async fn publish(
+    manifest: &Manifest,
+    config: Vec<u8>,
+    layers: Vec<Vec<u8>>,
+    reference: &Reference,
+    access: &Access,
+    key: Option<&SigningKey>,
+    progress: ProgressFn<'_>,
+) -> Result<Pushed, SupplyError> {
     let Some(tag) = reference.tag.clone().filter(|_| reference.digest.is_none()) else {
         let text = reference.to_string();
         return Err(SupplyError::BadSource {
@@ -42,14 +72,14 @@ pub async fn push(
     };
     let mut registry = Registry::open(reference, access, "pull,push")?;
     let what = reference.to_string();
-    let config = WasmConfig::of(names, &Digest::of(&component), created).to_bytes();
-    let manifest = Manifest::of_plugin(&config, &component, reference.last_part());
-    let (config_blob, layer) = manifest.blobs(&what)?;
     let before = pull::manifest(&mut registry, &tag, &what).await?.map(|raw| raw.digest);
-    upload(&mut registry, config_blob, config, &format!("the configuration of {what}")).await?;
-    progress(&format!("pushing {} of {what}", runner_core::human::bytes(layer.size)));
-    upload(&mut registry, layer, component, &format!("the component of {what}")).await?;
-    let digest = put_manifest(&mut registry, &tag, &manifest, &what).await?;
+    upload(&mut registry, &manifest.config, config, &format!("the configuration of {what}")).await?;
+    let size = manifest.layers.iter().map(|layer| layer.size).sum();
+    progress(&format!("pushing {} of {what}", runner_core::human::bytes(size)));
+    for (layer, content) in manifest.layers.iter().zip(layers) {
+        upload(&mut registry, layer, content, &format!("a layer of {what}")).await?;
+    }
+    let digest = put_manifest(&mut registry, &tag, manifest, &what).await?;
     if let Some(key) = key {
         signatures::sign(&mut registry, reference, &digest, key).await?;
     }

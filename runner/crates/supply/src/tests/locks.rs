@@ -51,25 +51,36 @@ fn a_lock_with_another_digest_or_signer() {
 }
 
 #[test]
-fn what_is_no_longer_needed_goes_and_the_rest_stays() {
-    let (_scratch, store, _) = store();
-    let files = || {
-        std::fs::read_dir(store.path())
-            .unwrap()
-            .flatten()
-            .filter(|e| e.file_name().to_string_lossy().starts_with("sha256-"))
-            .count()
+fn versions_live_side_by_side_until_they_are_removed() {
+    let scratch = tempfile::tempdir().unwrap();
+    let store = Store::create(&scratch.path().join("store")).unwrap();
+    let [first, second, third] = ["1", "2", "3"].map(|tag| {
+        let mut version = candidate("gate", &component(tag), None);
+        version.entry.source = format!("oci://r.example/gate:{tag}");
+        version
+    });
+    let digests = [&first, &second, &third].map(|version| Some(version.entry.digest));
+    let find = |source: &str| resolve(source, Some(&store)).ok().map(|found| found.digest);
+    let find_tags = || ["1", "2", "3"].map(|tag| find(&format!("oci://r.example/gate:{tag}")));
+    let find_pinned = |source: &str| {
+        let found = resolve(source, Some(&store)).unwrap();
+        Some(crate::select_pinned(found, source, &first.entry.digest.to_string(), Some(&store)).unwrap().digest)
     };
-    assert_eq!(files(), 2);
     let mut change = store.change().unwrap();
-    change.accept(&[candidate("twin", &component("a"), None)]).unwrap();
+
+    change.accept(std::slice::from_ref(&first)).unwrap();
+    change.accept(std::slice::from_ref(&second)).unwrap();
+    change.accept_other_version(&third).unwrap();
+    assert_eq!((find_tags(), find("gate")), (digests, digests[1]));
+    assert_eq!([find_pinned("gate"), find_pinned("oci://r.example/gate:2")], [digests[0], digests[1]]);
+
+    assert_eq!(change.remove_other_versions("gate").unwrap().len(), 2);
+    assert_eq!(find_tags(), [None, digests[1], None]);
+    change.accept_other_version(&third).unwrap();
     change.remove("gate").unwrap();
-    assert_eq!(files(), 1, "the component is the twin's too, the signature was not");
+    assert_eq!(find_tags(), [None; 3]);
     assert!(matches!(change.remove("gate"), Err(SupplyError::NotLocked(_))));
-    change.accept(&[candidate("twin", &component("b"), None)]).unwrap();
-    assert_eq!(files(), 1);
-    drop(change);
-    store.verified(store.lock().unwrap().get("twin").unwrap()).unwrap();
+    assert!(store.component_path(&first.entry).exists(), "a recording may need it");
 }
 
 #[test]

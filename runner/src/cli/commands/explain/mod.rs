@@ -31,7 +31,7 @@ pub(crate) struct Args {
 
 /// Prints one explanation, or lists the codes. Sends no request.
 pub(crate) fn run(args: &Args, context: &Context) -> CommandResult {
-    let program = context.defaults.distribution.name();
+    let program = context.defaults.get_program_name();
     let mut all = list_explanations(program);
     if let Some(installer) = Installer::detect(&context.defaults) {
         context.commands.defer_to(installer);

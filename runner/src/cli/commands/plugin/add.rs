@@ -1,5 +1,6 @@
 //! `runner plugin add`: fetch, verify, show, accept.
 
+use runner_core::runner;
 use runner_supply::{Candidate, Difference, Digest, Entry, FetchSpec, Source, SupplyError};
 
 use crate::cli::args::store::{KeyArgs, RegistryArgs, StoreArgs, progress, show};
@@ -42,6 +43,19 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let entry = &candidate.entry;
     if let Some(old) = change.lock().get(&entry.name) {
         let difference = Difference { old, new: entry };
+        if entry.is_other_version_of(old) {
+            context.printer.say(difference.to_string().trim_end());
+            let text = format!(
+                "{} is accepted beside {}, for policies that name it\nthe name {} stands for the earlier one until {}",
+                entry.source,
+                old.source,
+                entry.name,
+                runner!("plugin update {} {}", entry.name, entry.source)
+            );
+            change.accept_other_version(&candidate)?;
+            show(context, &context.commands.complete(&text), entry);
+            return Ok(ExitStatus::Success);
+        }
         if !only_signature_differs(old, entry) {
             context.printer.say(&difference.to_string());
             return Err(SupplyError::NameTaken(entry.name.clone()).into());

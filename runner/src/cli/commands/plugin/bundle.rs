@@ -11,11 +11,12 @@ use runner_node::paths::absolute;
 use runner_node::policy::bundled::list_needs;
 use runner_report::human::bytes;
 use runner_supply as supply;
-use runner_supply::{Bundle, MAX_POLICY};
+use runner_supply::{Bundle, MAX_POLICY, Reference};
 
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::wiring::signed_policy::{obtain, parse_artifact};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -23,34 +24,50 @@ pub(in crate::cli) struct Args {
     file: PathBuf,
     /// Only these plugins [default: all that are accepted]
     names: Vec<String>,
-    /// A policy file to include, with its rule files and its plugins
+    /// A policy file to include, with its rule files and its plugins; or a signed policy as oci://…, which gets a bundle of its own
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
     #[command(flatten)]
     store: StoreArgs,
 }
 
-pub(super) fn run(args: Args, context: &Context) -> CommandResult {
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     crate::cli::invocation::output_file::BUNDLE.check_replaceable(&args.file)?;
-    let bundle = match &args.policy {
-        Some(path) => collect_with_policy(&absolute(path.clone()), &args, context)?,
-        None => Bundle::collect(&args.store.existing(&context.defaults)?, &args.names, None)?,
+    let artifact = args.policy.as_deref().map(parse_artifact).transpose()?.flatten();
+    let (bundle, names) = match (&artifact, &args.policy) {
+        (Some(reference), _) => collect_signed(reference, &args, context).await?,
+        (None, Some(path)) => with_names(collect_with_policy(&absolute(path.clone()), &args, context)?),
+        (None, None) => with_names(Bundle::collect(&args.store.existing(&context.defaults)?, &args.names, None)?),
     };
-    let names: Vec<String> = bundle.names().into_iter().map(str::to_owned).collect();
     if names.is_empty() && args.policy.is_none() {
         return Err(Failure::bad_input("no plugin is accepted, so there is nothing to bundle")
             .hint(format!("accept one with {}", runner!("plugin add SOURCE"))));
     }
     let (digest, size) = bundle.write(&args.file)?;
     let text = format!(
-        "{}\n  digest    {digest}\n  size      {}\n  plugins   {}\nOn the target node: runner plugin unbundle {}",
+        "{}\n  digest    {digest}\n  size      {}\n  plugins   {}\nOn the target node: {} plugin unbundle {}",
         args.file.display(),
         bytes(size),
         names.join(", "),
+        context.defaults.get_program_name(),
         args.file.display()
     );
     show(context, &text, &json!({ "path": args.file, "digest": digest, "size": size, "plugins": names }));
     Ok(ExitStatus::Success)
+}
+
+fn with_names(bundle: Bundle) -> (Bundle, Vec<String>) {
+    let names = bundle.names().into_iter().map(str::to_owned).collect();
+    (bundle, names)
+}
+
+async fn collect_signed(reference: &Reference, args: &Args, context: &Context) -> Result<(Bundle, Vec<String>), Failure> {
+    if !args.names.is_empty() {
+        return Err(Failure::bad_input("the bundle of a signed policy has only that policy's plugins")
+            .hint("make another bundle for the accepted plugins"));
+    }
+    let obtained = obtain(reference, &args.store, context).await?;
+    Ok((obtained.to_bundle()?, obtained.policy.plugins.into_iter().map(|plugin| plugin.name).collect()))
 }
 
 fn collect_with_policy(path: &Path, args: &Args, context: &Context) -> Result<Bundle, Failure> {
@@ -66,9 +83,8 @@ fn collect_with_policy(path: &Path, args: &Args, context: &Context) -> Result<Bu
             .printer
             .print_warning(&format!("the bundle lacks {file}, which is not below the policy's directory: copy it yourself"));
     }
-    let names = if args.names.is_empty() { Vec::new() } else { [args.names.clone(), needs.accepted].concat() };
     let mut bundle = match store {
-        Some(store) => Bundle::collect(&store, &names, Some(policy))?,
+        Some(store) => Bundle::collect_with_versions(&store, &args.names, needs.accepted, Some(policy))?,
         None => Bundle::of_policy(policy),
     };
     bundle

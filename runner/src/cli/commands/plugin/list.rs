@@ -14,6 +14,9 @@ pub(in crate::cli) struct Args {
     /// List the built-in plugins instead, each with what it is for
     #[arg(long)]
     builtin: bool,
+    /// List the other accepted versions instead, which a policy selects by their tag or digest
+    #[arg(long, conflicts_with = "builtin")]
+    other_versions: bool,
     #[command(flatten)]
     store: StoreArgs,
 }
@@ -25,9 +28,23 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     }
     let store = args.store.open(&context.defaults)?;
     let lock = store.as_ref().map(Store::lock).transpose()?.unwrap_or_default();
+    let others = lock.list_other_versions();
+    if args.other_versions {
+        let text = if others.is_empty() {
+            "no other version is accepted".to_owned()
+        } else {
+            table(others, context.printer.stdout.width)
+        };
+        show(context, &text, &others);
+        return Ok(ExitStatus::Success);
+    }
     show(context, &table(lock.entries(), context.printer.stdout.width), &lock.entries());
     // On stderr, because scripts take every row of stdout for an accepted plugin.
     if context.global.output == Output::Text {
+        if !others.is_empty() {
+            let text = format!("\nfurther versions are accepted; {} lists them", runner!("plugin list --other-versions"));
+            context.printer.say(&context.commands.complete(&text));
+        }
         context.printer.say(&format!("\nbuilt in ({} shows the settings):", runner!("plugin inspect builtin:NAME")));
         Builtin::all().iter().for_each(|builtin| context.printer.say(&format!("  {}", builtin.source())));
     }

@@ -38,7 +38,7 @@ pub(crate) enum Command {
     Verify(verify::Args),
     /// Fetch an accepted plugin again, show what changed, and ask whether to accept it
     Update(update::Args),
-    /// Remove a plugin from the store
+    /// End the acceptance of a plugin, or of its other versions
     Remove(remove::Args),
     /// Fetch a plugin from a registry into a file; accepts nothing
     Pull(pull::Args),
@@ -46,7 +46,7 @@ pub(crate) enum Command {
     Push(push::Args),
     /// Put accepted plugins, their signatures, the lock and a policy into one archive, for nodes without a network
     Bundle(bundle::Args),
-    /// Accept the plugins of a bundle, after verifying everything in it
+    /// Accept the plugins or the signed policy of a bundle, after verifying everything in it
     Unbundle(unbundle::Args),
     /// Test a plugin against scenario files: facts in, expected verdict out, no cluster
     Test(test::Args),
@@ -67,7 +67,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
         Command::Remove(args) => remove::run(args, context),
         Command::Pull(args) => pull::run(args, context).await,
         Command::Push(args) => push::run(args, context).await,
-        Command::Bundle(args) => bundle::run(args, context),
+        Command::Bundle(args) => bundle::run(args, context).await,
         Command::Unbundle(args) => unbundle::run(args, context).await,
         Command::Test(args) => test::run(args, context).await,
         Command::Replay(args) => replay::run(args, context).await,

@@ -1,5 +1,7 @@
 //! `runner plugin remove`
 
+use runner_core::human::count_noun;
+
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -8,12 +10,20 @@ use crate::cli::invocation::exit_status::ExitStatus;
 pub(in crate::cli) struct Args {
     /// The plugin
     name: String,
+    /// Keep the version that has the name, and remove only the others
+    #[arg(long)]
+    other_versions: bool,
     #[command(flatten)]
     store: StoreArgs,
 }
 
 pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     let store = args.store.existing(&context.defaults)?;
+    if args.other_versions {
+        let removed = store.change()?.remove_other_versions(&args.name)?;
+        show(context, &format!("removed {} of {}", count_noun(removed.len(), "other version"), args.name), &removed);
+        return Ok(ExitStatus::Success);
+    }
     let entry = store.change()?.remove(&args.name)?;
     show(context, &format!("{} is no longer accepted", entry.name), &entry);
     Ok(ExitStatus::Success)

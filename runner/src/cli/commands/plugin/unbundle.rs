@@ -3,12 +3,15 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_node::policy::bundled;
-use runner_supply::{Candidate, Difference, Digest, Loaded, Lock, SupplyError};
+use runner_node::policy::bundled::{self, PendingFile};
+use runner_node::policy::signed::PolicySupply;
+use runner_supply::{Candidate, Difference, Digest, Loaded, Lock, PolicyBundle, SupplyError};
 use serde_json::json;
+use similar::TextDiff;
 
 use super::add::only_signature_differs;
 use crate::cli::args::store::{KeyArgs, StoreArgs, accept, progress, show};
+use crate::cli::commands::policy::pull::report_obtained;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 
@@ -22,7 +25,7 @@ pub(in crate::cli) struct Args {
     /// Where to write the bundle's policy; its rule files and components go beside it
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Accept changes to accepted plugins without asking; give it only after reading them
+    /// Accept changes to accepted plugins and to the policy's files without asking; give it only after reading them
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -33,16 +36,16 @@ pub(in crate::cli) struct Args {
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let key = args.key.key()?;
+    if let Some(bundle) = PolicyBundle::read(&args.file)? {
+        return install_signed(&bundle, &args, context).await;
+    }
     let store = args.store.create(&context.defaults)?;
     let mut change = store.change()?;
     progress(context)(&format!("verifying and compiling the contents of {}", args.file.display()));
     let (file, cache) = (args.file.clone(), context.defaults.plugin_cache());
     let reading = tokio::task::spawn_blocking(move || Loaded::read_with_files(&file, key.as_ref(), cache.as_deref()));
     let (loaded, files) = reading.await.map_err(|e| Failure::bad_input(format!("the bundle could not be read: {e}")))??;
-    if let Some(expected) = args.digest.filter(|digest| *digest != loaded.digest) {
-        let what = args.file.display().to_string();
-        return Err(SupplyError::WrongDigest { what, found: loaded.digest, expected }.into());
-    }
+    args.check_digest(loaded.digest)?;
     if let (Some(path), None) = (&args.policy, &loaded.policy) {
         return Err(Failure::bad_input(format!("the bundle has no policy to write to {}", path.display())));
     }
@@ -53,11 +56,17 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     for (old, candidate) in &changed {
         context.printer.say(Difference { old, new: &candidate.entry }.to_string().trim_end());
     }
-    if !changed.is_empty() {
+    let pending = match (&args.policy, &loaded.policy) {
+        (Some(path), Some(policy)) => bundled::list_pending(path, policy, &files)?,
+        _ => Vec::new(),
+    };
+    let replacements: String = pending.iter().filter_map(describe_replacement).collect();
+    replacements.lines().for_each(|line| context.printer.say_verbatim(&context.printer.stderr.style.clean(line)));
+    if !changed.is_empty() || pending.iter().any(|file| file.replaced.is_some()) {
         accept("the update from the bundle", "Accept these differences?", args.yes)?;
     }
-    if let (Some(path), Some(policy)) = (&args.policy, &loaded.policy) {
-        bundled::install(path, policy, &files)?;
+    if let Some(path) = &args.policy {
+        bundled::install(path, &pending)?;
     }
     change.accept(&loaded.candidates)?;
     let names: Vec<&str> = loaded.candidates.iter().map(|candidate| candidate.entry.name.as_str()).collect();
@@ -73,6 +82,39 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     show(context, &text, &json!({ "accepted": names, "digest": loaded.digest, "policy": args.policy }));
     Ok(ExitStatus::Success)
+}
+
+impl Args {
+    fn check_digest(&self, found: Digest) -> Result<(), SupplyError> {
+        match self.digest {
+            Some(expected) if expected != found => {
+                Err(SupplyError::WrongDigest { what: self.file.display().to_string(), found, expected })
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+async fn install_signed(bundle: &PolicyBundle, args: &Args, context: &Context) -> CommandResult {
+    args.check_digest(bundle.digest)?;
+    if args.policy.is_some() || args.key.key()?.is_some() {
+        return Err(Failure::bad_input("the bundle has a signed policy, which needs neither --policy nor --key")
+            .hint("omit both: this node's trust entry verifies the policy, and the store keeps it"));
+    }
+    let obtained = PolicySupply::new(&args.store.to_absolute(), &context.defaults).install(bundle)?;
+    report_obtained(&obtained, context).await
+}
+
+/// Returns the difference of a file that would be replaced.
+fn describe_replacement(file: &PendingFile<'_>) -> Option<String> {
+    let (old, name) = (file.replaced.as_ref()?, file.path.display());
+    Some(match (str::from_utf8(old), str::from_utf8(file.content)) {
+        (Ok(old), Ok(new)) => TextDiff::from_lines(old, new)
+            .unified_diff()
+            .header(&format!("{name} (now)"), &format!("{name} (bundle)"))
+            .to_string(),
+        _ => format!("{name}: {} becomes {}\n", Digest::of(old), Digest::of(file.content)),
+    })
 }
 
 /// Returns the candidates that differ from an accepted plugin, and those that are new.

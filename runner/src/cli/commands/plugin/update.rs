@@ -1,5 +1,6 @@
 //! `runner plugin update`: fetch again, show the difference, ask.
 
+use runner_core::runner;
 use runner_supply::{Candidate, Difference, Digest, FetchSpec, Source, SupplyError};
 
 use super::add::only_signature_differs;
@@ -69,6 +70,11 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     change.accept(std::slice::from_ref(&candidate))?;
     show(context, &format!("{} is accepted: {}", new.name, new.digest), new);
+    if new.digest != old.digest {
+        let command = runner!("plugin remove {} --other-versions", old.name);
+        let text = format!("a policy that names the earlier version by its tag or digest still gets it, until {command}");
+        context.printer.say(&context.commands.complete(&text));
+    }
     Ok(ExitStatus::Success)
 }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use jiff::Timestamp;
 use runner_core::change::ChangeKind;
+use runner_core::pipeline::Failure;
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::terms::Word as _;
 use runner_node::paths::absolute;
@@ -12,18 +13,19 @@ use runner_node::policy::cluster_policies::{explain_missing_grant, pack};
 use serde_json::json;
 use similar::TextDiff;
 
-use super::{Checked, check_plugins, confirm, notify, open_cluster};
+use super::{Checked, check_obtained, check_plugins, confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::policy_status::{OwnPolicy, list_warnings, render_rehearsal};
+use crate::cli::wiring::signed_policy::{obtain, parse_artifact};
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(in crate::cli) struct Args {
-    /// The policy, a `.yaml` file; it takes the place of the stored policy with the same `metadata.name`
+    /// The policy: a `.yaml` file, or a signed one as oci://host[:port]/repository:tag. It takes the place of the stored policy with the same `metadata.name`
     #[arg(required_unless_present = "filename")]
     file: Option<PathBuf>,
     /// The same file, as kubectl takes it
@@ -48,20 +50,22 @@ pub(in crate::cli) struct Args {
 }
 
 const EXAMPLES: &str = "\
-A stored policy applies at once, beside each node's own, and no file is copied. It can only refuse or delay: it has built-in plugins \
-without grants, a gate, `watch.except` and `timeouts.approval`. For any other policy, use `runner policy require`.
+A stored policy applies at once, beside each node's own, and no file is copied. It can have plugins, a gate, `watch.except` and \
+`timeouts.approval`. For your own components and for grants, the policy must be signed: see `runner policy push`. This machine \
+and every node then need a trust entry in /etc/runner/trust.toml, or in the file that RUNNER_TRUST names.
 
 This guards against mistakes, and not against etcdctl or kubeadm.";
 
 const OLD_RELEASES: &str = "if a node still has runner 0.1.0, upgrade that node: 0.1.0 refuses every change under a stored policy, \
     and its earliest builds ignore the policy";
 
+const SIGNED_NOTE: &str = "every node and watcher needs runner 0.3.0, and a trust entry that allows this policy; runner 0.2.0 and \
+    earlier versions refuse every change while the cluster stores a signed policy";
+
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let (defaults, printer) = (&context.defaults, context.printer);
-    let file = absolute(args.file.or(args.filename).unwrap_or_default());
-    let (stored, policy) = pack(&file)?;
+    let (stored, checked) = read_source(args.file.or(args.filename).unwrap_or_default(), context).await?;
     let id = &stored.id;
-    let checked = check_plugins(id.clone(), file, &policy.plugins, defaults).await.map_err(explain_missing_grant)?;
     checked.warnings.iter().for_each(|warning| printer.print_warning(warning));
 
     let (inquiry, mut editor) = open_cluster(args.cluster, &args.state, context).await?;
@@ -80,7 +84,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         .map(|it| it.message)
         .chain(unmet)
         .for_each(|it| context.print_warning(&it));
-    if editor.keys.list_names().is_empty() {
+    if stored.artifact.is_some() && is_new {
+        printer.say(SIGNED_NOTE);
+    } else if editor.keys.list_names().is_empty() {
         printer.say(OLD_RELEASES);
     }
 
@@ -99,9 +105,26 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     };
     let changed = (is_new || lacks_marker) && !args.dry_run;
-    show(context, &text, &json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal }));
-    notify(inquiry, editor, context).await;
+    let mut document = json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal });
+    if let Some(artifact) = &stored.artifact {
+        document["artifact"] = json!(artifact);
+    }
+    show(context, &text, &document);
+    notify(inquiry, &editor, &editor.keys, context).await;
     Ok(ExitStatus::Success)
+}
+
+/// Reads a policy from its file, or fetches a signed one as a node would.
+async fn read_source(source: PathBuf, context: &Context) -> Result<(StoredPolicy, Checked), Failure> {
+    let defaults = &context.defaults;
+    if let Some(reference) = parse_artifact(&source)? {
+        let obtained = obtain(&reference, &StoreArgs::of_variable(), context).await?;
+        return Ok((obtained.to_stored(), check_obtained(&obtained, context).await?));
+    }
+    let file = absolute(source);
+    let (stored, policy) = pack(&file)?;
+    let checked = check_plugins(stored.id.clone(), file, &policy.plugins, defaults).await.map_err(explain_missing_grant)?;
+    Ok((stored, checked))
 }
 
 /// A date stands for its beginning in UTC.
@@ -123,12 +146,14 @@ fn describe_scope(checked: &Checked) -> String {
     format!("; its plugins are not asked about {}", unasked.join(" or "))
 }
 
-/// Returns a unified diff of the policy and its rule files.
+/// Returns a unified diff of the policy, its rule files and its artifact.
 fn describe_difference(before: Option<&StoredPolicy>, after: &StoredPolicy) -> String {
     let list_files = |policy: &StoredPolicy| {
         let mut files: BTreeMap<_, _> =
             policy.files.iter().map(|(name, text)| ((true, name.clone()), text.clone())).collect();
         files.insert((false, policy.id.name.clone()), policy.text.clone());
+        // The text stays the same if only a component has changed.
+        files.extend(policy.artifact.iter().map(|artifact| ((true, "the artifact".to_owned()), format!("{artifact}\n"))));
         files
     };
     let (before, after) = (before.map(list_files).unwrap_or_default(), list_files(after));

@@ -30,6 +30,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if !is_stored && !editor.keys.has_retired(name) {
         return Err(describe_missing(name, &editor.keys));
     }
+    // The policy's own notifiers report its end.
+    let before = editor.keys.clone();
     if is_stored {
         confirm(&format!("End the policy {name} for all nodes of the cluster {:x}?", editor.view.cluster_id), args.yes)?;
         editor.delete(name).await?;
@@ -37,6 +39,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let text =
         format!("the cluster no longer stores the policy {name}{}", if is_stored { "" } else { "; nothing was changed" });
     show(context, &text, &json!({ "name": name, "changed": is_stored }));
-    notify(inquiry, editor, context).await;
+    notify(inquiry, &editor, &before, context).await;
     Ok(ExitStatus::Success)
 }

@@ -9,7 +9,8 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus};
+use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus};
+use crate::cli::wiring::stored_status::StoredStatus;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -26,13 +27,13 @@ pub(in crate::cli) struct Args {
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let keys = super::open_cluster(args.cluster, &args.state, context).await?.1.keys;
-    let policies = StoredStatus::list(&keys);
+    let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+    let policies = StoredStatus::list(&keys, &own.supply);
     let Some(name) = args.name else {
-        let mut lines: Vec<_> = policies.iter().map(StoredStatus::render_text).collect();
+        let mut lines: Vec<_> = policies.iter().map(|policy| context.commands.complete(&policy.render_text())).collect();
         if lines.is_empty() {
             lines.push("the cluster stores no policy".to_owned());
         }
-        let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
         let requirement = own.judge(&keys).unwrap_or_else(|damaged| {
             context.print_warning(&damaged.message);
             None

@@ -88,6 +88,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let status = OwnPolicy::read(&args.store, defaults).judge(&editor.keys)?;
     let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
     show(context, &text, &json!({ "requirement": status, "changed": before != after }));
-    notify(inquiry, editor, context).await;
+    notify(inquiry, &editor, &editor.keys, context).await;
     Ok(ExitStatus::Success)
 }

@@ -10,6 +10,7 @@ use runner_config::document::Format;
 use runner_config::kubeadm::{Documents, NodeKind};
 use runner_config::policy::PolicyFile;
 use runner_config::profile::ProfileFile;
+use runner_config::trust::TrustFile;
 use runner_node::defaults::Defaults;
 
 use crate::cli::args::kubeadm_line;
@@ -95,7 +96,9 @@ fn complete_policy(text: &str) -> Option<String> {
 /// unknown format is an error, so that none is skipped unnoticed.
 fn parse_file(language: &str, text: &str) -> Result<&'static str, String> {
     let path = Path::new("/example");
-    let parsed = if language == "toml" {
+    let parsed = if language == "toml" && text.contains("[[trust]]") && !text.contains("\nname = ") {
+        TrustFile::of_bytes(path, text.as_bytes()).map(|_| "trust")
+    } else if language == "toml" {
         ProfileFile::of_bytes(path, text.as_bytes()).map(|_| "profile")
     } else if let Some(policy) = complete_policy(text) {
         PolicyFile::of_bytes(path, policy.as_bytes()).map(|_| "policy")
@@ -148,7 +151,7 @@ fn every_documented_file_is_accepted() {
         }
     }
     assert!(errors.is_empty(), "{}", errors.join("\n"));
-    for format in ["policy", "profile", "clusters", "scenario"] {
+    for format in ["policy", "profile", "trust", "clusters", "scenario"] {
         assert!(formats.contains(&format), "no {format} was found");
     }
 }

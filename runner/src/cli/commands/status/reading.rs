@@ -19,7 +19,8 @@ use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::print::joins;
 use crate::cli::wiring::inquiry::Inquiry;
-use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, StoredStatus, list_warnings, render_rehearsal};
+use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, list_warnings, render_rehearsal};
+use crate::cli::wiring::stored_status::StoredStatus;
 
 pub(super) struct Reading {
     pub(super) diagnosis: Diagnosis,
@@ -53,7 +54,7 @@ impl Reading {
                     let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
                     requirement =
                         own.judge(&keys).map_err(|failure| context.commands.complete(&failure.message)).transpose();
-                    stored = StoredStatus::list(&keys);
+                    stored = StoredStatus::list(&keys, &own.supply);
                     if rehearses && view.leader_view().is_some() {
                         rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, &context.defaults)).await;
                     }
@@ -107,7 +108,9 @@ impl Reading {
             Ok(requirement) => requirement.render_text(),
             Err(error) => stream.style.clean(&format!("cannot read which policy the cluster requires: {error}")),
         }));
-        lines.extend(self.stored.iter().map(|policy| stream.style.clean(&policy.render_text())));
+        for text in self.stored.iter().map(|policy| context.commands.complete(&policy.render_text())) {
+            lines.extend(text.lines().map(|line| stream.style.clean(line)));
+        }
         lines.extend(self.rehearsal.iter().flat_map(render_rehearsal).map(|line| stream.style.clean(&line)));
         lines.extend(self.describe_history().iter().map(|line| stream.style.clean(line)));
 

@@ -23,6 +23,7 @@ use tokio::time::sleep;
 
 use super::Args;
 use super::health::{Health, State};
+use crate::cli::args::store::progress;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::policy_status::describe_repairs;
 use crate::cli::wiring::promotions::Promotions;
@@ -157,9 +158,8 @@ impl Host for ClusterHost {
         stored: &[StoredEntry],
         is_forced: bool,
     ) -> Result<Option<Policy<Promotions>>, Failure> {
-        let Some(today) = before.refresh(stored, if is_forced { Files::Read } else { Files::ReadIfChanged })? else {
-            return Ok(None);
-        };
+        let files = if is_forced { Files::Read } else { Files::ReadIfChanged };
+        let Some(today) = Box::pin(before.refresh(stored, files, &progress(&self.context))).await? else { return Ok(None) };
         if today.policies.sources.own.policies != before.policies.sources.own.policies {
             let config = today.configure(None);
             let place = config.make_quiet_place(today.endpoints.clone())?;
@@ -189,7 +189,9 @@ impl Host for ClusterHost {
 
     fn load_notifiers(&self, promotions: &Promotions, occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
         let program = &self.context.defaults.distribution;
-        let config = promotions.configure(None).select_notifiers(occasion, program);
+        let mut config = promotions.configure(None);
+        config.plugins.extend(promotions.policies.of_cluster.plugins.clone());
+        let config = config.select_notifiers(occasion, program);
         let loaded =
             config.make_quiet_place(promotions.endpoints.clone()).and_then(|place| config.load_plugins(place, program));
         Ok(Arc::new(loaded.map_err(|failure| failure.problem)?))

@@ -14,6 +14,7 @@ mod requirement;
 mod skipping;
 mod stored;
 mod true_answers;
+mod vendor;
 mod watcher;
 
 const FREEZE: &str = "

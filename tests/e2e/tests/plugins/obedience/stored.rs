@@ -116,7 +116,7 @@ async fn a_key_that_was_written_by_hand_refuses_and_locks_nobody_out() {
     let mut client = stage.cluster.client().await;
     let stored = String::from_utf8(client.get(KEY, None).await.unwrap().kvs()[0].value().to_vec()).unwrap();
     for (old, new, code) in [
-        ("\"version\":1", "\"version\":2", Code::UpgradeNeeded),
+        ("\"version\":1", "\"version\":3", Code::UpgradeNeeded),
         ("'builtin:run-summary'", "/tmp/own.wasm", Code::PolicyUnusable),
         (
             "'builtin:run-summary'",

@@ -97,11 +97,24 @@ fn https() -> Vec<u16> {
 }
 
 fn hosts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    let hosts = read_host_patterns(deserializer)?;
+    if hosts.is_empty() { Err(serde::de::Error::custom("name at least one host")) } else { Ok(hosts) }
+}
+
+pub(crate) fn read_host_patterns<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     let hosts = Vec::<String>::deserialize(deserializer)?;
     match hosts.iter().find_map(|host| Pattern::parse(host).err()) {
         Some(what) => Err(serde::de::Error::custom(what)),
-        None if hosts.is_empty() => Err(serde::de::Error::custom("name at least one host")),
         None => Ok(hosts),
+    }
+}
+
+/// Whether `allowed` matches every host that `pattern` matches.
+pub(crate) fn is_host_pattern_covered(pattern: &str, allowed: &str) -> bool {
+    match (Pattern::parse(pattern), Pattern::parse(allowed)) {
+        (Ok(Pattern::Exact(url::Host::Domain(name))), Ok(allowed)) => allowed.matches(&url::Host::Domain(&name)),
+        (Ok(pattern), Ok(allowed)) => pattern == allowed,
+        _ => false,
     }
 }
 

@@ -90,6 +90,14 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
         Ok(_) => {}
         Err(failure) => refusals.push(Failure::refusal(Code::PolicyRequired, failure.problem)),
     }
+    // A node that lacks parts of several policies gets one list.
+    refusals.dedup_by(|later, earlier| {
+        let is_same_kind = later.code() == Some(Code::PolicyUnusable) && earlier.code() == later.code();
+        if is_same_kind {
+            *earlier = earlier.clone().and_problem(later.problem.clone());
+        }
+        is_same_kind
+    });
     for refusal in refusals {
         refuse(run, refusal)?;
     }

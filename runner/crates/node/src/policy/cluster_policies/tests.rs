@@ -1,13 +1,14 @@
-use std::collections::BTreeMap;
-
+use runner_core::policy_keys::StoredEntry;
 use runner_core::refusal::Code;
-use runner_core::requirement::PolicyId;
 
 use super::*;
 use crate::defaults::Defaults;
 use crate::policy::effective::GivenTimeout;
 use crate::policy::request::PolicyRequest;
 use crate::policy::set::{PolicySet, Sources};
+use crate::policy::signed::PolicySupply;
+use crate::policy::store::StoreFolder;
+use crate::policy::stored_set::StoredSet;
 
 fn write_text(name: &str, spec: &str) -> String {
     format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{{spec}}}\n")
@@ -18,7 +19,9 @@ fn write_by_hand(name: &str, spec: &str) -> StoredEntry {
 }
 
 fn resolve(stored: &[StoredEntry]) -> PolicySet {
-    PolicySet::resolve(Sources::new(PolicyRequest::default().read(&Defaults::built_in()).unwrap(), stored.to_vec()))
+    let defaults = Defaults::built_in();
+    let stored = StoredSet::read(stored, &PolicySupply::new(&StoreFolder::default(), &defaults));
+    PolicySet::resolve(Sources::new(PolicyRequest::default().read(&defaults).unwrap(), stored))
 }
 
 #[test]
@@ -96,7 +99,7 @@ fn a_stored_policy_has_the_digest_and_the_rules_of_its_files() {
         );
         let of_file =
             PolicyRequest { files: vec![path.clone()], ..PolicyRequest::default() }.read(&Defaults::built_in()).unwrap();
-        let of_key = ClusterPolicy::read(&Ok(pack(&path).unwrap().0)).unwrap();
+        let of_key = ClusterPolicy::read_unsigned(&pack(&path).unwrap().0).unwrap();
         assert_eq!(
             (&of_key.applied.id, &of_key.plugins[0].settings),
             (&of_file.policies[0].id, &of_file.plugins[0].settings)

@@ -85,6 +85,22 @@ impl WatchFlags {
     }
 }
 
+/// Returns a policy's settings, with the profile's defaults for those that the policy lacks.
+pub(super) fn fill_gaps(policy: &Watch, defaults: &Watch) -> Watch {
+    let names_learners = policy.all.is_some() || !policy.members.is_empty();
+    let learners = if names_learners { policy } else { defaults };
+    // A learner that has not started has no name, so only a watcher of all learners can remove it.
+    let default_removal = if learners.members.is_empty() { defaults.remove_unstarted } else { None };
+    Watch {
+        all: learners.all,
+        members: learners.members.clone(),
+        except: [policy.except.as_slice(), &defaults.except].concat(),
+        voters: policy.voters.or(defaults.voters),
+        remove_unstarted: policy.remove_unstarted.or(default_removal),
+        replace_lost: policy.replace_lost.or(defaults.replace_lost),
+    }
+}
+
 fn has_more_learners(demanded: &Watch, result: &Watch) -> bool {
     let is_limited = demanded.all == Some(false) || !demanded.members.is_empty();
     let has_further = result.all == Some(true) || result.members.iter().any(|member| !demanded.members.contains(member));

@@ -76,7 +76,10 @@ impl Server {
         self.boot();
         tokio::time::sleep(Duration::from_secs(2)).await;
         assert!(self.is_sealed());
-        assert!(std::net::TcpStream::connect(self.node.client_url().split_once("://").unwrap().1).is_err());
+        // Each start of etcd listens for a moment, before it opens its data and exits.
+        let address = self.node.client_url().split_once("://").unwrap().1.to_owned();
+        let is_closed = async || std::net::TcpStream::connect(&address).err().ok_or("it listens");
+        runner_harness::eventually("the client port to be closed", runner_harness::SOON, is_closed).await;
     }
 }
 

@@ -132,7 +132,8 @@ async fn a_damaged_member_of_three() {
     let [first, second, third] = found_three(&scratch).await;
     damage(&third).await;
 
-    let status = third.await_finding("member-down").await.pin_status("damaged-member");
+    // The member is down before etcd has come to its data.
+    let status = third.await_status("etcd has exited").await.pin_status("damaged-member");
     third.type_line(status.find_command("runner start")).await.expect(15);
     let leave = status.find_command("runner leave");
     third.type_line(&format!("{leave} --dry-run")).await.expect(0);

@@ -13,7 +13,7 @@ const MAX_SCREEN_LINES: usize = 24;
 const MAX_QUESTION_LINES: usize = 10;
 
 /// What differs between two runs of a test, and what stands for it.
-const VARIABLES: [(&str, &str); 13] = [
+const VARIABLES: [(&str, &str); 14] = [
     (r" --profile=[^ `]+", ""),
     (r"/\S+/etcd/\d+\.log", "/var/log/pods/kube-system_etcd-cp-1_UID/etcd/2.log"),
     (r"127\.0\.0\.1:\d+", "10.0.0.1:2379"),
@@ -24,6 +24,8 @@ const VARIABLES: [(&str, &str); 13] = [
     (r"(revision\s+1)\d{9}\b", "${1}000000009"),
     (r"\b3\.\d\.\d+ +[\d.]+ KiB +\d+ +\d+", "3.7.0    20.0 KiB        9    0"),
     (r"up(\s+)to(\s+)\d+", "up${1}to${2}40"),
+    // Members are listed in the order of their ids, which are random.
+    (r"`(\s+)for(\s+)cp-\d", "`${1}for${2}cp-N"),
     (r"leader \*", "voter   "),
     (r"by(\s+)\S+(?:\s+as\s+\S+)?(\s+)on(\s+)[^\s,;]+", "by${1}root${2}on${3}node"),
     (r",\s+at\s+least\s+\d+\s+minutes?\s+old", ""),
@@ -82,9 +84,14 @@ impl Machine {
 
     /// Types `runner status` until it shows this finding.
     pub(super) async fn await_finding(&self, code: &str) -> Screen {
-        eventually(code, SOON, async || {
+        self.await_status(&format!("[{code}]")).await
+    }
+
+    /// Types `runner status` until it shows these words.
+    pub(super) async fn await_status(&self, words: &str) -> Screen {
+        eventually(words, SOON, async || {
             let status = self.type_line("runner status").await;
-            if status.text.contains(&format!("[{code}]")) { Ok(status) } else { Err(status.text) }
+            if status.text.contains(words) { Ok(status) } else { Err(status.text) }
         })
         .await
     }

@@ -1,25 +1,25 @@
-//! Checks who can write a profile. It decides what is mandatory, so only root and the user may be able to write it.
+//! Checks who can write a profile or a trust file. They decide what is allowed, so only root and the user may be able to write them.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::read::FORMAT;
-use crate::document::Diagnostic;
+use crate::document::{Diagnostic, Format};
 
-/// Returns a profile's content, if it belongs to root or the user and no other user can write it. Checks the opened
+/// Returns a file's content, if it belongs to root or the user and no other user can write it. Checks the opened
 /// file itself, so that renaming it in between changes nothing. Does not check the folders above it.
-pub(super) fn read(path: &Path) -> Result<Vec<u8>, Diagnostic> {
-    let (bytes, metadata) = FORMAT.read_with_metadata(path)?;
-    check(path, metadata.uid(), metadata.mode(), rustix::process::geteuid().as_raw())?;
+pub(crate) fn read(format: &Format, path: &Path) -> Result<Vec<u8>, Diagnostic> {
+    let (bytes, metadata) = format.read_with_metadata(path)?;
+    check(format.noun, path, metadata.uid(), metadata.mode(), rustix::process::geteuid().as_raw())?;
     Ok(bytes)
 }
 
 /// Refuses a file that belongs to another user, and one that other users can write.
-fn check(path: &Path, owner: u32, mode: u32, user: u32) -> Result<(), Diagnostic> {
-    let hint =
-        "a profile decides what a join may do: it must belong to root or to you, and no other user may be able to write it";
+fn check(noun: &str, path: &Path, owner: u32, mode: u32, user: u32) -> Result<(), Diagnostic> {
+    let hint = format!(
+        "a {noun} decides what a join may do: it must belong to root or to you, and no other user may be able to write it"
+    );
     if owner != 0 && owner != user {
-        let what = format!("belongs to user {owner}, who could change what this profile allows");
+        let what = format!("belongs to user {owner}, who could change what this {noun} allows");
         return Err(Diagnostic::of_file(path, what).hint(hint).hint(format!(
             "check its content, then run `chown root {}`",
             runner_core::text::quote_for_shell(&path.to_string_lossy())
@@ -40,7 +40,8 @@ mod tests {
     use super::*;
 
     fn refused(owner: u32, mode: u32) -> String {
-        check(Path::new("/etc/p.toml"), owner, mode, 1000).map_or_else(|m| m.to_string(), |()| "accepted".to_owned())
+        check("profile", Path::new("/etc/p.toml"), owner, mode, 1000)
+            .map_or_else(|m| m.to_string(), |()| "accepted".to_owned())
     }
 
     #[test]

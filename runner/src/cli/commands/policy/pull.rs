@@ -1,0 +1,38 @@
+//! `runner policy pull`
+
+use runner_node::policy::signed::Obtained;
+use runner_supply::Reference;
+use serde_json::json;
+
+use super::check_obtained;
+use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::invocation::context::{CommandResult, Context};
+use crate::cli::invocation::exit_status::ExitStatus;
+use crate::cli::wiring::signed_policy::{obtain, parse_reference};
+
+const DETAILS: &str = "\
+The node verifies the policy with its trust entry in /etc/runner/trust.toml, or in the file that RUNNER_TRUST names. Its changes \
+under that policy then need no registry. This command does not change which policies apply.";
+
+#[derive(Debug, clap::Args)]
+#[command(after_long_help = DETAILS)]
+pub(in crate::cli) struct Args {
+    /// The policy: oci://host[:port]/repository[:tag][@sha256:…]
+    #[arg(value_parser = parse_reference)]
+    reference: Reference,
+    #[command(flatten)]
+    store: StoreArgs,
+}
+
+pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
+    report_obtained(&obtain(&args.reference, &args.store, context).await?, context).await
+}
+
+/// Compiles the policy's plugins, and says whether the node is ready.
+pub(in crate::cli) async fn report_obtained(obtained: &Obtained, context: &Context) -> CommandResult {
+    check_obtained(obtained, context).await?;
+    let (id, artifact) = (&obtained.policy.applied.id, obtained.get_reference().to_string());
+    let text = format!("this node has verified the policy {id}, from {artifact}");
+    show(context, &text, &json!({ "policy": id, "artifact": artifact, "isReady": obtained.missing_secrets.is_none() }));
+    Ok(ExitStatus::Success)
+}

@@ -1,0 +1,32 @@
+//! Obtains a signed policy that a command line names.
+
+use std::path::Path;
+
+use runner_core::pipeline::Failure;
+use runner_node::policy::signed::{Obtained, PolicySupply};
+use runner_supply::{Reference, Source};
+
+use crate::cli::args::store::{StoreArgs, progress};
+use crate::cli::invocation::context::Context;
+
+/// Returns the reference, if an argument that takes a policy's file names an artifact instead.
+pub(crate) fn parse_artifact(argument: &Path) -> Result<Option<Reference>, Failure> {
+    let text = argument.to_string_lossy();
+    if Source::is_oci(&text) { parse_reference(&text).map(Some).map_err(Failure::bad_input) } else { Ok(None) }
+}
+
+/// Parses the reference of a policy.
+pub(crate) fn parse_reference(text: &str) -> Result<Reference, String> {
+    text.parse().map_err(|error| match error {
+        runner_supply::SupplyError::BadSource { text, why } => {
+            format!("{text:?} is not a reference like oci://host[:port]/repository:tag: {why}")
+        }
+        error => error.to_string(),
+    })
+}
+
+/// Returns the policy from this node's store, or fetches it under the node's trust.
+pub(crate) async fn obtain(reference: &Reference, store: &StoreArgs, context: &Context) -> Result<Obtained, Failure> {
+    let supply = PolicySupply::new(&store.to_absolute(), &context.defaults);
+    supply.obtain(reference, &progress(context)).await.map_err(|obstacle| obstacle.explain(reference))
+}
