@@ -23,6 +23,8 @@ pub(super) const MAX_KEPT_BYTES: u64 = 2 * MAX_DOCUMENT_BYTES + signature::MAX_S
 /// The version of the document, and of the file that keeps it.
 const VERSION: u64 = 1;
 
+const FILE_SUFFIX: &str = ".policy.json";
+
 const MAX_REASON_CHARS: usize = 200;
 
 /// All of a policy's artifact but the components' bytes.
@@ -116,6 +118,14 @@ impl UnverifiedPolicy {
         Ok(store.read(&name_file(manifest), MAX_KEPT_BYTES)?.and_then(|bytes| Self::decode(&bytes).ok()))
     }
 
+    /// Lists the references of all policies that the store has from this reference's repository.
+    pub fn list_references(store: &Store, of: &Reference) -> Vec<Reference> {
+        let read = |name: &String| Self::decode(&store.read(name, MAX_KEPT_BYTES).ok()??).ok()?.read_reference().ok();
+        let names = store.list_files();
+        let kept = names.iter().filter(|name| name.ends_with(FILE_SUFFIX)).filter_map(read);
+        kept.filter(|reference| reference.name() == of.name()).collect()
+    }
+
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
         decode(bytes)
     }
@@ -202,7 +212,7 @@ pub(super) fn refuse_artifact(reference: &Reference, why: &str) -> SupplyError {
 }
 
 fn name_file(manifest: &Digest) -> String {
-    format!("sha256-{}.policy.json", manifest.hex())
+    format!("sha256-{}{FILE_SUFFIX}", manifest.hex())
 }
 
 fn encode(content: &impl Serialize) -> Vec<u8> {

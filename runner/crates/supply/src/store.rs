@@ -81,6 +81,11 @@ impl Store {
         self.path().join(component_file(digest))
     }
 
+    /// Lists the names of the store's files, or none if the store cannot be read.
+    pub(super) fn list_files(&self) -> Vec<String> {
+        self.folder.names().unwrap_or_default()
+    }
+
     /// Reads a file of the store, or returns `None` if there is none.
     pub(super) fn read(&self, name: &str, limit: u64) -> Result<Option<Vec<u8>>, SupplyError> {
         match self.folder.read(name, limit) {
@@ -241,7 +246,7 @@ impl Change<'_> {
         self.lock = lock;
 
         // A leftover is never read, so a failure does not matter.
-        for name in self.store.folder.names().unwrap_or_default().iter().filter(|name| is_draft(name)) {
+        for name in self.store.list_files().iter().filter(|name| is_draft(name)) {
             let _ = self.store.folder.remove(name);
         }
         Ok(())

@@ -11,6 +11,7 @@ use runner_core::event::EventKind;
 use runner_core::pipeline::{Failure, Mode, PolicyEngine};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::PolicyId;
+use runner_core::runner;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
 use runner_host::{EARLIER_PIN_CODE, MISTAKE_CODE, Plugins, Role};
@@ -35,6 +36,7 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirmed;
 use crate::cli::wiring::inquiry::Inquiry;
 use crate::cli::wiring::policy_status::OwnPolicy;
+use crate::cli::wiring::signed_policy::parse_artifact;
 use runner_core::human::count_noun;
 
 mod apply;
@@ -43,6 +45,7 @@ mod get;
 pub(super) mod pull;
 mod push;
 mod require;
+mod review;
 mod test;
 
 const MAX_LIST_CHARS: usize = 2000;
@@ -174,6 +177,10 @@ fn read_policy(
     store: Option<&Store>,
     defaults: &Defaults,
 ) -> Result<(PolicyFile, Vec<ChosenPlugin>, PolicyId), Failure> {
+    if let Some(reference) = parse_artifact(&path)? {
+        return Err(Failure::bad_input("this command takes a policy's file, and not its reference")
+            .hint(format!("{} verifies and checks a signed policy", runner!("policy pull {reference}"))));
+    }
     let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
     let mut mandatory = Mandatory::of(defaults, store)?;
     let ReadPolicy { id, added, .. } = mandatory.apply_policy(&file, store)?.require_whole()?;
@@ -228,6 +235,7 @@ async fn check_plugins(
     let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
     let mut warnings: Vec<_> =
         chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect();
+    warnings.extend(chosen.iter().filter_map(|plugin| profile_rules::describe_dropped_settings(defaults, plugin)));
     for event in &events {
         if let EventKind::Finding { code, message, remedy: Some(remedy), .. } = &event.kind
             && code == EARLIER_PIN_CODE

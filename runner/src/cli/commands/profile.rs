@@ -8,7 +8,7 @@ use runner_config::profile::ProfileFile;
 use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
-use runner_node::policy::profile_rules::Mandatory;
+use runner_node::policy::profile_rules::{Mandatory, find_in_profile};
 use runner_node::policy::signed::read_key;
 use serde::Serialize;
 
@@ -68,6 +68,15 @@ fn rows(defaults: &Defaults) -> Result<Vec<Row>, Failure> {
     for (i, plugin) in Mandatory::of(defaults, store.as_ref())?.plugins.iter().enumerate() {
         let value = format!("{} {}", plugin.name, plugin.digest.as_deref().unwrap_or_default());
         rows.push(Row { key: format!("plugins[{i}]"), value, from: from(&["plugins", &i.to_string()]) });
+    }
+    for (i, name) in profile.profile.adjustable.iter().enumerate() {
+        let settings =
+            find_in_profile(defaults, &name.0).map(|plugin| serde_json::json!(plugin.settings)).unwrap_or_default();
+        rows.push(Row {
+            key: format!("adjustable[{i}]"),
+            value: format!("{} {settings}", name.0),
+            from: from(&["adjustable"]),
+        });
     }
     for (i, entry) in profile.additions.trust.iter().enumerate() {
         let repositories = Vec::from_iter(entry.repositories.iter().map(|pattern| pattern.0.as_str())).join(", ");

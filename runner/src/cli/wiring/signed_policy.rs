@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_node::policy::signed::{Obtained, PolicySupply};
 use runner_supply::{Reference, Source};
 
@@ -12,7 +12,18 @@ use crate::cli::invocation::context::Context;
 /// Returns the reference, if an argument that takes a policy's file names an artifact instead.
 pub(crate) fn parse_artifact(argument: &Path) -> Result<Option<Reference>, Failure> {
     let text = argument.to_string_lossy();
-    if Source::is_oci(&text) { parse_reference(&text).map(Some).map_err(Failure::bad_input) } else { Ok(None) }
+    if Source::is_oci(&text) {
+        return parse_reference(&text).map(Some).map_err(Failure::bad_input);
+    }
+    // cosign takes the same reference without a scheme.
+    let has_version = text.rsplit('/').next().is_some_and(|last| last.contains(':'));
+    match parse_reference(&format!("oci://{text}")) {
+        Ok(reference) if has_version && !argument.exists() => {
+            Err(Failure::bad_input(format!("there is no file {text}"))
+                .hint(format!("for a signed policy, write {reference}")))
+        }
+        _ => Ok(None),
+    }
 }
 
 /// Parses the reference of a policy.
@@ -28,5 +39,13 @@ pub(crate) fn parse_reference(text: &str) -> Result<Reference, String> {
 /// Returns the policy from this node's store, or fetches it under the node's trust.
 pub(crate) async fn obtain(reference: &Reference, store: &StoreArgs, context: &Context) -> Result<Obtained, Failure> {
     let supply = PolicySupply::new(&store.to_absolute(), &context.defaults);
-    supply.obtain(reference, &progress(context)).await.map_err(|obstacle| obstacle.explain(reference))
+    supply.obtain(reference, &progress(context)).await.map_err(|obstacle| {
+        let mut failure = obstacle.explain(reference);
+        if failure.outcome == Outcome::Unreachable && reference.digest.is_none() {
+            let offer =
+                |kept: Reference| format!("this machine has {kept}; with that whole reference, it needs no registry");
+            failure.hints.splice(0..0, supply.list_kept_with_tag(reference).into_iter().map(offer));
+        }
+        failure
+    })
 }

@@ -54,13 +54,21 @@ impl StoredStatus {
             }
             Err(unusable) if unusable.is_unfetched => {
                 status.digest = Some(stored.id.digest);
-                status.lacks = Some("the policy's artifact".to_owned());
+                status.lacks = Some("a verified copy of the policy".to_owned());
                 status.is_unfetched = true;
             }
             Err(unusable) => status.error = Some(unusable.refusal.problem.message),
         }
         let is_ready = stored.artifact.as_ref().map(|_| status.error.is_none() && status.lacks.is_none());
         Self { set_at: stored.set_at, set_by: stored.set_by, artifact: stored.artifact, is_ready, ..status }
+    }
+
+    /// Takes back the answer that the node is ready, because the rehearsal could not load every plugin.
+    pub(crate) fn note_unusable_plugin(&mut self) {
+        if self.is_ready == Some(true) {
+            self.is_ready = Some(false);
+            self.lacks = Some("what the warning about its policies or plugins names".to_owned());
+        }
     }
 
     pub(crate) fn get_name(&self) -> &str {

@@ -123,14 +123,14 @@ fn a_name_is_enough() {
 #[test]
 fn mistakes_of_the_text() {
     insta::assert_snapshot!(said("[paths\n"), @r##"profile.toml:3:7: not valid TOML: unclosed table, expected `]`"##);
-    insta::assert_snapshot!(said("[paths]\npkidir = \"/p\"\n"), @r##"
+    insta::assert_snapshot!(said("[paths]\npkidir = \"/p\"\n"), @r"
     profile.toml:4:1: paths.pkidir: unknown key `pkidir`
-    did you mean `pki`? expected one of pki, data, state, cache, plugins, manifests, kubeconfig, etcd
-    "##);
-    insta::assert_snapshot!(said("[path]\npki = \"/p\"\n"), @r##"
+    did you mean `pki`? expected one of pki, data, state, cache, plugins, manifests, kubeconfig, etcd, policy
+    ");
+    insta::assert_snapshot!(said("[path]\npki = \"/p\"\n"), @r"
     profile.toml:3:2: path: unknown key `path`
-    did you mean `paths`? expected one of apiVersion, name, version, root, paths, ports, launcher, pki, gate, timeouts, staleLearner, silentLearner, seed, onApprovalTimeout, floors, names, plugins, adjustable, banned
-    "##);
+    did you mean `paths`? expected one of apiVersion, name, version, root, paths, ports, launcher, pki, gate, timeouts, staleLearner, silentLearner, seed, onApprovalTimeout, floors, names, plugins, adjustable, banned, certificates, programName, trust, backup, watch
+    ");
     insta::assert_snapshot!(said("[ports]\npeer = \"2380\"\n"), @r##"profile.toml:4:8: ports.peer: expected a whole number from 0 to 65535, found string "2380""##);
     insta::assert_snapshot!(said("[ports]\npeer = 70000\n"), @r##"profile.toml:4:8: ports.peer: expected a whole number from 0 to 65535, found `70000`"##);
     insta::assert_snapshot!(said("[launcher]\nkind = \"docker\"\n"), @r##"

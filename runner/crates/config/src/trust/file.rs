@@ -67,7 +67,11 @@ impl TrustFile {
 /// Decodes the tables `[[trust]]` of a document. Their paths are relative to the directory of its file.
 pub(crate) fn decode_entries(document: &Node, path: &Path) -> Result<Vec<TrustEntry>, Diagnostic> {
     let folder = path.parent().filter(|folder| folder.is_absolute()).unwrap_or(Path::new(DEFAULT_FOLDER));
-    let mut entries = document.decode::<OnlyEntries>(path)?.trust;
+    let offer_brackets = |diagnostic: Diagnostic| match diagnostic.path.as_str() {
+        "trust" => diagnostic.hint("begin each entry with `[[trust]]`"),
+        _ => diagnostic,
+    };
+    let mut entries = document.decode::<OnlyEntries>(path).map_err(offer_brackets)?.trust;
     for (index, entry) in entries.iter_mut().enumerate() {
         let refuse = |key: &str, what: &str| Err(document.diagnostic(path, &["trust", &index.to_string(), key], what));
         if entry.repositories.is_empty() {

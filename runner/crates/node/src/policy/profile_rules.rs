@@ -79,9 +79,8 @@ impl Mandatory {
 
     /// Reads a policy's plugins. Applies its entries about mandatory plugins, as far as the profile allows.
     pub fn apply_policy(&mut self, file: &PolicyFile, store: Option<&Store>) -> Result<ReadPolicy, Failure> {
-        let list_components = |index: usize, entry: &policy::Plugin| match self.find_embedded(entry) {
-            Some(found) => Ok(vec![found]),
-            None => plugin_entries::list_of_node(file, index, entry, store),
+        let list_components = |index: usize, entry: &policy::Plugin| {
+            plugin_entries::list_of_node(file, index, entry, store).or_else(|missing| self.find_named(entry).ok_or(missing))
         };
         let (entries, id) = plugin_entries::read_entries_with(file, RuleFiles::Folder(file.folder()), &list_components)
             .map_err(Failure::bad_input)?;
@@ -99,12 +98,13 @@ impl Mandatory {
         Ok(read)
     }
 
-    /// Returns the mandatory plugin that an entry names as `embedded:NAME`. Such a plugin has no file that a policy could name.
-    fn find_embedded(&self, entry: &policy::Plugin) -> Option<(ChosenPlugin, Digest)> {
-        let inside = entry.source.0.strip_prefix("embedded:")?;
-        let mandatory = self.plugins.iter().find(|plugin| plugin.embedded.as_deref() == Some(inside))?;
-        let digest = mandatory.digest.as_ref()?.parse().ok()?;
-        Some((ChosenPlugin { mandatory: None, ..mandatory.clone() }, digest))
+    /// Returns the mandatory plugin that an entry's source names. Its users need not know where its component is.
+    fn find_named(&self, entry: &policy::Plugin) -> Option<Vec<(ChosenPlugin, Digest)>> {
+        let source = &entry.source.0;
+        let mandatory =
+            self.plugins.iter().find(|plugin| plugin.name == *source || plugin.path.as_os_str() == source.as_str())?;
+        let digest = mandatory.resolve_pin()?.parse().ok()?;
+        Some(vec![(ChosenPlugin { mandatory: None, ..mandatory.clone() }, digest)])
     }
 
     /// Applies a policy's entry to a mandatory plugin. Returns false if the entry is about another plugin.
@@ -242,6 +242,26 @@ fn embedded(defaults: &Defaults, profile: &ProfileFile, i: usize, name: &str) ->
 
 fn adjustable(profile: Option<&ProfileFile>, name: &str) -> bool {
     profile.is_some_and(|file| file.profile.adjustable.iter().any(|free| free.0 == name))
+}
+
+/// Returns a warning if a policy's settings for a mandatory plugin lack keys that the profile has set.
+pub fn describe_dropped_settings(defaults: &Defaults, plugin: &ChosenPlugin) -> Option<String> {
+    plugin.mandatory.as_ref()?;
+    let of_profile = find_in_profile(defaults, &plugin.name)?;
+    let dropped: Vec<&str> =
+        of_profile.settings.keys().map(String::as_str).filter(|key| plugin.settings.get(key).is_none()).collect();
+    (!dropped.is_empty()).then(|| {
+        format!(
+            "the policy replaces all settings of {}, so the profile's `{}` no longer applies",
+            plugin.name,
+            dropped.join("`, `")
+        )
+    })
+}
+
+/// Returns the entry of the mandatory plugin with this name.
+pub fn find_in_profile<'a>(defaults: &'a Defaults, name: &str) -> Option<&'a policy::Plugin> {
+    defaults.profile.as_ref()?.profile.plugins.iter().find(|entry| Profile::plugin_name(entry) == name)
 }
 
 /// Refuses a gate that is looser than the profile's floors, by the flags or by the policy.

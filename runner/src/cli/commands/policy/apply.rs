@@ -1,6 +1,5 @@
 //! `runner policy apply`
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -11,8 +10,8 @@ use runner_core::terms::Word as _;
 use runner_node::paths::absolute;
 use runner_node::policy::cluster_policies::{explain_missing_grant, pack};
 use serde_json::json;
-use similar::TextDiff;
 
+use super::review::{describe_difference, list_surprises};
 use super::{Checked, check_obtained, check_plugins, confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
@@ -72,10 +71,10 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let after = editor.keys.with_stored(&stored, args.go_back)?;
     let before = editor.keys.find_stored(&id.name).and_then(Result::ok);
     let is_new = !before.as_ref().is_some_and(|before| before.has_same_content(&stored));
-    let difference = describe_difference(before.as_ref(), &stored);
+    let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
+    let difference = describe_difference(before.as_ref(), &stored, &own.supply, context).await;
     difference.lines().for_each(|line| printer.say_verbatim(&printer.stderr.style.clean(line)));
 
-    let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
     let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, defaults)).await;
     rehearsal.iter().flat_map(render_rehearsal).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
     let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
@@ -83,6 +82,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         .into_iter()
         .map(|it| it.message)
         .chain(unmet)
+        .chain(list_surprises(&stored, &checked, &editor.keys, defaults))
         .for_each(|it| context.print_warning(&it));
     if stored.artifact.is_some() && is_new {
         printer.say(SIGNED_NOTE);
@@ -144,27 +144,4 @@ fn describe_scope(checked: &Checked) -> String {
         return String::new();
     }
     format!("; its plugins are not asked about {}", unasked.join(" or "))
-}
-
-/// Returns a unified diff of the policy, its rule files and its artifact.
-fn describe_difference(before: Option<&StoredPolicy>, after: &StoredPolicy) -> String {
-    let list_files = |policy: &StoredPolicy| {
-        let mut files: BTreeMap<_, _> =
-            policy.files.iter().map(|(name, text)| ((true, name.clone()), text.clone())).collect();
-        files.insert((false, policy.id.name.clone()), policy.text.clone());
-        // The text stays the same if only a component has changed.
-        files.extend(policy.artifact.iter().map(|artifact| ((true, "the artifact".to_owned()), format!("{artifact}\n"))));
-        files
-    };
-    let (before, after) = (before.map(list_files).unwrap_or_default(), list_files(after));
-    let compare = |file: &(bool, String)| {
-        let [old, new] =
-            [&before, &after].map(|files| files.get(file).map_or_else(String::new, |text| text.replace("\r\n", "\n")));
-        let name = &file.1;
-        TextDiff::from_lines(&old, &new)
-            .unified_diff()
-            .header(&format!("{name} (stored)"), &format!("{name} (new)"))
-            .to_string()
-    };
-    before.keys().chain(after.keys()).collect::<BTreeSet<_>>().into_iter().map(compare).collect()
 }

@@ -15,8 +15,8 @@ use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::wiring::signed_policy::parse_reference;
 
 const DETAILS: &str = "\
-The artifact has the policy, its rule files and its components, and no secret. Sign it here or with cosign, and then run \
-`runner policy apply` with its reference. Each node fetches the artifact if its trust entry has the repository and the key.";
+The artifact has the policy, its rule files and its components, and no secret. Sign it here or with cosign, and then apply \
+its reference. Each node fetches the artifact if its trust entry has the repository and the key.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = DETAILS)]
@@ -51,7 +51,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let pinned = Reference { digest: Some(pushed.manifest), ..args.reference.clone() };
     let signer = key.as_ref().map(|key| key.public().fingerprint());
-    let mut lines = vec![pinned.to_string(), format!("  policy    {id}")];
+    let mut lines = vec![pinned.to_string(), format!("  policy    {} {}", id.name, id.digest)];
     lines.extend(document.components.iter().map(|component| format!("  plugin    {} {}", component.name, component.digest)));
     lines.extend(signer.map(|signer| format!("  signed by {signer}")));
     let for_cosign = format!("{}/{}@{}", pinned.host, pinned.repository, pushed.manifest);
@@ -63,6 +63,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 
     if signer.is_none() {
         context.printer.say(&format!("sign it with `cosign sign --key cosign.key {for_cosign}`"));
+        context.printer.say("cosign writes to a public log, unless you give it a --signing-config without one");
     }
     context
         .printer

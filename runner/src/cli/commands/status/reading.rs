@@ -58,6 +58,9 @@ impl Reading {
                     if rehearses && view.leader_view().is_some() {
                         rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, &context.defaults)).await;
                     }
+                    if rehearsal.as_ref().is_some_and(|it| !it.unusable.is_empty() || !it.left_out.is_empty()) {
+                        stored.iter_mut().for_each(StoredStatus::note_unusable_plugin);
+                    }
                     diagnosis.causes.extend(list_warnings(&keys, rehearsal.as_ref()).into_iter().map(Cause::from));
                     diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
                 }

@@ -83,6 +83,8 @@ async fn a_waiting_join_keeps_the_earlier_version_until_it_has_the_next_one() {
     join.event_that("the wait", SOON, |event| event["verdict"] == "wait").await;
 
     site.registry = None;
+    let by_tag = pipeline.apply(&second, &[]).await.expect_code(13);
+    assert!(by_tag.stderr.contains(reference), "{by_tag:?}");
     pipeline.run(&["policy", "apply", reference, "--yes"]).await.expect_code(0);
     eventually("a wait under the earlier version", SOON, async || {
         let events = join.events();

@@ -6,7 +6,7 @@ use runner_core::refusal::Code;
 use runner_harness::{SOON, Spawned};
 use serde_json::Value;
 
-use super::{KEY, Site, count_files};
+use super::{KEY, Site, count_files, read_json};
 
 const HOLD: &str = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: hold}
 spec: {plugins: [{source: 'builtin:cel-rules', settings: {promotion: [{expression: 'false'}]}}]}";
@@ -15,7 +15,7 @@ async fn roll_out(site: &Site, [first, second]: [Value; 2]) {
     let [pipeline, watching, one, two, three] =
         ["pipeline", "watcher", "one", "two", "three"].map(|name| site.add_machine(name));
     pipeline.apply(&first, &[]).await.expect_code(0);
-    let mut watcher = watching.start(&["watch", "by-hand", "--voters=5"]);
+    let mut watcher = watching.start(&["watch", "standby", "--voters=5"]);
     watching.wait_until_ready(&first).await;
 
     assert_eq!((one.read_status().await["isReady"].as_bool(), count_files(&one.folder.join("store"))), (Some(false), 0));
@@ -28,7 +28,10 @@ async fn roll_out(site: &Site, [first, second]: [Value; 2]) {
     join.event_that("the wait", SOON, |event| event["verdict"] == "wait").await;
     join.kill();
 
-    pipeline.apply(&second, &[]).await.expect_code(0);
+    let difference = read_json(&pipeline.apply(&second, &[]).await.expect_code(0))["difference"].to_string();
+    for pushed in [&first, &second] {
+        assert!(difference.contains(pushed["components"][0]["digest"].as_str().unwrap()), "{difference}");
+    }
     watching.wait_until_ready(&second).await;
     pipeline.run(&["policy", "delete", "hold", "--yes"]).await.expect_code(0);
     two.run(&["resume"]).await.expect_code(0);
@@ -39,10 +42,9 @@ async fn roll_out(site: &Site, [first, second]: [Value; 2]) {
     pipeline.apply(&first, &["--go-back"]).await.expect_code(0);
     three.run(&["join"]).await.expect_code(0);
     site.wait_for_news(1, "run-finished", "three").await;
-    let (mut learner, _) = site.stage.cluster.add_by_hand("by-hand").await;
-    learner.start();
+    site.add_machine("standby").run(&["join", "--standby"]).await.expect_code(0);
     watcher.event_that("the promotion", SOON, |event| event["outcome"] == "joined").await;
-    site.wait_for_news(1, "run-finished", "by-hand").await;
+    assert!(watcher.events().iter().any(|event| event["plugin"] == "gate" && event["verdict"] == "approve"));
 
     // etcd counts a key's versions from its creation, so the key has never been absent.
     assert_eq!(site.stage.cluster.client().await.get(KEY, None).await.unwrap().kvs()[0].version(), 3);

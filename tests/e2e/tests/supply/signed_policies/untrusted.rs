@@ -103,6 +103,11 @@ async fn what_a_node_has_kept_counts_only_under_the_trust_that_it_has_today() {
     assert_eq!(machine.read_status().await["isReady"], false);
     machine.run(&["check"]).await.expect_code(0);
 
+    let secret = machine.folder.join("secrets/url");
+    assert_eq!(machine.read_status().await["isReady"], true);
+    std::fs::set_permissions(secret, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
+    assert_eq!(machine.read_status().await["isReady"], false);
+
     // A profile's entry does the same as the file's.
     std::fs::remove_file(machine.folder.join("trust.toml")).unwrap();
     machine.write("profile.toml", &format!("name = 'acme'\n{trust}"));

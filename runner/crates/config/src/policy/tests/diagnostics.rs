@@ -234,7 +234,7 @@ fn files_that_are_none() {
 fn mistakes_in_metrics() {
     says!(plugin("metric: {}"), @r"
     policy.yaml:9:5: spec.plugins[1].metric: unknown key `metric`
-    hint: did you mean `metrics`?
+    hint: did you mean `metrics`? expected one of name, source, digest, settings, grants, limits, failurePolicy, mode, order, waivers, operations, notifyOn, metrics
     ");
     says!(plugin("metrics: [etcd_server_has_leader]"), @r"
     policy.yaml:9:14: spec.plugins[1].metrics: expected a mapping, found a list

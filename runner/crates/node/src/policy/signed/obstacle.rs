@@ -7,7 +7,6 @@ use runner_config::policy::Spec;
 use runner_config::trust::SecretName;
 use runner_core::Problem;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::policy_keys::refuse_stored;
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_supply::{Reference, SupplyError};
@@ -35,8 +34,7 @@ impl Obstacle {
     pub(super) fn of_error(error: SupplyError, secrets_dir: &Path) -> Self {
         let hint = match &error {
             SupplyError::Unreachable { .. } | SupplyError::CredentialsInTheClear(_) => {
-                "a registry with a private CA needs `registryCa` in the trust entry, and one without TLS needs `plainHttp`"
-                    .to_owned()
+                "if the registry is up, check `registryCa` and `plainHttp` in the trust entry".to_owned()
             }
             SupplyError::NotFound(_)
             | SupplyError::Denied { .. }
@@ -83,9 +81,12 @@ impl Obstacle {
         let mut registry_hints = Vec::new();
         let secrets = match self {
             Self::Rejected(problem) => {
-                let mut refusal = refuse_stored(name, &problem.message);
-                refusal.hints.splice(0..0, problem.hints);
-                return refusal;
+                let message = format!("this node does not accept the cluster's policy {name}: {}", problem.message);
+                let hint = format!(
+                    "if the other nodes refuse the policy, too, its owner can apply another version, or end it with {}",
+                    runner!("policy delete {name}").mentioned()
+                );
+                return Failure::refusal(Code::PolicyUnusable, Problem { message, ..problem }.hint(hint));
             }
             Self::OfNode(problem) => {
                 let message = format!("this node cannot use the cluster's policy {name}: {}", problem.message);
@@ -93,15 +94,16 @@ impl Obstacle {
             }
             Self::NoEntry { file } => {
                 lacks.push(format!("a trust entry for {} in {}", name_repository(reference), file.display()));
-                lacks.push("the policy's artifact, which runner fetches once that entry exists".to_owned());
+                lacks.push("a verified copy of the policy, which runner fetches once that entry exists".to_owned());
                 hints.push(COPY_TRUST_HINT.to_owned());
                 let names = Vec::from_iter(list_secret_names(spec).into_iter().map(|name| name.0));
-                (!names.is_empty()).then(|| format!("the secrets {} in that entry's `secretsDir`", names.join(", ")))
+                (!names.is_empty())
+                    .then(|| format!("the secrets {} in the directory `secrets` beside that file", names.join(", ")))
             }
             Self::NotKept { secrets_dir, error } => {
                 lacks.push(match &error {
-                    Some(failure) => format!("the policy's artifact, because {}", failure.message),
-                    None => "the policy's artifact, which it has not fetched yet".to_owned(),
+                    Some(failure) => format!("a verified copy of the policy, because {}", failure.message),
+                    None => "a verified copy of the policy, which it has not fetched yet".to_owned(),
                 });
                 registry_hints.extend(error.into_iter().flat_map(|failure| failure.problem.hints));
                 describe_missing_secrets(spec, &secrets_dir)

@@ -66,6 +66,14 @@ impl PolicySupply {
         }
     }
 
+    /// Lists the versions that the store has under this reference's tag. Only the registry knows which one has the tag today.
+    pub fn list_kept_with_tag(&self, reference: &Reference) -> Vec<Reference> {
+        let Ok(Ok(Some(store))) = self.locate_store().map(|path| Store::open(&path)) else { return Vec::new() };
+        let mut kept = UnverifiedPolicy::list_references(&store, reference);
+        kept.retain(|kept| kept.tag == reference.tag);
+        kept
+    }
+
     /// Verifies the policy of a bundle as if it came from its registry, and puts the policy into the store.
     pub fn install(&self, bundle: &PolicyBundle) -> Result<Obtained, Failure> {
         let reference = bundle.policy.read_reference()?;
