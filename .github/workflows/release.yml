@@ -41,6 +41,8 @@ jobs:
       # The caches are saved by the runner's own user, who must be able to read what root has built.
       - if: always()
         run: sudo chown -R "$USER" target ~/.cargo ~/.cache
+      - run: cargo xtask docs
+      - run: tar --create --gzip --file target/dist/package/runner-manual.tar.gz --directory target site
       - uses: actions/upload-artifact@v6
         with:
           name: package

@@ -31,6 +31,7 @@ mod released_api;
 mod say;
 mod scratch;
 mod setup;
+mod site;
 mod soak;
 mod test;
 mod tiers;
@@ -97,6 +98,8 @@ enum Command {
     },
     /// Run runner from its .deb on real systemd, in emulated guests that are rebooted and lose their power; as root.
     Machine(machine::Arguments),
+    /// Build the manual as a searchable site in `target/site`, with mdBook from the PATH or built by cargo.
+    Docs,
     /// Test signatures against the real cosign 3 and oras, from the PATH or installed with micromamba.
     Cosign,
     /// Open the reports of runs in headless Chromium, from the PATH or unpacked from Debian's package.
@@ -142,6 +145,7 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Node { build: Some(minor), .. } => node::build_only(&context, &minor),
         Command::Node { build: None, arguments } => node::run(&context, &arguments),
         Command::Machine(arguments) => machine::run(&context, &arguments),
+        Command::Docs => site::run(&context),
         Command::Cosign => cosign::run(&context),
         Command::Browser => browser::run(&context),
         Command::Lint { only } => lint::run(&context, only.as_deref().unwrap_or_default()),
