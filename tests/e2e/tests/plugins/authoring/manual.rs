@@ -83,6 +83,30 @@ fn the_check_in_javascript_passes_its_scenarios() {
 
 #[test]
 #[ignore = "cargo xtask test --full"]
+fn the_first_plugin_refuses_a_real_join_with_the_printed_output() {
+    const PAGE: &str = "getting-started/first-steps.md";
+    const HEADING: &str = "See your plugin refuse a join";
+    let etcd = runner_harness::newest();
+    let place = Place::new();
+    place.new_project("size", "js", &["health-check"]);
+    fs::write(place.path("size/src/health-check.js"), read_blocks(PAGE, "Write a plugin", "js").remove(0)).unwrap();
+    let commands = read_blocks(PAGE, HEADING, "sh").remove(0);
+    let (build, demo) = commands.trim_end().split_once('\n').expect("two commands");
+
+    done(&place.runner(&build.split(' ').skip(2).collect::<Vec<_>>()));
+    let mut command = Command::new(runner_bin());
+    command.args(demo.split(' ').skip(1)).current_dir(place.path(""));
+    let output = said(&command.env("RUNNER_ETCD", etcd.path).env("RUNNER_CACHE_DIR", compiled_cache()).output().unwrap());
+
+    // A pipe gets the same sentences as a terminal, without the marks.
+    for line in read_blocks(PAGE, HEADING, "text")[0].lines() {
+        let (_, sentence) = line.split_once(": ").expect("a finding or its remedy");
+        assert!(output.contains(sentence), "no {sentence:?} in\n{output}");
+    }
+}
+
+#[test]
+#[ignore = "cargo xtask test --full"]
 fn the_http_call_in_typescript_passes_its_scenario_and_fits_its_grant() {
     let read = |language| read_blocks("guides/call-http.md", "Call HTTP from TypeScript", language);
     let [scenario, policy] = read("yaml").try_into().expect("a scenario and a policy");

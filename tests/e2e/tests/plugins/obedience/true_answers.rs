@@ -89,5 +89,5 @@ async fn get_lists_everything_that_applies_and_apply_advises_no_grant() {
 
     let pager = write_policy(&stage.cluster.scratch, "pager", " [{source: 'builtin:webhook'}]");
     let refused = run(&stage, None, &["policy", "apply", show(&pager), "--yes"]).await.expect_code(2);
-    assert!(refused.suggests("policy require"), "{refused:?}");
+    assert!(refused.suggests("policy push"), "{refused:?}");
 }

@@ -13,7 +13,7 @@ use runner_supply::{Reference, SupplyError};
 
 use super::node_trust::{TRUST_VARIABLE, name_repository};
 
-const COPY_TRUST_HINT: &str = "copy that file and its key from a control-plane node that has them; never trust a repository or a \
+const COPY_TRUST_HINT: &str = "copy the trust file and its key from a control-plane node that has them; never trust a repository or a \
                                key only because the cluster names it";
 
 /// What keeps a node from a signed policy.
