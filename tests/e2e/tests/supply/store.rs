@@ -175,8 +175,8 @@ async fn from_a_registry_with_tls_passwords_and_signatures_to_a_policy() {
     }
     place.done(&["plugin", "remove", "steady-sync"]).await;
     assert!(place.list().await.is_empty());
-    let left: Vec<_> = fs::read_dir(place.store()).unwrap().flatten().map(|e| e.file_name()).collect();
-    assert_eq!(left.iter().filter(|name| name.to_string_lossy().contains("sha256")).count(), 0, "{left:?}");
+    place.refused(&["policy", "check", &place.policy(&reference)]).await;
+    assert!(place.in_store(".wasm").is_file(), "a journal or a recording may need the component");
 }
 
 #[tokio::test]
