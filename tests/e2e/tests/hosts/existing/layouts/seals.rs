@@ -58,9 +58,7 @@ async fn a_unit_that_another_one_wants_founds_nothing_and_a_join_lifts_the_seal(
     first.start_unit();
     let has_failed = async || {
         let shown = first.systemd.systemctl(&["show", first.unit]);
-        // The next start resets the status, and a busy machine may never look in between.
-        let has_restarted = shown.contains("NRestarts=") && !shown.contains("NRestarts=0\n");
-        if has_restarted || shown.contains("ExecMainStatus=1\n") { Ok(()) } else { Err(shown) }
+        if shown.contains("ExecMainStatus=1\n") { Ok(()) } else { Err(shown) }
     };
     eventually("etcd to exit", SOON, has_failed).await;
     assert!(first.is_sealed());
