@@ -121,6 +121,23 @@ pub(super) fn last(text: &str, lines: usize) -> Vec<String> {
     shown
 }
 
+/// Returns the last lines of the latest start that has crashed, although a later start may have logged more. Returns the
+/// last lines of the whole text if it has no fatal line.
+pub(super) fn last_of_crash(text: &str, lines: usize) -> Vec<String> {
+    let mut shown = last(text, usize::MAX);
+    if let Some(fatal) = shown.iter().rposition(|line| is_fatal(line)) {
+        shown.truncate(fatal + 1);
+    }
+    shown.drain(..shown.len().saturating_sub(lines));
+    shown
+}
+
+/// Whether etcd gives up with this readable line.
+pub(super) fn is_fatal(line: &str) -> bool {
+    // etcd 3.4 marks such a line with C, for critical.
+    line.starts_with("fatal") || line.starts_with("panic") || line.contains(" C | ")
+}
+
 /// Returns the meaning of the last lines, or `None` if it is not known.
 pub(super) fn meaning(lines: &[String]) -> Option<&'static str> {
     let told = |line: &String| MEANINGS.iter().find(|(part, _)| line.contains(part)).map(|(_, sentence)| *sentence);

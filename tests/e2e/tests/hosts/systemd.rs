@@ -1,5 +1,6 @@
 //! Tests of members as units of a stand-in systemd, with real etcd. The real `systemd-analyze` checks the unit.
 
+use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use runner::cluster::MemberId;
@@ -201,6 +202,25 @@ async fn a_machine_without_systemd_is_told_before_anything_is_changed() {
     assert_ne!(refused.code(), Some(0));
     assert!(refused.stderr.contains("Failed to connect to bus"), "{}", refused.stderr);
     assert!(refused.stderr.contains("on a node that runs systemd"), "{}", refused.stderr);
+    assert_baseline(&stage, &systemd).await;
+}
+
+/// runner notices a crash loop just after a restart, when the newest log lines are those of a start that has not failed yet.
+#[tokio::test]
+async fn a_crash_loop_is_reported_with_its_panic() {
+    let (mut stage, systemd) = stage(&newest()).await;
+    let crashing = stage.cluster.scratch.join("crashing-etcd");
+    let script = format!(
+        "#!/bin/sh\ncase \"$*\" in *--version*|*--help*) exec {} \"$@\";; esac\n\
+         seq 30\nsleep 2\necho 'panic: damaged database'\nexit 2\n",
+        stage.node.binary.path.display()
+    );
+    std::fs::write(&crashing, script).unwrap();
+    std::fs::set_permissions(&crashing, std::fs::Permissions::from_mode(0o755)).unwrap();
+    stage.node.binary.path = crashing;
+
+    let failed = done(launching(&systemd, stage.command()), 15).await;
+    assert!(failed.stdout.contains("panic: damaged database"), "{}", failed.stdout);
     assert_baseline(&stage, &systemd).await;
 }
 

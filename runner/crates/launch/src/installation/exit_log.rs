@@ -25,8 +25,7 @@ pub struct ExitLog {
 impl ExitLog {
     /// Returns the line with which etcd has given up. An etcd that was stopped or killed logs none.
     pub fn find_fatal_line(&self) -> Option<&String> {
-        // etcd 3.4 marks such a line with C, for critical.
-        self.lines.iter().rfind(|line| line.starts_with("fatal") || line.starts_with("panic") || line.contains(" C | "))
+        self.lines.iter().rfind(|line| log::is_fatal(line))
     }
 }
 

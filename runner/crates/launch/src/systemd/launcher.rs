@@ -120,8 +120,10 @@ impl SystemdLauncher {
 
     /// Returns the last log lines since the unit was written, and whether their meaning is known. If it is, the last
     /// line says it.
-    async fn last_words(&self, since: SystemTime, exit: Option<Exit>) -> (Vec<String>, bool) {
-        let mut words = log::last(&systemctl::log(&self.unit(), since).await, LAST_WORDS);
+    async fn last_words(&self, since: SystemTime, exit: Option<Exit>, is_looping: bool) -> (Vec<String>, bool) {
+        let text = systemctl::log(&self.unit(), since).await;
+        // In a crash loop, systemd may have started etcd again already.
+        let mut words = if is_looping { log::last_of_crash(&text, LAST_WORDS) } else { log::last(&text, LAST_WORDS) };
         // Only systemd knows why etcd did not run. Any lines of etcd are from an earlier start.
         if words.is_empty() || matches!(exit, Some(Exit::Setup(_))) {
             let mut lines = log::last(&systemctl::read_whole_log(&self.unit(), since).await, LAST_WORDS);
@@ -234,7 +236,7 @@ impl Launcher for SystemdLauncher {
             return Running::Yes;
         }
         let since = self.paths().ok().and_then(|paths| paths.since()).unwrap_or(SystemTime::UNIX_EPOCH);
-        let (mut words, understood) = self.last_words(since, known.exit).await;
+        let (mut words, understood) = self.last_words(since, known.exit, looping).await;
         let ended = match known.active.as_str() {
             "failed" | "inactive" => known.is_stopped(),
             // systemd may be about to start it again. If it is known why it ended, the next start will end in the same
