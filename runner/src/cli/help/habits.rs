@@ -4,6 +4,8 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use super::program_name::replace_name;
+
 /// The words of a command line, and the tip. The first entry whose words are all there applies.
 const HABITS: [(&str, &str); 12] = [
     ("member list", "`runner status` lists the members"),
@@ -32,7 +34,7 @@ pub(crate) fn add_tip(error: &mut clap::Error, words: &[OsString], program: &str
 
     error.remove(ContextKind::SuggestedArg);
     error.remove(ContextKind::SuggestedSubcommand);
-    let tip = tip.replace("`runner ", &format!("`{program} "));
+    let tip = replace_name(tip, program);
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 

@@ -1,4 +1,4 @@
-//! Puts a distribution's name for the binary into the help, whose texts say `runner`.
+//! Puts a distribution's name for the binary into the help and the other built-in texts, which say `runner`.
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command};
@@ -13,41 +13,46 @@ pub(crate) fn rename(mut command: Command, name: &str) -> Command {
     if name == BUILT_IN_NAME {
         return command;
     }
-    if let Some(text) = replace_name(command.get_about(), name) {
+    if let Some(text) = rename_in_help(command.get_about(), name) {
         command = command.about(text);
     }
-    if let Some(text) = replace_name(command.get_long_about(), name) {
+    if let Some(text) = rename_in_help(command.get_long_about(), name) {
         command = command.long_about(text);
     }
-    if let Some(text) = replace_name(command.get_after_help(), name) {
+    if let Some(text) = rename_in_help(command.get_after_help(), name) {
         command = command.after_help(text);
     }
-    if let Some(text) = replace_name(command.get_after_long_help(), name) {
+    if let Some(text) = rename_in_help(command.get_after_long_help(), name) {
         command = command.after_long_help(text);
     }
     command.mut_args(|argument| rename_in_argument(argument, name)).mut_subcommands(|inner| rename(inner, name))
 }
 
 fn rename_in_argument(mut argument: Arg, name: &str) -> Arg {
-    if let Some(text) = replace_name(argument.get_help(), name) {
+    if let Some(text) = rename_in_help(argument.get_help(), name) {
         argument = argument.help(text);
     }
-    if let Some(text) = replace_name(argument.get_long_help(), name) {
+    if let Some(text) = rename_in_help(argument.get_long_help(), name) {
         argument = argument.long_help(text);
     }
     argument
 }
 
-fn replace_name(text: Option<&StyledStr>, name: &str) -> Option<String> {
+fn rename_in_help(text: Option<&StyledStr>, name: &str) -> Option<String> {
+    text.map(|text| replace_name(&text.to_string(), name))
+}
+
+/// Returns a built-in text with this name for the binary.
+pub(crate) fn replace_name(text: &str, name: &str) -> String {
     let mut replaced = String::new();
-    for word in text?.to_string().split_inclusive([' ', '\n']) {
+    for word in text.split_inclusive([' ', '\n']) {
         if word.trim_matches(PUNCTUATION).trim_end_matches("'s") == BUILT_IN_NAME {
             replaced.push_str(&word.replace(BUILT_IN_NAME, name));
         } else {
             replaced.push_str(word);
         }
     }
-    Some(replaced)
+    replaced
 }
 
 #[cfg(test)]

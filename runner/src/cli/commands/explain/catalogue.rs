@@ -5,6 +5,8 @@ use runner_core::printed_command::render_plainly;
 use serde::Serialize;
 use toml_edit::Document;
 
+use crate::cli::help::program_name::replace_name;
+
 const SOURCE: &str = include_str!("codes.toml");
 const DETAILS_SOURCE: &str = include_str!("details.toml");
 
@@ -30,7 +32,7 @@ pub(super) struct Explanation {
 pub(super) fn list_explanations(program: &str) -> Vec<Explanation> {
     let document = Document::parse(SOURCE).expect("the built-in explanations are TOML");
     let details = Document::parse(DETAILS_SOURCE).expect("the built-in details are TOML");
-    let rename = |text: &str| text.replace("`runner ", &format!("`{program} "));
+    let rename = |text: &str| replace_name(text, program);
     let mut explanations = Vec::new();
     for (topic, entries) in document.iter() {
         for (code, texts) in entries.as_table().into_iter().flatten() {

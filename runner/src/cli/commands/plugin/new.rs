@@ -10,6 +10,7 @@ use runner_devkit::authoring;
 use runner_devkit::authoring::{Language, Project};
 use runner_host::Role;
 
+use crate::cli::help::program_name::replace_name;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 
@@ -101,7 +102,7 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
         Output::Text => {
             context.printer.say(&format!("created {} in {shown}:", args.name));
             files.iter().for_each(|file| context.printer.say(&format!("  {}", file.display())));
-            let next = next.replace("runner ", &format!("{} ", context.defaults.get_program_name()));
+            let next = replace_name(next, context.defaults.get_program_name());
             context.printer.say_verbatim(&format!("next: cd {shown} && {next}"));
         }
         Output::Json => {
