@@ -366,7 +366,14 @@ impl Leaving {
             cluster.report_gone(format!("the copy ends with {name}"));
             return Ok(Outcome::Removed);
         }
-        cluster.remove(id, &self.member.plan.peer_urls, endpoints).await
+        let is_alone = self.members.members.len() == 1;
+        cluster.remove(id, &self.member.plan.peer_urls, endpoints).await.map_err(|mut failure| {
+            if is_alone && failure.code() == Some(Code::RemovalRefusedByEtcd) {
+                let condition = "only if this cluster was bootstrapped by mistake and nothing uses it";
+                failure.hints.push(format!("{condition}, {MANUAL_STEPS}"));
+            }
+            failure
+        })
     }
 
     /// Reads the member list. Without `--endpoints`, Kubernetes is asked last.

@@ -11,7 +11,8 @@ fn the_leader_leaves_and_joins_again() {
         let scratch = Scratch::new();
         let first = Machine::found(&scratch, &newest(), kind).await;
         let running = first.pids();
-        run(first.leave(), 10).await.expect_refusal(Code::RemovalRefusedByEtcd);
+        let alone = run(first.leave(), 10).await.expect_refusal(Code::RemovalRefusedByEtcd);
+        assert_says(&alone, "bootstrapped by mistake");
         let second = first.add(&scratch, "second", Kind::Process).await;
         assert_says(&run(first.command("leave", &["--kubernetes=off"]), 2).await, "--yes");
         assert_eq!(first.pids(), running);
