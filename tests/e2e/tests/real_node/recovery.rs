@@ -105,7 +105,7 @@ async fn a_node_with_a_damaged_database_restores_no_snapshot_beside_the_others()
     assert!(advised.stderr.contains("--snapshot FILE"), "{}", advised.stderr);
     let restore = ["recover", "--yes", "--snapshot", SNAPSHOT, "--etcd", &etcd, "--etcdutl", &etcdutl];
     let refused = damaged.runner(&restore).await.expect_refusal(Code::ClusterHasQuorum);
-    assert!(refused.suggests("replace"), "{}", refused.stderr);
+    assert!(refused.suggests("kubeadm-join JOIN_ARGUMENTS --replace"), "{}", refused.stderr);
     assert_eq!(damaged.read(MANIFEST), manifest);
     assert_eq!(plane.members(0).await.len(), 3);
 }
