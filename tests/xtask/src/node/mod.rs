@@ -68,7 +68,7 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     };
     let (solitary, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name.starts_with(SOLITARY_MODULE));
     let at_once = std::env::var("RUST_TEST_THREADS").unwrap_or_else(|_| TESTS_AT_ONCE.to_string());
-    let ended = say::timed("real nodes", || run_without(&solitary, &at_once).and(run_without(&others, "1")));
+    let ended = say::timed("real nodes", || run_without(&others, "1").and(run_without(&solitary, &at_once)));
     let said = fs::read_to_string(&times).unwrap_or_default();
     if !said.is_empty() {
         say::plain(&format!("times:\n{}", said.lines().map(|line| format!("  {line}\n")).collect::<String>()));
