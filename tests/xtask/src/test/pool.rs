@@ -27,6 +27,10 @@ const SIMULATED_PACKAGES: [&str; 1] = ["runner-simulated"];
 /// The packages with long tests. They start first, so that none of them runs alone at the end.
 const SLOW_PACKAGES: [&str; 3] = ["runner-bench", "runner-chaos", "runner-e2e"];
 
+/// Each test of these modules keeps several clusters busy. They run after the other tests with real servers, one for each core:
+/// with more at once, they come close to [`TEST_TIMEOUT`].
+const BUSY_MODULES: [&str; 2] = ["existing::layouts::faults::", "installed::faults::"];
+
 /// What `require_part` in the harness prints before the name of a part.
 const NEED_PREFIX: &str = "this test needs the part <";
 
@@ -58,12 +62,14 @@ impl Ended {
 /// Runs all tests, and prints each result as it comes.
 pub(super) fn run(context: &Context, arguments: &Arguments, tests: Vec<Test>, ready: &Parts, logs: &Path) -> Vec<Ended> {
     let (simulated, mut real): (Vec<_>, Vec<_>) = tests.into_iter().partition(|test| test.belongs_to(&SIMULATED_PACKAGES));
+    let busy: Vec<_> = real.extract_if(.., |test| is_busy(test)).collect();
     real.sort_by_key(|test| matches!(test, Test::Single { .. }) && !test.belongs_to(&SLOW_PACKAGES));
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let given = std::env::var("RUST_TEST_THREADS").ok().and_then(|text| text.parse().ok());
     let at_once = given.filter(|count| *count > 0).unwrap_or(cores * TESTS_PER_CORE);
 
     let (real, simulated) = (Mutex::new(real.into_iter()), Mutex::new(simulated.into_iter()));
+    let busy = Mutex::new(busy.into_iter());
     let all_ended = Mutex::new(Vec::new());
     let work = |queue: &Mutex<IntoIter<Test>>| {
         let take_next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
@@ -83,9 +89,14 @@ pub(super) fn run(context: &Context, arguments: &Arguments, tests: Vec<Test>, re
     thread::scope(|scope| {
         scope.spawn(|| work_side_by_side(&simulated, cores / 2));
         work_side_by_side(&real, at_once);
+        work_side_by_side(&busy, cores.min(at_once));
         work_side_by_side(&simulated, cores - cores / 2);
     });
     all_ended.into_inner().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn is_busy(test: &Test) -> bool {
+    matches!(test, Test::Single { name, .. } if BUSY_MODULES.iter().any(|module| name.starts_with(module)))
 }
 
 fn run_one(context: &Context, arguments: &Arguments, test: Test, ready: &Parts, logs: &Path) -> Ended {
