@@ -129,7 +129,7 @@ stage_recover() {
     run 2 'runner status' 13
     command=$(find_printed 'runner recover')
     run 2 "$command" 2
-    expect_output 'give --yes'
+    expect_output 'pass --yes'
     run 2 "$command --yes"
     command=$(find_printed 'runner join')
     expect_voters 2
