@@ -35,7 +35,7 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
     for other in &others {
         let departed = view.members.iter().filter(|seen| second_cluster::has_departed(seen, other));
         found.departed.extend(departed.map(|seen| seen.member.id));
-        found.causes.push(second_cluster::explain(cluster, view, other, known.own).await);
+        found.causes.push(second_cluster::explain(cluster, survey, view, other, known.own).await);
     }
 
     let is_unlisted = |list: &MemberList, witness: &Witness| {

@@ -1,5 +1,6 @@
 //! Finds a split brain beside a cluster that works, and says how to end either side.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{OptionFuture, join};
@@ -108,6 +109,8 @@ pub(super) fn has_departed(seen: &MemberView, other: &Encounter) -> bool {
 struct Side<'a> {
     /// The members that work in it. A node may be in the lists of both.
     members: Vec<&'a Member>,
+    /// The client URL at which to ask it.
+    url: Option<&'a String>,
     /// Its list, and its records if it works.
     lineage: &'a Lineage,
     /// Whether its list has nodes that work in the other cluster.
@@ -119,13 +122,9 @@ impl Side<'_> {
         list_names(self.members.iter().copied())
     }
 
-    fn get_url(&self) -> Option<&String> {
-        self.members.iter().find_map(|member| member.client_urls.first())
-    }
-
     /// Names the members with the number of their keys, which tells a cluster that was founded by mistake.
     async fn describe(&self, cluster: &dyn RecoveryClient) -> String {
-        match OptionFuture::from(self.get_url().map(|url| cluster.count_keys(url))).await.flatten() {
+        match OptionFuture::from(self.url.map(|url| cluster.count_keys(url))).await.flatten() {
             Some(keys) => format!("{} (keys: {keys})", self.list_names()),
             None => self.list_names(),
         }
@@ -133,14 +132,14 @@ impl Side<'_> {
 
     /// Says how to end the other cluster.
     async fn describe_choice(&self, cluster: &dyn RecoveryClient, other: &Self) -> Vec<String> {
-        if let Some(url) = other.get_url()
+        if let Some(url) = other.url
             && other.lineage.origins.is_some()
             && matches!(relate(self.lineage, other.lineage), Relation::Descendant(_))
             && let Some(way) = WayBack::find(cluster, url, self.lineage, other.lineage).await
         {
             return way.list_steps(false);
         }
-        let action = match self.get_url() {
+        let action = match self.url {
             Some(url) if !self.lists_other => format!("run {}", choose_leave(url, relate(other.lineage, self.lineage))),
             _ => "stop etcd permanently and move its data aside".to_owned(),
         };
@@ -153,16 +152,39 @@ impl Side<'_> {
     }
 }
 
+/// Returns the client URL of a member that has served a read, or else of one that has answered at all.
+fn choose_url<'a>(survey: &Survey, cluster_id: u64, members: &[&'a Member]) -> Option<&'a String> {
+    let rank = |member: &Member| survey.find_answers(cluster_id, member.id).map(|witness| witness.has_quorum).max();
+    let started = members.iter().filter(|member| !member.client_urls.is_empty());
+    started.min_by_key(|member| Reverse(rank(member)))?.client_urls.first()
+}
+
 /// Describes both clusters, and how to keep either one.
-pub(super) async fn explain(cluster: &dyn RecoveryClient, view: &View, other: &Encounter, own: Option<MemberId>) -> Cause {
+pub(super) async fn explain(
+    cluster: &dyn RecoveryClient,
+    survey: &Survey,
+    view: &View,
+    other: &Encounter,
+    own: Option<MemberId>,
+) -> Cause {
     // This node's data tells its side even while its member is stopped.
     let own = own.filter(|own| other.list.get(*own).is_none());
     let is_ours = |seen: &&MemberView| Some(seen.member.id) == own || !has_departed(seen, other);
     let ours: Vec<_> = view.members.iter().filter(is_ours).map(|seen| &seen.member).collect();
     let is_theirs = |member: &&Member| ours.iter().all(|our| !our.has_peer_urls(&member.peer_urls));
     let theirs: Vec<_> = other.list.members.iter().filter(is_theirs).collect();
-    let ours = Side { lists_other: ours.len() < view.members.len(), members: ours, lineage: &other.ours };
-    let theirs = Side { lists_other: theirs.len() < other.list.members.len(), members: theirs, lineage: &other.theirs };
+    let ours = Side {
+        url: choose_url(survey, view.cluster_id, &ours),
+        lists_other: ours.len() < view.members.len(),
+        members: ours,
+        lineage: &other.ours,
+    };
+    let theirs = Side {
+        url: choose_url(survey, other.list.cluster_id, &theirs),
+        lists_other: theirs.len() < other.list.members.len(),
+        members: theirs,
+        lineage: &other.theirs,
+    };
 
     let (first, second, is_first_newer) = match relate(&other.ours, &other.theirs) {
         Relation::Ancestor(origin) if !origin.separation.is_copy => (ours, theirs, true),

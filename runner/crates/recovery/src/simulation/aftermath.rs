@@ -302,3 +302,26 @@ fn without_the_old_id_the_question_says_so_and_the_second_cluster_is_reported() 
         check_reports(&world).await.unwrap();
     });
 }
+
+#[test]
+fn the_hint_for_old_nodes_names_a_member_that_works() {
+    // Four old voters keep their quorum while three nodes form the recovered cluster.
+    let world = World::new(&make_case(Own::Gone, &[Other::CutOff; 6], Source::Snapshot).scene);
+    run_virtually(async {
+        recover(&world, Source::Snapshot).await.unwrap();
+        {
+            let mut state = world.lock();
+            OLD.into_iter().for_each(|host| state.join(host));
+            state.hosts.iter_mut().for_each(|host| host.is_cut_off = false);
+            state.hosts[RECOVERED].process = Process::Stopped;
+        }
+
+        // The first node is in the recovered cluster, and the second is in the old one.
+        for host in [1, 3] {
+            let causes = Operator::new(&world, host, Source::OwnData).ask_status(host).await.unwrap().causes;
+            let split = causes.iter().find(|cause| cause.code == "second-cluster").unwrap();
+            let cleaning = split.next_steps.iter().find(|step| step.contains("leave --endpoints="));
+            assert!(cleaning.is_some_and(|step| !step.contains(ENDPOINT)), "{}", world.tell_story());
+        }
+    });
+}
