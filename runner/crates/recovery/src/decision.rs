@@ -193,7 +193,9 @@ impl<'a> Case<'a> {
                 .hint(format!(
                     "if the cluster was recovered there, run {}, and join again", runner!("leave --after-recovery --endpoints {endpoints}")));
         } else if self.request.snapshot.is_some() {
-            failure.hints.insert(0, STOP_OTHERS_HINT.to_owned());
+            // If only this node's member is broken, replacing it loses no write, and so comes first.
+            let position = if own_works { 0 } else { failure.hints.len() };
+            failure.hints.insert(position, STOP_OTHERS_HINT.to_owned());
         }
         if working.is_listed || is_own_source {
             return Err(failure);

@@ -89,6 +89,10 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
             use_snapshot(situation, request);
             wake(&mut situation.own, Fact::Yes, 20);
         }),
+        refuse_after(|situation, request| {
+            use_snapshot(situation, request);
+            wake(&mut situation.others[0], Fact::Yes, 30);
+        }),
         refuse_after(|situation, _| {
             wake(&mut situation.others[0], Fact::Yes, 30);
             (situation.others[0].shares_log, situation.others[0].is_listed) = (Fact::No, false);
@@ -118,6 +122,10 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
     hint: to go back to the snapshot all the same, first stop etcd on every other node: `systemctl disable --now etcd.service`, or with kubeadm `mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/`. Leave this node as it is, and run the same command again with --ignore-newer
     hint: `runner status --endpoints http://m2:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
+
+    m1 (http://m1:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
+    hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
+    hint: to go back to the snapshot all the same, first stop etcd on every other node: `systemctl disable --now etcd.service`, or with kubeadm `mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/`. Leave this node as it is, and run the same command again with --ignore-newer
 
     m1 (http://m1:2379) has a quorum: a recovery would make a second cluster; that cluster does not have this node's member, and its data is at revision 30 (entry 40), while this node's is at revision 20 (entry 30) [other-cluster-has-quorum]
     hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
