@@ -316,12 +316,13 @@ fn the_hint_for_old_nodes_names_a_member_that_works() {
             state.hosts[RECOVERED].process = Process::Stopped;
         }
 
-        // The first node is in the recovered cluster, and the second is in the old one.
+        // m1 is in the recovered cluster, and m3 is in the old cluster.
         for host in [1, 3] {
             let causes = Operator::new(&world, host, Source::OwnData).ask_status(host).await.unwrap().causes;
             let split = causes.iter().find(|cause| cause.code == "second-cluster").unwrap();
-            let cleaning = split.next_steps.iter().find(|step| step.contains("leave --endpoints="));
-            assert!(cleaning.is_some_and(|step| !step.contains(ENDPOINT)), "{}", world.tell_story());
+            let steps = split.next_steps.join("\n");
+            let is_named = |member: &str| steps.contains(&format!("leave --endpoints=http://{member}:2379"));
+            assert!(is_named("m1") || is_named("m2"), "{}", world.tell_story());
         }
     });
 }
