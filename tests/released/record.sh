@@ -15,18 +15,19 @@
 #   policies/  policies of each kind; digests.json has their digests, and keys.json the keys in etcd
 #   cluster/  the keys of a cluster with stored policies, a history and old members, and what runner has shown of them
 #   bundles/  bundles with a policy's rule files and components
+#   signed-policy/  a signed policy's key in etcd, its trust file and bundle, and a store with two versions of a plugin
+#   killed-copy/  the journal of a join that was killed during its copy, and the entries of its data directory
+#   paused-replacement/  the journal of a node's replacement that has paused before the removal
 #   builtins.sha256  the digests of the built-in plugins
 #   playbook-names.txt  the variables, groups and tags with which users steer the playbook
 #   config/   the policy, profiles and cluster list that the release shipped or documented
-#
-# record_api.py beside this file records the public Rust items.
 set -eu
 
 commit=${1:?the commit of the release}
 RUNNER_BIN=$(realpath "${2:?its binary}")
 shift 2
 [ $# -gt 0 ] || set -- joins plugins copies_and_replacements changes recoveries events other_tools keys \
-    cluster large_settings bundles
+    cluster large_settings bundles signed_policy killed_copy paused_replacement
 cd "$(dirname "$0")/../.."
 RECORD_INTO=$PWD/tests/released/$commit
 # The fixtures contain the path of the temporary folder.
@@ -59,5 +60,8 @@ done >"$RECORD_INTO/builtins.sha256"
 cp -R tests/released/ac6d31cf/policies "$RECORD_INTO/"
 
 for part; do
-    cargo test -p runner-e2e --test engine -- --ignored --exact "released::record::$part"
+    case $part in
+    paused_replacement) cargo test -p runner-e2e --test hosts -- --ignored "released::record_$part" ;;
+    *) cargo test -p runner-e2e --test engine -- --ignored --exact "released::record::$part" ;;
+    esac
 done

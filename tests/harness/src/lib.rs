@@ -6,6 +6,7 @@
 
 pub mod facts;
 pub mod manual;
+pub mod released;
 pub mod running;
 pub mod terminal;
 

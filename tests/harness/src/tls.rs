@@ -166,8 +166,12 @@ fn write_leaf(
     usages: &[Eku],
     addresses: &[IpAddr],
 ) {
-    let names = ["localhost".to_owned(), "127.0.0.1".to_owned()].into_iter();
-    let names: Vec<_> = names.chain(addresses.iter().map(IpAddr::to_string)).collect();
+    let mut names = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
+    names.extend(addresses.iter().map(IpAddr::to_string));
+    if name == "kube-apiserver" {
+        // runner expects this name when it calls one node's API server, as in kubeadm's certificates.
+        names.push("kubernetes".to_owned());
+    }
     let mut params = CertificateParams::new(names).expect("valid names");
     params.distinguished_name.push(DnType::CommonName, name);
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyEncipherment];

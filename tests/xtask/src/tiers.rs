@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use crate::{context::Context, go_tests, linters, test::FULL_TIER_REASON};
 
 /// The reasons that `#[ignore = "…"]` may give, each with the beginning of the paths whose tests that command runs.
-const COMMANDS: [(&str, &str); 9] = [
+const COMMANDS: [(&str, &str); 10] = [
     (FULL_TIER_REASON, ""),
     ("cargo xtask node", "tests/e2e/tests/real_node/"),
     ("needs Chromium: cargo xtask browser", "tests/e2e/tests/engine/history/browser.rs"),
@@ -21,6 +21,7 @@ const COMMANDS: [(&str, &str); 9] = [
         "tests/e2e/tests/supply/signed_policies/outage.rs",
     ),
     ("tests/released/record.sh", "tests/e2e/tests/engine/released/record"),
+    ("tests/released/record.sh", "tests/e2e/tests/hosts/static_pod_hosts/kubeadm/released.rs"),
     (
         "writes gigabytes: cargo xtask test -p runner-e2e --test engine slow_script -- --ignored",
         "tests/e2e/tests/engine/slow_script.rs",

@@ -145,6 +145,29 @@ async fn the_capabilities_of_0_1_3_still_link_and_answer() {
 }
 
 #[tokio::test]
+async fn the_capabilities_of_0_1_4_still_link_and_answer() {
+    assert_capabilities_answer("0.1.4").await;
+}
+
+#[tokio::test]
+async fn the_metrics_of_0_1_4_still_link_and_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = golden(&top().join("tests/golden/0.1.4/metrics"), folder.path()).remove(0);
+    let plugin = StandalonePlugin::load(&config.path, None, compiled_plugins().as_deref()).unwrap();
+    let case = json!({
+        "name": "a metric is read",
+        "settings": { "promotion": [{ "expression": "candidate.metric('fsync').quantile == 0.004" }] },
+        "newcomer": { "name": "cp-4" },
+        "change": { "metrics": { "fsync": { "cp-4": { "quantile": 0.004 } } } },
+        "samples": { "lag": [0] },
+        "expect": { "verdict": "approve" },
+    });
+    let case = scenario::of_bytes(Path::new("case.yaml"), case.to_string().as_bytes()).unwrap().remove(0);
+    let report = scenario::play(&case, "case.yaml", &plugin).await;
+    assert!(report.passed, "{report}");
+}
+
+#[tokio::test]
 async fn the_history_of_0_1_3_still_links_and_answers() {
     let folder = tempfile::tempdir().unwrap();
     let config = golden(&top().join("tests/golden/0.1.3/history"), folder.path()).remove(0);

@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use runner_harness::released::{read, releases};
 use runner_harness::{Finished, SOON};
 use serde_json::{Value, json};
 
 use super::schemas::{EVENT, RECORD};
-use super::site::{Site, read, releases};
+use super::site::Site;
 
 /// The kinds of events whose number and place depend on the machine.
 const VARYING_KINDS: [&str; 6] = ["waiting", "finding", "forecast", "sync-progress", "copy-progress", "data-compared"];

@@ -6,12 +6,12 @@ use std::process::Command;
 use runner::config::clusters::ClusterList;
 use runner::config::policy::PolicyFile;
 use runner::config::profile::ProfileFile;
+use runner_harness::released::{copy_into, list, list_releases_with, read, releases};
 use runner_harness::{Finished, SOON, Scratch, Spawned, runner_bin};
 use serde_json::Value;
 
-use super::keys::list_releases_with;
 use super::recoveries::read_json;
-use super::site::{choose_cache, copy_into, list, read, releases};
+use super::site::choose_cache;
 
 /// Runs a command in this folder, with the plugin store `store` in it.
 pub(super) async fn run_in(folder: &Path, args: &[&str]) -> Finished {

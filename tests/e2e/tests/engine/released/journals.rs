@@ -1,12 +1,14 @@
 //! Runs that a release began are continued or undone by today's runner, with real etcd.
 
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::PathBuf;
 
 use runner::pipeline::Journal;
+use runner_harness::released::{list, list_releases_with, read, releases, write_private};
 use runner_harness::{Scratch, assert_serves, running};
 use rustix::process::Signal;
 
-use super::site::{Site, list, read, record_kinds, releases, write_private};
+use super::site::{Site, record_kinds};
 
 /// Returns this run of each release that has it.
 fn recorded_runs(name: &str) -> Vec<PathBuf> {
@@ -72,6 +74,29 @@ async fn a_join_is_resumed_after_each_record() {
 #[tokio::test]
 async fn a_join_with_a_copy_is_resumed() {
     assert_resumed("copy", &["copy-intended", "seeded"], 2).await;
+}
+
+#[tokio::test]
+async fn a_join_that_was_killed_during_its_copy_is_resumed_or_undone() {
+    for recorded in list_releases_with("killed-copy").iter().map(|release| release.join("killed-copy")) {
+        for subcommand in ["resume", "rollback"] {
+            let site = Site::start("process").await;
+            site.restore(&recorded, "copy-intended").await;
+            for (kind, path) in read(&recorded.join("data-dir.txt")).lines().filter_map(|line| line.split_once(' ')) {
+                let path = site.stage.node.data_dir.join(path);
+                match kind {
+                    "d" => std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path).unwrap(),
+                    _ => write_private(&path, "the beginning of a database"),
+                }
+            }
+
+            site.run(subcommand, &[]).await;
+            match subcommand {
+                "resume" => site.stage.assert_joined().await,
+                _ => site.stage.assert_baseline().await,
+            }
+        }
+    }
 }
 
 #[tokio::test]

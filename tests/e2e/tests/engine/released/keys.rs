@@ -11,13 +11,13 @@ use runner::cluster::etcd::{EtcdCluster, EtcdLock};
 use runner::pipeline::JoinLock;
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::refusal::Code;
+use runner_harness::released::{copy_into, list, list_releases_with};
 use runner_harness::{SOON, Scratch, Spawned, Stage, Tls, newest, repository};
 use serde_json::Value;
 
 use super::events::assert_json_fields_kept;
 use super::files::run_in;
 use super::recoveries::{lose_quorum, read_json};
-use super::site::{copy_into, list, releases};
 
 /// Each value by its key.
 pub(super) type Keys = BTreeMap<String, String>;
@@ -26,12 +26,6 @@ const PREFIXES: [&str; 3] = ["/runner.dev/join-lock/", "/runner.dev/recoveries/"
 
 /// The policy that the recorded cluster requires.
 const REQUIRED_POLICY: &str = "cel.yaml";
-
-pub(super) fn list_releases_with(name: &str) -> Vec<PathBuf> {
-    let found: Vec<_> = releases().into_iter().filter(|release| release.join(name).exists()).collect();
-    assert!(!found.is_empty(), "no release has {name}");
-    found
-}
 
 fn find_value(keys: &Keys, prefix: &str) -> Value {
     let (_, value) = keys.iter().find(|(key, _)| key.starts_with(prefix)).expect(prefix);

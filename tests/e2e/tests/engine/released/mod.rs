@@ -10,6 +10,7 @@ mod record;
 mod records;
 mod recoveries;
 pub(crate) mod schemas;
+mod signed;
 mod site;
 mod stored;
 

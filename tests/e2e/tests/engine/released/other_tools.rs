@@ -4,11 +4,12 @@ use std::fs;
 
 use runner_core::refusal::Code;
 use runner_harness::SOON;
+use runner_harness::released::{releases, relocate, renew_checksum, write_private};
 use runner_recovery::Recovery;
 use serde_json::Value;
 
 use super::recoveries::{STATE_FOLDER, assert_contains, find_journal, read_json, save_snapshot};
-use super::site::{Site, releases, relocate, renew_checksum, write_private};
+use super::site::Site;
 
 pub(super) const LAUNCHERS: [&str; 2] = ["systemd", "static-pod"];
 

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use runner_harness::released::{list, list_releases_with, read};
 use runner_harness::repository;
-
-use super::keys::list_releases_with;
-use super::site::{list, read};
 
 /// Ansible ignores a variable that no task reads, so a renamed one would fall back to its default without a word.
 #[test]

@@ -2,8 +2,10 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use flate2::read::GzDecoder;
+use runner_harness::released::{SiteValues, copy_into, list, read, release_folder, write_private};
 use runner_harness::{Registry, SOON, Scratch, Tls, eventually, repository};
 
 use super::events::take_snapshots;
@@ -12,12 +14,9 @@ use super::keys::{copy_policies, read_digests, write_keys};
 use super::other_tools::{LAUNCHERS, recover_other_tools_member};
 use super::records::make_changes;
 use super::recoveries::{STATE_FOLDER, find_journal, lose_quorum, read_json, save_snapshot};
-use super::site::{Site, SiteValues, copy_into, list, read, write_private};
+use super::signed::publish_and_apply;
+use super::site::Site;
 use super::stored::fill_cluster;
-
-fn release_folder() -> PathBuf {
-    std::env::var_os("RECORD_INTO").expect("run tests/released/record.sh").into()
-}
 
 /// Copies what runner has written on the site, unchanged.
 fn save_run(site: &Site, name: &str, mut values: SiteValues) {
@@ -246,4 +245,27 @@ async fn bundles() {
         run_in(scratch.path(), &["plugin", "bundle", &bundle, "--policy", policy]).await;
         copy_into(&scratch.join(bundle), &folder.join("bundles"));
     }
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn signed_policy() {
+    publish_and_apply(&release_folder().join("signed-policy")).await;
+}
+
+#[tokio::test]
+#[ignore = "tests/released/record.sh"]
+async fn killed_copy() {
+    let site = Site::start("process").await;
+    site.stage.cluster.fill(8).await;
+    let mut join = site.spawn("join", &["--seed=always", "--copy-rate=64Ki"]);
+    join.event("copy-progress", "", SOON).await;
+    join.kill();
+
+    let folder = release_folder().join("killed-copy");
+    copy_into(&site.path("state/new/journal"), &folder);
+    write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(site.values().await)));
+    let mut find = Command::new("find");
+    let listed = find.args([".", "-mindepth", "1", "-printf", "%y %P\\n"]).current_dir(&site.stage.node.data_dir).output();
+    write_private(&folder.join("data-dir.txt"), listed.unwrap().stdout);
 }

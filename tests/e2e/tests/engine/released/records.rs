@@ -4,13 +4,14 @@ use std::fs;
 use std::path::PathBuf;
 
 use runner_harness::Scratch;
+use runner_harness::released::{list, read, releases, write_private};
 use serde_json::Value;
 
 use super::events::assert_json_fields_kept;
 use super::files::run_in;
 use super::recoveries::read_json;
 use super::schemas::RECORD;
-use super::site::{Site, list, read, releases, write_private};
+use super::site::Site;
 
 const REFUSING_POLICY: &str = "\
 apiVersion: runner.dev/v1alpha1

@@ -4,13 +4,14 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use runner_harness::released::{SiteValues, copy_into, list, read, releases, relocate, write_private};
 use runner_harness::{SOON, Scratch, assert_serves, eventually, find_etcdutl, running};
 use runner_recovery::Recovery;
 use rustix::process::Signal;
 use serde_json::Value;
 
 use super::events::assert_json_fields_kept;
-use super::site::{Site, SiteValues, copy_into, list, read, releases, relocate, write_private};
+use super::site::Site;
 
 /// The member's folder, in which the journal of a recovery is.
 pub(super) const STATE_FOLDER: &str = "state/new";

@@ -10,9 +10,8 @@ use runner::cluster::{MemberId, Reason};
 use runner::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
 use runner::report::{Json, RunRecord};
 use runner::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind, Word};
+use runner_harness::released::{list, read, releases};
 use serde_json::{Value, json};
-
-use super::site::{list, read, releases};
 
 pub(super) static EVENT: LazyLock<Schema> = LazyLock::new(|| Schema::compile("event"));
 pub(crate) static RECORD: LazyLock<Schema> = LazyLock::new(|| Schema::compile("record"));

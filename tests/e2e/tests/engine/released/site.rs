@@ -1,19 +1,14 @@
 //! The cluster and node on which fixtures are recorded, and on which they are used later.
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use etcd_client::MemberAddOptions;
+use runner_harness::released::{SiteValues, copy_into, list, read, relocate, renew_checksum, write_private};
 use runner_harness::{
-    Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, compiled_cache, eventually, of_minor, repository,
-    running_on,
+    Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, compiled_cache, eventually, of_minor, running_on,
 };
-
-/// The values that differ from one site to another, by what they mean.
-pub(super) type SiteValues = BTreeMap<String, String>;
 
 /// A cluster of one voter, and a node with one of the launchers.
 pub(super) struct Site {
@@ -25,37 +20,6 @@ pub(super) struct Site {
     /// What `values` returns once the cluster cannot be asked.
     remembered: Option<SiteValues>,
     pub(super) stage: Stage,
-}
-
-/// Returns the folder of each release.
-pub(super) fn releases() -> Vec<PathBuf> {
-    let folders: Vec<_> = list(&repository().join("tests/released")).into_iter().filter(|path| path.is_dir()).collect();
-    assert!(folders.len() >= 2, "{folders:?}");
-    folders
-}
-
-pub(super) fn list(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
-    let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
-    paths.sort();
-    paths
-}
-
-pub(super) fn read(path: &Path) -> String {
-    fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
-/// Writes a file with the modes that runner demands, which Git does not keep.
-pub(super) fn write_private(path: &Path, content: impl AsRef<[u8]>) {
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap()).unwrap();
-    fs::write(path, content).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o600)).unwrap();
-}
-
-pub(super) fn copy_into(file: &Path, folder: &Path) -> PathBuf {
-    let copy = folder.join(file.file_name().unwrap());
-    write_private(&copy, fs::read(file).unwrap());
-    copy
 }
 
 /// Returns the cache that all tests share. A recording gets its `own`, because the fixtures would contain the shared one's path.
@@ -244,19 +208,4 @@ pub(super) fn record_kinds(journal: &Path) -> Vec<String> {
         record["record"].as_str().unwrap().to_owned()
     };
     read(journal).lines().map(kind).collect()
-}
-
-/// Returns a recorded file with another site's paths, ports and ids.
-pub(super) fn relocate(file: &Path, values: &SiteValues) -> String {
-    let recorded: SiteValues = serde_json::from_str(&read(&file.with_file_name("site.json"))).unwrap();
-    // Two passes, because a new port may be another one of the old ports.
-    let marked = recorded.iter().fold(read(file), |text, (key, old)| text.replace(old, &format!("<{key}>")));
-    values.iter().fold(marked, |text, (key, new)| text.replace(&format!("<{key}>"), new))
-}
-
-pub(super) fn renew_checksum(line: &str) -> String {
-    let (_, json) = line.split_once(' ').unwrap();
-    let mut checksum = flate2::Crc::new();
-    checksum.update(json.as_bytes());
-    format!("{:08x} {json}\n", checksum.sum())
 }

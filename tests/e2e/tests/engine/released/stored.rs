@@ -8,14 +8,14 @@ use runner::cluster::etcd::EtcdCluster;
 use runner::cluster::{Cluster as _, PolicyKeys, Requirement};
 use runner_core::diagnosis::OldMembers;
 use runner_core::refusal::Code;
+use runner_harness::released::{list_releases_with, read};
 use runner_harness::{Finished, Node, SOON, Spawned, Stage, Tls, newest, running};
 use rustix::process::Signal;
 use serde_json::Value;
 
 use super::events::assert_json_fields_kept;
-use super::keys::{Keys, list_releases_with};
+use super::keys::Keys;
 use super::recoveries::{assert_contains, read_json};
-use super::site::read;
 
 /// Each command that shows what the cluster stores, by the file that has its recorded output.
 const QUERIES: [(&str, &[&str]); 3] =

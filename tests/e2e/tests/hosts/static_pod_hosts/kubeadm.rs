@@ -16,6 +16,8 @@ mod addresses;
 mod later_versions;
 mod other_cluster;
 mod printed_line;
+mod released;
+mod replacement;
 mod settings;
 
 /// kubeadm's phases in a whole join, in order. None of them is run twice, and none is about etcd.
