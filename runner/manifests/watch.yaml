@@ -80,7 +80,7 @@ spec:
       containers:
         - name: watch
           # The name in a release's image archive. It cannot be pulled: import the archive, or name your own copy.
-          image: image.invalid/runner:0.3.0
+          image: image.invalid/runner:0.4.0
           args:
             - watch
             - --all

@@ -169,13 +169,3 @@ pub mod surroundings {
         crate::capabilities::with_response_limit(room, answer).await
     }
 }
-
-/// Imports the paths of test support. `tests/released/` cannot do so in an ordinary test run: with
-/// the feature on, cargo would build this crate and the program a second time.
-#[cfg(test)]
-#[expect(unused_imports, reason = "that the imports compile is the test")]
-mod test_support_paths {
-    use crate as runner;
-
-    include!("../../tests/released/580fe7d/test-support-paths.rs");
-}

@@ -1,8 +1,6 @@
 //! The built program itself, as far as it needs nothing outside. An integration test of this package is also what has cargo build the
 //! program with the features of the tests (`tests/xtask/src/guests/examples.rs`).
 
-mod released;
-
 use std::process::Command;
 
 #[test]

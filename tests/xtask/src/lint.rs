@@ -4,14 +4,12 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{
-    builtins, command_line, context::Context, crates, features, links, linters, process, released_api, say, setup, tiers,
-};
+use crate::{builtins, command_line, context::Context, crates, features, links, linters, process, say, setup, tiers};
 
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 17] = [
+    let checks: [Check; 16] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
             // No other build turns this feature on.
@@ -27,7 +25,6 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
         ("every test is in a tier", tiers::check),
         ("the table of crates", crates::check),
         ("the command line's imports", command_line::check),
-        ("who imports the released API", released_api::check),
         ("links of the pages", links::check),
         ("built-in plugins match their sources", builtins::check),
         ("clippy of rego, which is built for WebAssembly only", |context| {

@@ -27,7 +27,6 @@ mod machine;
 mod node;
 mod parts;
 mod process;
-mod released_api;
 mod say;
 mod scratch;
 mod setup;

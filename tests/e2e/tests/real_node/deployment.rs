@@ -16,7 +16,7 @@ cp --parents --dereference $(ldd "$1" | grep -o '/[^ ]*') root
 tar -cf layer.tar -C root .
 printf '{"os":"linux","architecture":"%s","config":{"Entrypoint":["/runner"]},"rootfs":{"type":"layers","diff_ids":["sha256:%s"]}}' \
     "$(dpkg --print-architecture)" "$(sha256sum layer.tar | cut -d' ' -f1)" >config.json
-echo '[{"Config":"config.json","RepoTags":["image.invalid/runner:0.3.0"],"Layers":["layer.tar"]}]' >manifest.json
+echo '[{"Config":"config.json","RepoTags":["image.invalid/runner:0.4.0"],"Layers":["layer.tar"]}]' >manifest.json
 tar -c manifest.json config.json layer.tar | ctr --namespace k8s.io images import -
 rm -r /run/image
 "#;
