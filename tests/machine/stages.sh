@@ -7,7 +7,7 @@ PATIENCE='--start-timeout 10m --stall-timeout 10m'
 ODD_DIRECTORIES='--data-dir /home/etcd/data --etcd-arg=--wal-dir=/root/wal'
 
 # join_flags N VOTER
-join_flags() { echo "--launcher systemd --advertise-address 10.0.0.$1 --endpoints https://10.0.0.$2:2379 $PATIENCE"; }
+join_flags() { echo "--advertise-address 10.0.0.$1 --endpoints https://10.0.0.$2:2379 $PATIENCE"; }
 
 # add_node N FROM: boots a new node, and gives it the CA.
 add_node() {
@@ -55,7 +55,7 @@ check_stand_in_assumptions() {
 stage_init() {
     new_disk 1
     boot 1
-    run 1 'runner init --launcher systemd --name cp-1 --advertise-address 10.0.0.1 --start-timeout 10m'
+    run 1 'runner init --name cp-1 --advertise-address 10.0.0.1 --start-timeout 10m'
     fetch_client_certificate 1
     expect_voters 1
 
@@ -192,7 +192,7 @@ stage_leave() {
 
 # Needs no cluster, and ends it.
 stage_faults() {
-    local init='runner init --launcher systemd --name cp-1 --advertise-address 10.0.0.1 --start-timeout 10m'
+    local init='runner init --name cp-1 --advertise-address 10.0.0.1 --start-timeout 10m'
     ((${#qemu[@]} == 0)) || destroy "${!qemu[@]}"
     new_disk 1
     boot 1

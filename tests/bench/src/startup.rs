@@ -43,7 +43,7 @@ pub(crate) async fn measure(bench: &Bench, binary: &EtcdBinary, rounds: usize) -
         command.args(["check", "--name", &newcomer.name, "--peer-url", &newcomer.peer_url, "--endpoints", &endpoints]);
         command.args(["--client-url", &newcomer.client_url, "--metrics-url", &newcomer.metrics_url]);
         command.arg("--data-dir").arg(&newcomer.data_dir).arg("--pki-dir").arg(site.cluster.scratch.join("pki"));
-        command.arg("--etcd").arg(&newcomer.binary.path);
+        command.arg("--etcd").arg(&newcomer.binary.path).arg("--launcher=process");
         command.arg("--state-dir").arg(site.cluster.scratch.join("state")).env("RUNNER_CACHE_DIR", &bench.warm_cache);
         if !plugins.is_empty() {
             command.arg("--plugins").args(plugins);

@@ -42,7 +42,9 @@ pub use spawn::{Finished, Spawned, spawn_runner, trust_no_ca};
 pub use stage::{CHEAP_LOGIN_FLAG, SOON, Stage, assert_serves, count_leftover_keys, processes_of};
 pub use systemd::Systemd;
 pub use tier::{is_full_tier, minors_of_tier, require_part, versions_of_tier};
-pub use tls::{ClientFiles, Tls, TlsFiles, write_ca, write_for_servers_only, write_member, write_member_at, write_node};
+pub use tls::{
+    ClientFiles, Tls, TlsFiles, set_ca_end, write_ca, write_for_servers_only, write_member, write_member_at, write_node,
+};
 pub use wait::eventually;
 
 mod at_once;

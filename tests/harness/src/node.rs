@@ -33,6 +33,8 @@ pub struct Node {
     pub state_dir: PathBuf,
     /// The value of `--pki-dir`.
     pub pki_dir: PathBuf,
+    /// The value of `--launcher`, or `None` to leave the choice to runner.
+    pub launcher: Option<&'static str>,
 }
 
 impl Node {
@@ -50,6 +52,7 @@ impl Node {
             data_dir: folder.join("data"),
             state_dir: folder.join("state"),
             pki_dir: folder.join("pki"),
+            launcher: Some("process"),
         }
     }
 
@@ -212,6 +215,8 @@ impl Node {
 
     fn with_member(&self, mut command: Command) -> Command {
         command.args(["--name", &self.name, "--advertise-address", &self.address.to_string()]);
+        // A test's machine has no systemd to spare. A later `--launcher` replaces this one.
+        command.args(self.launcher.map(|kind| format!("--launcher={kind}")));
         command.args(["--metrics-url", &self.metrics_url]);
         command.args(["--peer-port", &self.peer_port.to_string(), "--client-port", &self.client_port.to_string()]);
         command.arg("--data-dir").arg(&self.data_dir).arg("--etcd").arg(&self.binary.path);

@@ -137,6 +137,19 @@ pub fn write_node(ca: &Path, folder: &Path, name: &str, addresses: &[IpAddr]) {
     write_leaf(&issuer, folder, "healthcheck-client", "kube-etcd-healthcheck-client", &[Eku::ClientAuth], &[]);
 }
 
+/// Signs the CA in `folder` again, with its name and its key, so that it expires in so many days. Creates the key if there is none.
+pub fn set_ca_end(folder: &Path, days: u32) {
+    fs::create_dir_all(folder).expect("the folder can be made");
+    let pair =
+        fs::read_to_string(folder.join("ca.key")).map_or_else(|_| key(), |pem| KeyPair::from_pem(&pem).expect("a key"));
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let now = std::time::UNIX_EPOCH.elapsed().expect("a clock after 1970");
+    params.not_after = rcgen::date_time_ymd(1970, 1, 1) + now + std::time::Duration::from_secs(24 * 3600) * days;
+    fs::write(folder.join("ca.crt"), params.self_signed(&pair).expect("parameters that work").pem()).expect("a folder");
+    crate::released::write_private(&folder.join("ca.key"), pair.serialize_pem());
+}
+
 /// Replaces `server.{crt,key}` in `folder` by a pair without `clientAuth`, from the CA in `ca`.
 pub fn write_for_servers_only(ca: &Path, folder: &Path) {
     let read = |file: &str| fs::read_to_string(ca.join(file)).unwrap_or_else(|e| panic!("{file}: {e}"));

@@ -25,7 +25,7 @@ pub use process::ProcessLauncher;
 pub use quota::ClusterQuota;
 pub use static_pod::{PodPatch, StaticPodLauncher, listen_client_urls};
 pub use supervise::MemberExit;
-pub use systemd::SystemdLauncher;
+pub use systemd::{SystemdLauncher, check_systemd_usable};
 pub use timings::warn_of_missing_timings;
 pub use unmanaged::UnmanagedLauncher;
 pub use url::{listens_here, source_toward};

@@ -68,7 +68,8 @@ mod tests {
         let before = resolve();
 
         let client = list_certificates(&pki).remove(0);
-        client.prepare_renewal().unwrap().install().unwrap();
+        fs::remove_file(&client.path).unwrap();
+        pki.issue_client().unwrap();
         let renewed = pem::certificates(&client.path).unwrap();
         assert_ne!(renewed, before);
         assert_eq!(resolve(), renewed);

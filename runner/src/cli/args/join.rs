@@ -61,30 +61,22 @@ pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
     }
 }
 
-/// Warns of a member that would not outlast a reboot, unless the operator has chosen that.
-pub(crate) fn warn_unsupervised(args: &JoinArgs, context: &Context) {
-    if args.launcher.is_process_by_default(&context.defaults) {
-        context.print_warning(
-            "etcd will run as a plain process, so nothing restarts this voter after a reboot; pass --launcher systemd or static-pod, or \
-             --launcher process if that is meant",
-        );
-    }
-}
-
 impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
     /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
     pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
-        let defaults = &self.resolve_defaults(api.as_ref(), context).await?;
+        let mut defaults = self.resolve_defaults(api.as_ref(), context).await?;
         let plain = self.cluster.trust.plain();
-        let member = self.member.resolve(defaults, plain)?;
+        let member = self.member.resolve(&defaults, plain)?;
+        let state = self.state.resolve(&defaults)?.member(&member.planned.name);
+        let kind = self.launcher.choose(&mut defaults, &state, &member.data_dir).await?;
+        let defaults = &defaults;
         let kubernetes = self.cluster.kubernetes.settings(defaults, &member.planned.name, self.mark_control_plane)?;
-        let external = self.launcher.kind(defaults) == LauncherKind::External;
+        let external = kind == LauncherKind::External;
         let chosen = self.read_policy(defaults, external)?;
         let limits = chosen.limits;
-        let state = self.state.resolve(defaults)?.member(&member.planned.name);
         let has_data = member.data_dir.join("member").is_dir();
         if has_data {
             state.check_same_address(&member.planned.peer_urls)?;
@@ -97,7 +89,8 @@ impl JoinArgs {
         let pki = (!plain.all()).then(|| member.planned.require_hosts(self.cluster.trust.pki(defaults)));
         let issuer = pki.map(|pki| Issuer::new(pki, purpose, !plain.peers)).transpose()?;
         let pki = issuer.as_ref().map(|issuer| issuer.pki.clone());
-        let (mut launcher, mut notes) = self.launcher.resolve(defaults, &member, pki.as_ref(), state.log_file(), true)?;
+        let (mut launcher, mut notes) =
+            self.launcher.resolve(kind, defaults, &member, pki.as_ref(), state.log_file(), true)?;
         seal::check_may_lift(&launcher, defaults).await?;
         self.seed.check(limits.seed, &launcher)?;
         notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
@@ -230,8 +223,14 @@ mod tests {
     async fn prepared(folder: &Path, more: &[&str]) -> Result<Prepared, Failure> {
         let below = |flag: &str, name: &str| format!("--{flag}={}", folder.join(name).display());
         let paths = [below("pki-dir", "pki"), below("state-dir", "state"), below("data-dir", "data")];
-        let fixed =
-            ["--name=n1", "--advertise-address=127.0.0.1", "--etcd=/bin/sh", "--kubernetes=off", "--endpoints=127.0.0.1:1"];
+        let fixed = [
+            "--name=n1",
+            "--advertise-address=127.0.0.1",
+            "--etcd=/bin/sh",
+            "--launcher=process",
+            "--kubernetes=off",
+            "--endpoints=127.0.0.1:1",
+        ];
         let line =
             std::iter::once("runner").chain(paths.iter().map(String::as_str)).chain(fixed).chain(more.iter().copied());
         let global = Global { output: Output::Text, color: ColorChoice::Never, verbose: 0 };

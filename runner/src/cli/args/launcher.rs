@@ -8,14 +8,16 @@ use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
 use runner_node::defaults::Defaults;
 use runner_node::paths::absolute;
+use runner_node::setup::default_launcher;
 use runner_node::setup::launcher::ChosenLauncher;
+use runner_node::state::MemberState;
 use runner_tls::pki::Pki;
 
 use super::member::MemberSettings;
 use super::word::{word, word_with_hidden};
 
 const LAUNCHER_HELP: [&str; 4] = [
-    "A separate process that outlives this command",
+    "A separate process, which nothing restarts after a crash or a reboot",
     "The kubelet, as a static pod with a manifest like kubeadm's",
     "systemd, as a unit",
     "You or another program: the command prints the exact flags and waits for the member to appear",
@@ -30,8 +32,8 @@ pub(crate) fn hide_external(launcher: clap::Arg) -> clap::Arg {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Launcher")]
 pub(crate) struct LauncherArgs {
-    /// Who starts the member's etcd [default: process]
-    #[arg(long, value_parser = word::<LauncherKind>(&LAUNCHER_HELP))]
+    /// Who starts the member's etcd [default: static-pod on a kubeadm node, else systemd]
+    #[arg(long, overrides_with = "launcher", value_parser = word::<LauncherKind>(&LAUNCHER_HELP))]
     launcher: Option<LauncherKind>,
     /// The image of a static pod's etcd, for example registry.k8s.io/etcd:3.6.5-0
     #[arg(long, value_name = "REF")]
@@ -55,15 +57,35 @@ pub(crate) struct LauncherArgs {
 }
 
 impl LauncherArgs {
-    /// Returns the kind of launcher.
-    pub(crate) fn kind(&self, defaults: &Defaults) -> LauncherKind {
-        self.launcher.unwrap_or(defaults.launcher)
+    /// Returns the launcher that the command line or the profile names.
+    pub(crate) fn named(&self, defaults: &Defaults) -> Option<LauncherKind> {
+        self.launcher.or(defaults.launcher)
     }
 
-    /// Whether the member becomes a plain process only because neither the command line nor the profile names a launcher.
-    pub(crate) fn is_process_by_default(&self, defaults: &Defaults) -> bool {
-        let of_profile = defaults.profile.as_ref().is_some_and(|file| file.profile.launcher.kind.is_some());
-        self.launcher.is_none() && !of_profile && defaults.launcher == LauncherKind::Process
+    /// Returns the named launcher, or else the default for this member, whose settings then go into `defaults`.
+    pub(crate) async fn choose(
+        &self,
+        defaults: &mut Defaults,
+        state: &MemberState,
+        data_dir: &Path,
+    ) -> Result<LauncherKind, Failure> {
+        if let Some(kind) = self.named(defaults) {
+            return Ok(kind);
+        }
+        if let Some(folder) = &self.unit_dir {
+            defaults.unit_dir = absolute(folder.clone());
+        }
+        if let Some(name) = &self.unit_name {
+            defaults.unit_name.clone_from(name);
+        }
+        default_launcher::choose(defaults, state, data_dir).await
+    }
+
+    /// Chooses the launcher `process`, unless another one is named. Returns whether it is `process` now.
+    pub(crate) fn default_to_process(&mut self, defaults: &Defaults) -> bool {
+        let kind = self.named(defaults).unwrap_or(LauncherKind::Process);
+        self.launcher = Some(kind);
+        kind == LauncherKind::Process
     }
 
     /// Whether the command line names an image.
@@ -76,13 +98,13 @@ impl LauncherArgs {
     /// operator should know.
     pub(crate) fn resolve(
         &self,
+        kind: LauncherKind,
         defaults: &Defaults,
         member: &MemberSettings,
         pki: Option<&Pki>,
         log_file: PathBuf,
         existing: bool,
     ) -> Result<(ChosenLauncher, Vec<Finding>), Failure> {
-        let kind = self.kind(defaults);
         self.refuse_strangers(kind)?;
         if kind == LauncherKind::External {
             let version = self.etcd_version.clone();

@@ -24,15 +24,14 @@ use crate::cli::print::table::print_table;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Renew the certificates that runner issued on this node, with the same keys and names; needs no restart and no
-    /// quorum
+    /// Extend the certificates that runner issued on this node until their CA expires; needs no restart and no quorum
     Renew(RenewArgs),
 }
 
 /// Arguments of `runner certs renew`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RenewArgs {
-    /// Renew only those that end within this time, for example `30d` from a daily timer [default: all]
+    /// Renew only those that expire within this time, for example `30d` [default: all]
     #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration)]
     within: Option<Duration>,
     /// List when each certificate ends and what would be done; changes nothing

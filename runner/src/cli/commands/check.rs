@@ -1,6 +1,6 @@
 //! `runner check`
 
-use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
+use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::wiring::trial::{NodeRole, check};
 
@@ -17,9 +17,7 @@ pub(crate) struct Args {
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let prepared = match args.role {
-        NodeRole::ControlPlane => {
-            args.join.prepare(false, context).await.inspect(|_| warn_unsupervised(&args.join, context))?
-        }
+        NodeRole::ControlPlane => args.join.prepare(false, context).await?,
         NodeRole::Worker => args.join.prepare_for_worker(&context.defaults).await?,
     };
     Ok(check(prepared, args.role, context).await?.into())

@@ -45,11 +45,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
-    if args.launcher.kind(&context.defaults) == LauncherKind::External {
-        return Err(Failure::bad_input("runner must start the first member of a cluster itself")
-            .hint("pass --launcher process, static-pod or systemd"));
-    }
-    let defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
+    let mut defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
     args.trust.check()?;
     let plain = args.trust.plain();
     let member = args.member.resolve(&defaults, plain)?;
@@ -59,8 +55,13 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let state = args.state.resolve(&defaults)?.member(&planned.name);
     init::refuse_unfinished(&state, planned)?;
+    let kind = args.launcher.choose(&mut defaults, &state, &member.data_dir).await?;
+    if kind == LauncherKind::External {
+        return Err(Failure::bad_input("runner must start the first member of a cluster itself")
+            .hint("pass --launcher process, static-pod or systemd"));
+    }
     let pki = (!plain.all()).then(|| planned.require_hosts(args.trust.pki(&defaults)));
-    let (chosen, notes) = args.launcher.resolve(&defaults, &member, pki.as_ref(), state.log_file(), false)?;
+    let (chosen, notes) = args.launcher.resolve(kind, &defaults, &member, pki.as_ref(), state.log_file(), false)?;
     notes.iter().for_each(|note| context.printer.print_warning(&note.message));
     args.trust.check_ca(pki.as_ref())?;
     let founding = Founding {

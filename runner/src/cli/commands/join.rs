@@ -1,13 +1,12 @@
 //! `runner join`
 
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::terms::LauncherKind;
 use runner_core::workflow::plan_standby;
 use runner_launch::MemberExit;
 use runner_node::member::process::supervise;
 use runner_node::setup::launcher::ChosenLauncher;
 
-use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
+use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 use crate::cli::wiring::trial::try_plan;
@@ -28,16 +27,13 @@ pub(crate) struct Args {
     dry_run: bool,
 }
 
-pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
-    if args.supervise && args.join.launcher.kind(&context.defaults) != LauncherKind::Process {
+pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+    if args.supervise && !args.join.launcher.default_to_process(&context.defaults) {
         return Err(Failure::bad_input("--supervise works only with --launcher process")
             .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
     }
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(!args.dry_run, context).await?;
-    if !args.supervise {
-        warn_unsupervised(&args.join, context);
-    }
     if args.standby {
         prepared.plan = plan_standby(prepared.plan);
     }

@@ -76,7 +76,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
 
     let name = program.path.display().to_string();
     let mut defaults = context.defaults.clone();
-    defaults.launcher = LauncherKind::StaticPod;
+    defaults.launcher = Some(LauncherKind::StaticPod);
     defaults.node.advertise_address = Some(Ipv4Addr::UNSPECIFIED.into());
     let member = args.join.member.resolve(&layered(&defaults, &documents), args.join.cluster.trust.plain())?;
     let mut own = args.line.remove_from(own_arguments(typed_words(context)));
@@ -92,7 +92,8 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     // other members run.
     let by_endpoints = args.join.cluster.has_endpoints();
     let untold = documents.cluster.is_some() || by_endpoints;
-    let named_image = args.join.launcher.image_given() || args.join.launcher.kind(&defaults) != LauncherKind::StaticPod;
+    let named_image =
+        args.join.launcher.image_given() || args.join.launcher.named(&defaults) != Some(LauncherKind::StaticPod);
     if args.print && untold && !named_image {
         own.extend(image(&program, documents.cluster.as_ref()).await?.map(|image| format!("--image={image}")));
     }

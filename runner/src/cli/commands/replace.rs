@@ -7,7 +7,7 @@ use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
 use crate::cli::args::departure::DepartureArgs;
-use crate::cli::args::join::{JoinArgs, warn_insecure, warn_unsupervised};
+use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::policy_notes::print_policy_notes;
@@ -73,10 +73,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
 
 async fn prepare_this_node(args: &Args, context: &Context) -> Result<Prepared, Failure> {
     match args.join.prepare(!args.dry_run, context).await {
-        Ok(prepared) => {
-            warn_unsupervised(&args.join, context);
-            Ok(prepared)
-        }
+        Ok(prepared) => Ok(prepared),
         // With etcdctl, people replace a member from a healthy node.
         Err(mut failure) if context.defaults.data_dir.join("member").is_dir() => {
             failure

@@ -22,7 +22,7 @@ pub(crate) fn with_defaults(command: Command, defaults: &Defaults) -> Command {
     let built_in = Defaults::built_in();
     let everywhere = changed(&built_in, defaults);
     let mut with_pod = built_in.clone();
-    with_pod.launcher = LauncherKind::StaticPod;
+    with_pod.launcher = Some(LauncherKind::StaticPod);
     let pod: Vec<_> = changed(&built_in, &with_pod);
     let others: Vec<_> = everywhere.iter().filter(|(flag, ..)| *flag != "launcher").cloned().collect();
     command.mut_subcommands(move |inner| match inner.get_name() == KUBEADM_JOIN {
@@ -75,7 +75,7 @@ fn texts(d: &Defaults) -> Vec<(&'static str, String)> {
         ("peer-port", d.peer_port.to_string()),
         ("client-port", d.client_port.to_string()),
         ("metrics-url", d.metrics_url.clone()),
-        ("launcher", d.launcher.to_string()),
+        ("launcher", d.describe_launcher().to_owned()),
         ("manifests-dir", named(d.manifests_dir.as_deref(), kubelets)),
         ("kubelet-config", path(&d.kubelet_config)),
         ("unit-name", d.unit_name.clone()),
@@ -123,7 +123,7 @@ mod tests {
     fn the_help_says_what_a_profile_says() {
         let defaults = Defaults {
             peer_port: 12380,
-            launcher: LauncherKind::Systemd,
+            launcher: Some(LauncherKind::Systemd),
             unit_dir: "/run/units".into(),
             node_policy: Some("/etc/acme/policy.yaml".into()),
             ..Defaults::built_in()
@@ -142,6 +142,6 @@ mod tests {
     fn kubeadm_s_way_is_a_static_pod() {
         let command = with_defaults(Cli::command(), &Defaults::built_in());
         assert!(help(&command, KUBEADM_JOIN, "launcher").ends_with("[default: static-pod]"));
-        assert!(help(&command, "join", "launcher").ends_with("[default: process]"));
+        assert!(help(&command, "join", "launcher").ends_with("[default: static-pod on a kubeadm node, else systemd]"));
     }
 }

@@ -72,6 +72,8 @@ pub(super) fn build_command(runner: &Path, site: &Site<'_>, words: &[&str]) -> C
     command.args(site.flags.iter().map(|flag| format!("--etcd-arg={flag}")));
     if let Some(supervisor) = &site.supervisor {
         supervisor.serve(&mut command, newcomer);
+    } else {
+        command.arg("--launcher=process");
     }
     site.host.map(|host| host.command(&command)).unwrap_or(command)
 }

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use runner_harness::{
-    EtcdBinary, Finished, Load, Node, SOON, Scratch, Spawned, Stage, Tls, at_once, every_minor, guest, newest, trust_no_ca,
+    EtcdBinary, Finished, Load, Node, SOON, Scratch, Spawned, Tls, at_once, every_minor, guest, newest, trust_no_ca,
     versions_of_tier,
 };
 use serde_json::Value;
@@ -296,19 +296,4 @@ async fn tls_may_be_for_one_kind_of_urls() {
             assert!(urls.iter().zip(schemes).all(|(url, scheme)| url.starts_with(&format!("{scheme}://"))), "{list}");
         }
     }
-}
-
-#[tokio::test]
-async fn a_plain_process_that_nobody_has_asked_for_is_warned_of() {
-    const WARNING: &str = "nothing restarts this voter after a reboot";
-    let stage = Stage::set(1, &newest(), Tls::Off).await;
-    let profile = "apiVersion = \"runner.dev/v1alpha1\"\nname = \"plain\"\n[launcher]\nkind = \"process\"\n";
-    let profile = format!("--profile={}", stage.cluster.scratch.write("profile.toml", profile).display());
-    for choice in ["--launcher=process", &profile] {
-        let mut check = stage.node.check(&stage.cluster.endpoints());
-        check.arg(choice);
-        assert!(!done(check).await.stderr.contains(WARNING), "{choice}");
-    }
-
-    assert!(stage.joined_with(&[]).await.expect_code(0).stderr.contains(WARNING));
 }

@@ -6,7 +6,9 @@ use std::path::Path;
 
 use runner::pipeline::{Journal, JournalState, Record};
 use runner::tls::{ClientTls, pem};
-use runner_harness::{EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Tls, every_minor, newest, running_on, write_node};
+use runner_harness::{
+    EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Tls, every_minor, newest, running_on, set_ca_end, write_node,
+};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio_rustls::rustls::ClientConnection;
@@ -32,7 +34,10 @@ fn fetch_serial(node: &Node, port: u16) -> Vec<u8> {
 
 async fn renew_beside(scratch: &Scratch, binary: &EtcdBinary) -> Node {
     let node = Node::plan(scratch, "n1", binary, Tls::On);
+    // The certificates get the CA's first end, so they last a year, as those of 0.3.0 do.
+    set_ca_end(&node.pki_dir.join("etcd"), 365);
     Spawned::start(node.init()).finish(SOON).await.expect_code(0);
+    set_ca_end(&node.pki_dir.join("etcd"), 3650);
     let fetch_serials = || [node.client_port, node.peer_port].map(|port| fetch_serial(&node, port));
     let processes = running_on(&node.data_dir);
     let before = fetch_serials();
@@ -52,6 +57,8 @@ async fn renew_beside(scratch: &Scratch, binary: &EtcdBinary) -> Node {
     let after = fetch_serials();
     assert!(after[0] != before[0] && after[1] != before[1], "etcd {}", binary.version);
     assert_eq!((processes.len(), running_on(&node.data_dir)), (1, processes));
+    assert_eq!(collect(&renew(&node, &["--within=3600d"]).await.expect_code(0), "action"), ["not-due"; 4]);
+    assert_eq!(collect(&renew(&node, &[]).await.expect_code(0), "action"), ["not-due"; 4]);
     node.client().await.put("written", "with the renewed client certificate", None).await.unwrap();
     node
 }
@@ -69,6 +76,7 @@ async fn a_running_member_serves_its_renewed_certificates() {
     for file in fs::read_dir(node.pki_dir.join("etcd")).unwrap().flatten() {
         fs::copy(file.path(), copy.join("etcd").join(file.file_name())).unwrap();
     }
+    set_ca_end(&copy.join("etcd"), 4000);
     let begun = Journal::peek(&journal).unwrap().unwrap().state;
     write_journal_with_other_folder(&begun, &stale, &copy);
     let unseen = renew(&stale, &[]).await.expect_code(16);

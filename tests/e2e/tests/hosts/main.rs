@@ -1,5 +1,6 @@
 //! Tests with hosts: their networks, static pods, systemd, and the profiles of distributions.
 
+mod default_launcher;
 mod existing;
 mod fence;
 mod installed;

@@ -112,7 +112,14 @@ async fn a_node_with_two_networks_joins_at_the_members_one() {
     }
     let join = async |address: &str| {
         let mut command = scene.node.command("join");
-        command.args(["--name=cp-2", "--endpoints", &scene.voter.client_url(), "--advertise-address", address]);
+        command.args([
+            "--launcher=process",
+            "--name=cp-2",
+            "--endpoints",
+            &scene.voter.client_url(),
+            "--advertise-address",
+            address,
+        ]);
         command.arg("--etcd").arg(&scene.node.binary.path);
         command.arg("--data-dir").arg(&scene.node.data_dir).arg("--pki-dir").arg(&scene.node.pki_dir);
         Spawned::start(scene.host.command(&command)).finish(SOON).await
@@ -122,7 +129,9 @@ async fn a_node_with_two_networks_joins_at_the_members_one() {
 
     let config = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\ncontrolPlane: {}\n";
     let mut command = scene.node.command("join");
-    command.args(["--name=cp-2", "--endpoints", &scene.voter.client_url(), "--etcd"]).arg(&scene.node.binary.path);
+    command
+        .args(["--launcher=process", "--name=cp-2", "--endpoints", &scene.voter.client_url(), "--etcd"])
+        .arg(&scene.node.binary.path);
     command.arg("--data-dir").arg(&scene.node.data_dir).arg("--pki-dir").arg(&scene.node.pki_dir);
     command.arg("--config").arg(scene.scratch.write("join.yaml", config));
     let refused = Spawned::start(scene.host.command(&command)).finish(SOON).await.expect_code(2);

@@ -45,6 +45,7 @@ impl Scene {
     async fn run(&self, subcommand: &str, config: Option<&str>, args: &[&str]) -> Finished {
         let node = &self.stage.node;
         let mut command = node.command(subcommand);
+        command.arg("--launcher=process");
         command.args(["--name", &node.name, "--advertise-address=127.0.0.1", "--metrics-url", &node.metrics_url]);
         command.args(["--peer-url", &node.peer_url(), "--client-url", &node.client_url()]).args(args);
         command.arg("--etcd").arg(&node.binary.path).arg("--pki-dir").arg(&node.pki_dir);

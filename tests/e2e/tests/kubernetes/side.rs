@@ -47,8 +47,7 @@ impl Scene {
         command.args(["--peer-port", &node.peer_port.to_string(), "--client-port", &node.client_port.to_string()]);
         command.arg("--data-dir").arg(&node.data_dir).arg("--etcd").arg(&node.binary.path);
         command.arg("--pki-dir").arg(&node.pki_dir).arg("--kubeconfig").arg(kubeconfig).args(["--output", "json"]);
-        // The timings of the tests' voters.
-        command.args(["--etcd-arg=--heartbeat-interval=50", "--etcd-arg=--election-timeout=500"]);
+        command.arg("--launcher=process");
         command
     }
 

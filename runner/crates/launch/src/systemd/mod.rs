@@ -1,6 +1,7 @@
 //! etcd as a unit of this node's systemd.
 
 pub use launcher::SystemdLauncher;
+pub use systemctl::check_systemd_usable;
 
 pub(super) mod drop_ins;
 mod edit;

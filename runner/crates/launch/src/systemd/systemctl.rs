@@ -144,6 +144,21 @@ pub(crate) async fn read_properties(unit: &str, further: &str) -> Result<Propert
     systemctl(&["show", &format!("--property={state},{further}"), unit], ANSWER).await.map(Properties::new)
 }
 
+/// Checks that systemd answers, and that this user may put a unit into `unit_dir`.
+///
+/// # Errors
+/// Says which of them is not so.
+pub async fn check_systemd_usable(unit_dir: &Path) -> Result<(), Problem> {
+    // In a chroot, systemctl ignores the command and succeeds.
+    if show("init.scope").await?.active.is_empty() {
+        return Err(Problem::new("systemd does not run"));
+    }
+    match rustix::fs::access(unit_dir, rustix::fs::Access::WRITE_OK) {
+        Ok(()) | Err(rustix::io::Errno::NOENT) => Ok(()),
+        Err(error) => Err(format!("systemd's directory {} cannot be written: {error}", unit_dir.display()).into()),
+    }
+}
+
 /// Returns the names of the units that match the pattern, and that systemd has in memory.
 pub(crate) async fn list_loaded(pattern: &str) -> Vec<String> {
     let text = systemctl(&["list-units", "--all", "--full", "--plain", "--no-legend", pattern], ANSWER).await;

@@ -39,8 +39,8 @@ pub struct Defaults {
     pub client_port: u16,
     /// The URL at which the member serves its metrics.
     pub metrics_url: String,
-    /// Who starts the member.
-    pub launcher: LauncherKind,
+    /// Who starts the member. `None` leaves the choice to [`crate::setup::default_launcher`].
+    pub launcher: Option<LauncherKind>,
     /// The folder in which the kubelet looks for static pods. `None` uses the one in the kubelet's configuration.
     pub manifests_dir: Option<PathBuf>,
     /// The kubelet's configuration.
@@ -109,7 +109,7 @@ impl Defaults {
         }
     }
 
-    /// Returns the built-in defaults: a node in kubeadm's layout, with etcd as a process.
+    /// Returns the built-in defaults: a node in kubeadm's layout.
     pub fn built_in() -> Self {
         Self {
             pki_dir: PathBuf::from("/etc/kubernetes/pki"),
@@ -118,7 +118,7 @@ impl Defaults {
             peer_port: 2380,
             client_port: 2379,
             metrics_url: "http://127.0.0.1:2381".to_owned(),
-            launcher: LauncherKind::Process,
+            launcher: None,
             manifests_dir: None,
             kubelet_config: PathBuf::from(KUBELET_CONFIG),
             unit_name: "etcd".to_owned(),
@@ -145,6 +145,11 @@ impl Defaults {
             distribution: Distribution::runner(),
             profile: None,
         }
+    }
+
+    /// Returns the default launcher, as the help shows it.
+    pub fn describe_launcher(&self) -> &'static str {
+        self.launcher.map_or("static-pod on a kubeadm node, else systemd", LauncherKind::name)
     }
 
     /// Returns the name under which users call the program.

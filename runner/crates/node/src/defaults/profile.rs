@@ -36,7 +36,7 @@ impl Defaults {
         if let Some(port) = ports.metrics {
             self.metrics_url = format!("http://127.0.0.1:{port}");
         }
-        self.launcher = launcher.kind.unwrap_or(self.launcher);
+        self.launcher = launcher.kind.or(self.launcher);
         self.node.image = launcher.image.clone().or(self.node.image);
         self.unit_name = launcher.unit_name.as_ref().map_or(self.unit_name, |name| name.0.clone());
         let mut kubernetes = self.kubernetes;
@@ -159,13 +159,13 @@ mod tests {
     #[test]
     fn every_shipped_profile_can_be_used() {
         let k3s = on_top("k3s.toml", include_str!("../../../../profiles/k3s.toml"));
-        assert_eq!(k3s.launcher, LauncherKind::External);
+        assert_eq!(k3s.launcher, Some(LauncherKind::External));
         assert_eq!((k3s.pki_layout.peer_ca.as_deref(), k3s.pki_layout.apiserver), (Some("etcd/peer-ca"), None));
         let rke2 = on_top("rke2.toml", include_str!("../../../../profiles/rke2.toml"));
-        assert_eq!(rke2.launcher, LauncherKind::StaticPod);
+        assert_eq!(rke2.launcher, Some(LauncherKind::StaticPod));
         assert_eq!(rke2.manifests_dir, Some(PathBuf::from("/var/lib/rancher/rke2/agent/pod-manifests")));
         let vm = on_top("vm.toml", include_str!("../../../../profiles/vm.toml"));
-        assert_eq!((vm.launcher, vm.pki_layout.ca.as_str()), (LauncherKind::Systemd, "ca"));
+        assert_eq!((vm.launcher, vm.pki_layout.ca.as_str()), (Some(LauncherKind::Systemd), "ca"));
     }
 
     const HEAD: &str = "apiVersion = \"runner.dev/v1alpha1\"\nname = \"acme\"\n";

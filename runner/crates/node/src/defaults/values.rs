@@ -27,7 +27,7 @@ impl Defaults {
         let client = files.client_tls().cert.filter(|_| self.pki_files.client.is_some() || self.pki_files.server.is_some());
         let kubelet = || format!("staticPodPath of {}", self.kubelet_config.display());
         let mut timeouts = self.timeouts;
-        if self.launcher == LauncherKind::External {
+        if self.launcher == Some(LauncherKind::External) {
             timeouts.start = self.start_elsewhere;
         }
         let timeouts = timeouts.named().map(|(name, timeout)| (format!("timeouts.{name}"), time(timeout)));
@@ -44,7 +44,7 @@ impl Defaults {
             ("ports.peer", self.peer_port.to_string()),
             ("ports.client", self.client_port.to_string()),
             ("ports.metrics", self.metrics_url.clone()),
-            ("launcher.kind", self.launcher.name().to_owned()),
+            ("launcher.kind", self.describe_launcher().to_owned()),
             ("launcher.image", self.node.image.clone().unwrap_or_else(|| "none".to_owned())),
             ("launcher.unitName", self.unit_name.clone()),
             ("launcher.unitDir", path(&self.unit_dir)),

@@ -86,7 +86,7 @@ impl Installer {
     }
 }
 
-fn is_kubeadm_node(defaults: &Defaults) -> bool {
+pub(crate) fn is_kubeadm_node(defaults: &Defaults) -> bool {
     defaults.kubeconfig.with_file_name("manifests").join("kube-apiserver.yaml").exists()
 }
 

@@ -1,6 +1,7 @@
 //! The configuration that a run keeps in its journal, and the services that are made of it.
 
 pub mod certificates;
+pub mod default_launcher;
 pub mod etcd_user;
 pub mod issuer;
 pub mod launcher;

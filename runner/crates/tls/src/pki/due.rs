@@ -7,8 +7,11 @@ use jiff::Timestamp;
 use runner_core::Problem;
 use runner_core::runner;
 
-use super::renew::{Inspection, NodeCertificate};
+use super::renew::{Inspection, NodeCertificate, REPLACE_CA_HINT};
 use super::served::is_served_at;
+
+/// A CA that expires within this time needs the operator's attention, because runner cannot replace it.
+const CA_NOTICE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// What to renew.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +29,7 @@ pub enum Action {
     Renewed,
     /// It would have been replaced, but for the dry run.
     WouldRenew,
-    /// It does not end soon enough.
+    /// It does not expire soon enough, or it already lasts as long as its CA.
     NotDue,
     /// It is due, and could not be renewed.
     CannotRenew,
@@ -92,13 +95,19 @@ impl Entry {
         if request.within.is_some_and(|window| !before.ends_within(window)) {
             return Ok(Action::NotDue);
         }
-        let renewal = certificate.prepare_renewal()?;
+        let (path, ca) = (certificate.path.display(), certificate.ca.display());
+        let Some(renewal) = certificate.prepare_renewal()? else {
+            if !before.ends_within(CA_NOTICE) {
+                return Ok(Action::NotDue);
+            }
+            let text = format!("{path} cannot be extended: its CA {ca} expires by {}", before.not_after);
+            return Err(Problem::new(text).hint(REPLACE_CA_HINT));
+        };
         if !request.is_dry_run {
             renewal.install()?;
         }
         self.new_end = Some(renewal.not_after);
-        if renewal.ends_with_ca {
-            let ca = certificate.ca.display();
+        if (Inspection { not_after: renewal.not_after, ..before }).ends_within(CA_NOTICE) {
             self.warnings
                 .push(format!("the CA {ca} ends at {}, and its certificates with it: replace it", renewal.not_after));
         }

@@ -19,9 +19,8 @@ use super::{PkiError, key, serial};
 use crate::pem;
 use runner_core::clock;
 
-/// kubeadm's default validity periods.
+/// kubeadm's default validity of a CA.
 const CA_DAYS: u32 = 3650;
-pub(super) const LEAF_DAYS: u32 = 365;
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How far certificates are backdated, for hosts whose clocks are a little slow. kubeadm's CertificateBackdate is the
 /// same.
@@ -43,7 +42,7 @@ pub(super) fn authority(pair: &KeyPair) -> Result<String, PkiError> {
         alternative_names: vec!["etcd-ca".into()],
         serves: false,
     };
-    let mut params = params(&usage, CA_DAYS)?;
+    let mut params = params(&usage, since_epoch() + DAY * CA_DAYS)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages =
         vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyEncipherment, KeyUsagePurpose::KeyCertSign];
@@ -60,8 +59,8 @@ pub(super) struct Authority {
     subject: Vec<u8>,
     /// Whether the certificate has an identifier for its key.
     identified: bool,
-    /// When the certificate expires, in seconds since 1970.
-    until: Option<u64>,
+    /// When the certificate expires, as the time since 1970.
+    until: Duration,
 }
 
 impl Authority {
@@ -94,7 +93,7 @@ impl Authority {
             cert: cert.clone(),
             subject: parsed.subject().as_raw().to_vec(),
             identified: identifier.is_some(),
-            until: u64::try_from(parsed.validity().not_after.timestamp()).ok(),
+            until: Duration::from_secs(u64::try_from(parsed.validity().not_after.timestamp()).unwrap_or(0)),
             issuer: Issuer::new(params, pair),
         })
     }
@@ -104,17 +103,16 @@ impl Authority {
         &self.cert
     }
 
-    /// Issues a certificate for the key, as PEM. It is valid for this number of days, or as long as the CA.
+    /// Issues a certificate for the key, as PEM. It is valid as long as the CA, or for at most `max_days`.
+    ///
+    /// The CA's key is on the same node, so a shorter life would protect nothing, and an expiry stops the cluster.
     ///
     /// # Errors
     /// If other members would refuse the certificate, for example because the CA's own certificate does not permit its
     /// names.
-    pub(super) fn issue(&self, pair: &KeyPair, usage: &Usage, days: u32) -> Result<String, PkiError> {
-        let mut params = params(usage, days)?;
-        // A certificate must not claim to be valid when its CA, and so the certificate, is no longer accepted.
-        if let Some(until) = self.until {
-            params.not_after = params.not_after.min(rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(until));
-        }
+    pub(super) fn issue(&self, pair: &KeyPair, usage: &Usage, max_days: Option<u32>) -> Result<String, PkiError> {
+        let until = max_days.map_or(self.until, |days| self.until.min(since_epoch() + DAY * days));
+        let mut params = params(usage, until)?;
         let serial = serial::generate(pair.public_key_raw());
         params.serial_number = Some(serial.ok_or_else(|| failed(usage, &rcgen::Error::RingUnspecified))?);
         params.is_ca = IsCa::ExplicitNoCa;
@@ -172,7 +170,7 @@ impl Authority {
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::new(crate::crypto_provider()))
             .build()
             .map_err(|e| refused(e.to_string()))?;
-        let now = UnixTime::since_unix_epoch(Duration::from_secs(u64::try_from(clock::today().as_second()).unwrap_or(0)));
+        let now = UnixTime::since_unix_epoch(since_epoch());
         verifier.verify_client_cert(cert, &[], now).map(drop).map_err(|error| {
             refused(match &error {
                 // webpki's own error.
@@ -187,7 +185,11 @@ impl Authority {
     }
 }
 
-fn params(usage: &Usage, days: u32) -> Result<CertificateParams, PkiError> {
+fn since_epoch() -> Duration {
+    Duration::from_secs(u64::try_from(clock::today().as_second()).unwrap_or(0))
+}
+
+fn params(usage: &Usage, until: Duration) -> Result<CertificateParams, PkiError> {
     let mut params = CertificateParams::default();
     for name in &usage.alternative_names {
         let bad = |reason: String| PkiError::BadName { name: name.clone(), reason };
@@ -202,9 +204,8 @@ fn params(usage: &Usage, days: u32) -> Result<CertificateParams, PkiError> {
         params.distinguished_name.push(DnType::OrganizationName, organization);
     }
     params.distinguished_name.push(DnType::CommonName, usage.common_name.as_str());
-    let now = Duration::from_secs(u64::try_from(clock::today().as_second()).unwrap_or(0));
-    params.not_before = rcgen::date_time_ymd(1970, 1, 1) + now.saturating_sub(BACKDATE);
-    params.not_after = rcgen::date_time_ymd(1970, 1, 1) + now + DAY * days;
+    params.not_before = rcgen::date_time_ymd(1970, 1, 1) + since_epoch().saturating_sub(BACKDATE);
+    params.not_after = rcgen::date_time_ymd(1970, 1, 1) + until;
     Ok(params)
 }
 

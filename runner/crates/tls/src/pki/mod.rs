@@ -279,7 +279,7 @@ impl Pki {
         let (ca_cert, ca_key) = layout::pair(&self.dir, self.layout.authority_of(leaf));
         let authority = Authority::load(&ca_cert, &ca_key)?;
         let files = self.paths(leaf);
-        let days = if self.missing_in.is_some() { 1 } else { issue::LEAF_DAYS };
+        let days = self.missing_in.is_some().then_some(1);
         key::certify(&files, |pair| authority.issue(pair, &leaf.usage(names), days))?;
         Ok(files.0)
     }

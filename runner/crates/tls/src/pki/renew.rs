@@ -12,13 +12,13 @@ use tokio_rustls::rustls::pki_types::CertificateDer;
 use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::X509Certificate;
 
-use super::issue::{Authority, LEAF_DAYS, Usage};
+use super::issue::{Authority, Usage};
 use super::{Layout, Leaf, Pki, PkiError, files, key, names, serial};
 use crate::{TlsError, pem};
 
 const KUBEADM_PKI_DIR: &str = "/etc/kubernetes/pki";
 
-const REPLACE_CA_HINT: &str = "runner does not replace a CA: add a new one to the CA file on every node, restart the members \
+pub(super) const REPLACE_CA_HINT: &str = "runner does not replace a CA: add a new one to the CA file on every node, restart the members \
                                one by one, and then issue new certificates with it";
 
 /// One of a node's certificates.
@@ -46,10 +46,8 @@ pub struct Inspection {
 /// A new certificate that is not written yet.
 #[derive(Debug)]
 pub struct Renewal {
-    /// The last moment at which it is valid.
+    /// The last moment at which it and its CA are valid.
     pub not_after: Timestamp,
-    /// Whether it ends early, with its CA.
-    pub ends_with_ca: bool,
     path: PathBuf,
     pem: String,
 }
@@ -105,11 +103,12 @@ impl NodeCertificate {
         Ok(Inspection { not_after: read_end(&cert), is_own: read_own_usage(&cert).is_some() })
     }
 
-    /// Signs the successor, with the same key, names and usages. Writes nothing.
+    /// Signs the successor, with the same key, names and usages. Writes nothing. Returns `None` if the certificate already lasts as
+    /// long as its CA.
     ///
     /// # Errors
-    /// Fails if runner has not issued the certificate, or if the CA on this node cannot extend it.
-    pub fn prepare_renewal(&self) -> Result<Renewal, Problem> {
+    /// Fails if runner has not issued the certificate, or if the CA on this node cannot sign it.
+    pub fn prepare_renewal(&self) -> Result<Option<Renewal>, Problem> {
         let chain = pem::certificates(&self.path).map_err(explain)?;
         let cert = pem::parse(&chain[0], &self.path).map_err(explain)?;
         let usage = read_own_usage(&cert).ok_or_else(|| self.explain_foreign())?;
@@ -120,17 +119,15 @@ impl NodeCertificate {
             );
         }
 
+        let (_, pair) = key::load_with(&self.key, &chain, &self.path).map_err(explain)?;
         let authority = self.load_authority(&chain[0])?;
         let ca_end = read_end(&pem::parse(authority.certificate(), &self.ca).map_err(explain)?);
         if ca_end <= read_end(&cert) {
-            let text = format!("{} cannot be extended: its CA {} ends at {ca_end}", self.path.display(), self.ca.display());
-            return Err(Problem::new(text).hint(REPLACE_CA_HINT));
+            return Ok(None);
         }
 
-        let (_, pair) = key::load_with(&self.key, &chain, &self.path).map_err(explain)?;
-        let pem = authority.issue(&pair, &usage, LEAF_DAYS).map_err(explain)?;
-        let not_after = read_pem_end(&pem).ok_or("the new certificate cannot be read")?;
-        Ok(Renewal { not_after, ends_with_ca: not_after == ca_end, path: self.path.clone(), pem })
+        let pem = authority.issue(&pair, &usage, None).map_err(explain)?;
+        Ok(Some(Renewal { not_after: ca_end, path: self.path.clone(), pem }))
     }
 
     fn load_authority(&self, cert: &CertificateDer<'static>) -> Result<Authority, Problem> {
@@ -210,11 +207,6 @@ fn read_own_usage(cert: &X509Certificate<'_>) -> Option<Usage> {
 
 fn read_end(cert: &X509Certificate<'_>) -> Timestamp {
     Timestamp::from_second(cert.validity().not_after.timestamp()).unwrap_or(Timestamp::MAX)
-}
-
-fn read_pem_end(text: &str) -> Option<Timestamp> {
-    let (_, block) = x509_parser::pem::parse_x509_pem(text.as_bytes()).ok()?;
-    block.parse_x509().ok().as_ref().map(read_end)
 }
 
 fn build_kubeadm_command(pki: &Pki, leaf: Leaf) -> Option<String> {

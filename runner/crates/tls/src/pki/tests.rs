@@ -40,7 +40,7 @@ fn a_folder_is_made_once_and_then_used() {
     let ends = pki.check(&node("10.0.0.1")).unwrap();
     assert_eq!(ends.len(), 5);
     let days = |e: &Expiry| e.not_after.duration_since(clock()).as_hours() / 24;
-    assert_eq!((days(&ends[0]), days(&ends[1])), (3649, 364));
+    assert_eq!((days(&ends[0]), days(&ends[1])), (3649, 3649));
     pki.client_tls().load().unwrap();
 }
 

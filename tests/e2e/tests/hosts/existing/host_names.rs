@@ -35,8 +35,8 @@ async fn a_name_is_resolved_before_the_member_is_added() {
         ("nat.test", &["own.test"], 0, "not an address of this node"),
         ("own.test", &["own.test", "unknown.test"], 0, "cannot be resolved"),
         // The letter is in the scheme, too.
-        // The warnings are those of --insecure and of a plain process.
-        ("own.test", &["t"], 0, ": 2 warnings"),
+        // The warning is that of --insecure.
+        ("own.test", &["t"], 0, ": 1 warning"),
     ];
     for (peer, clients, code, text) in rows {
         expect(named(node.check(&endpoints), peer, clients), code, text).await;

@@ -39,8 +39,7 @@ async fn found(scratch: &Scratch) -> ([String; 1], Node) {
 async fn one_pair_serves_for_check_join_resume_start_and_replace() {
     let scratch = Scratch::new();
     let (endpoints, node) = found(&scratch).await;
-    // The warning is that of a plain process.
-    expect(with_files(node.check(&endpoints), "chain"), 0, ": 1 warning").await;
+    expect(with_files(node.check(&endpoints), "chain"), 0, ": no warnings").await;
     let mut joining = Spawned::start(with_files(node.join(&endpoints), "chain"));
     joining.event("step-finished", "add-learner", SOON).await;
     joining.kill();
@@ -103,7 +102,15 @@ async fn a_profile_names_the_files_and_each_names_only_its_own_hosts() {
         fs::set_permissions(&profile, fs::Permissions::from_mode(0o644)).unwrap();
         let mut init = node.command("init");
         init.env("RUNNER_PROFILE", profile).args([flag("data-dir", &node.data_dir), flag("etcd", &node.binary.path)]);
-        init.args(["--name", "m1", "--peer-url", &node.peer_url(), "--metrics-url", &node.metrics_url]);
+        init.args([
+            "--launcher=process",
+            "--name",
+            "m1",
+            "--peer-url",
+            &node.peer_url(),
+            "--metrics-url",
+            &node.metrics_url,
+        ]);
         init.arg(format!("--client-url=https://localhost:{}", node.client_port));
         init
     };

@@ -9,8 +9,11 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::pki::NodeNames;
+use crate::pki::due::{Action, Request, renew_if_due};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
+
+const ALL: Request = Request { within: None, is_dry_run: false };
 
 fn node_names() -> NodeNames {
     NodeNames { name: "cp-1".into(), ips: vec!["10.0.0.1".parse().unwrap()], ..NodeNames::default() }
@@ -51,7 +54,7 @@ fn write_released(pki: &Pki, days_left: i64, change: impl FnOnce(&mut Certificat
     list_certificates(pki).remove(0)
 }
 
-fn shorten_ca(pki: &Pki, days_left: i64) {
+fn set_ca_end(pki: &Pki, days_left: i64) {
     let mut params = build_params("etcd-ca", days_left);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     fs::write(pki.ca_cert(), params.self_signed(&read_key(&pki.ca_key())).unwrap().pem()).unwrap();
@@ -76,9 +79,10 @@ fn a_renewal_changes_only_the_dates_and_the_serial_number() {
     let (_folder, pki) = create_folder();
     let certificates = list_certificates(&pki);
     assert_eq!(certificates.len(), 4);
-    for certificate in certificates.iter().chain(&certificates) {
+    for (certificate, ca_days) in certificates.iter().chain(&certificates).zip(4000..) {
+        set_ca_end(&pki, ca_days);
         let before = read_parts(&certificate.path);
-        certificate.prepare_renewal().unwrap().install().unwrap();
+        certificate.prepare_renewal().unwrap().unwrap().install().unwrap();
         let after = read_parts(&certificate.path);
         assert_ne!(before.0, after.0);
         assert_eq!(before.1, after.1);
@@ -93,23 +97,33 @@ fn an_expired_certificate_of_a_release_is_renewed() {
     assert!(server.inspect().unwrap().ends_within(Duration::ZERO));
     assert!(pki.check(&node_names()).is_err());
 
-    server.prepare_renewal().unwrap().install().unwrap();
+    server.prepare_renewal().unwrap().unwrap().install().unwrap();
     pki.check(&node_names()).unwrap();
     let renewed = server.inspect().unwrap();
-    assert!(renewed.is_own && !renewed.ends_within(364 * DAY) && renewed.ends_within(365 * DAY));
+    assert!(renewed.is_own && renewed.not_after == crate::pki::end_of(&pki.ca_cert()).unwrap());
+}
+
+#[test]
+fn new_certificates_last_as_long_as_their_ca_and_are_not_due() {
+    let (_folder, pki) = create_folder();
+    for certificate in list_certificates(&pki) {
+        assert!(!certificate.inspect().unwrap().ends_within(3649 * DAY));
+        let entry = renew_if_due(&certificate, &[], ALL);
+        assert_eq!((entry.action, entry.problems), (Action::NotDue, Vec::new()));
+    }
 }
 
 #[test]
 fn a_link_and_the_mode_stay() {
     let (folder, pki) = create_folder();
-    let server = list_certificates(&pki).remove(0);
+    let server = write_released(&pki, 100, |_| ());
     let target = folder.path().join("elsewhere.crt");
     fs::rename(&server.path, &target).unwrap();
     fs::set_permissions(&target, fs::Permissions::from_mode(0o640)).unwrap();
     symlink(&target, &server.path).unwrap();
     let before = read_parts(&target);
 
-    server.prepare_renewal().unwrap().install().unwrap();
+    server.prepare_renewal().unwrap().unwrap().install().unwrap();
     assert!(server.path.is_symlink());
     assert_ne!(read_parts(&target).0, before.0);
     assert_eq!(fs::metadata(&target).unwrap().permissions().mode() & 0o777, 0o640);
@@ -132,15 +146,14 @@ fn certificates_of_other_tools_are_refused() {
 #[test]
 fn no_certificate_outlasts_its_ca() {
     let (_folder, pki) = create_folder();
-    shorten_ca(&pki, 20);
+    set_ca_end(&pki, 20);
     let server = write_released(&pki, 5, |_| ());
-    let renewal = server.prepare_renewal().unwrap();
-    assert!(renewal.ends_with_ca);
-    renewal.install().unwrap();
+    let renewed = renew_if_due(&server, &[], ALL);
+    assert_eq!((renewed.action, renewed.warnings.len()), (Action::Renewed, 1));
     assert_eq!(server.inspect().unwrap().not_after, crate::pki::end_of(&pki.ca_cert()).unwrap());
-    assert!(explain_refusal(&server).contains("cannot be extended: its CA"));
+    assert_eq!(renew_if_due(&server, &[], ALL).action, Action::CannotRenew);
 
-    shorten_ca(&pki, -1);
+    set_ca_end(&pki, -1);
     assert!(explain_refusal(&server).contains("ca.crt expired at"));
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use runner_harness::manual::assert_outputs;
 use runner_harness::{Scratch, repository, terminal};
 
-use super::{assert_works, found, unpack};
+use super::{assert_works, found, found_with, unpack};
 use crate::installed::machine::{Kind, Machine};
 
 const COLUMNS: u16 = 120;
@@ -19,13 +19,13 @@ async fn read_screen(machine: &Machine, line: &str, expected_code: i32) -> Strin
 
 fn write_join(new: &Machine, voter: &Machine) -> String {
     let (name, endpoint) = (&new.node.name, voter.node.client_url());
-    format!("runner join --launcher systemd --endpoints {endpoint} --advertise-address 127.0.0.1 --name {name}")
+    format!("runner join --endpoints {endpoint} --advertise-address 127.0.0.1 --name {name}")
 }
 
 #[tokio::test]
 async fn a_cluster_grows_and_loses_its_voters_with_the_outputs_of_the_guides() {
     let scratch = Scratch::new();
-    let first = found(&scratch, Kind::Unit).await;
+    let first = found_with(&scratch, Kind::Unit, &[]).await;
     let second = unpack(&scratch, "cp-2", &first);
     assert_outputs("docs/guides/new-cluster.md", &[read_screen(&second, &write_join(&second, &first), 0).await]);
 
@@ -57,7 +57,7 @@ async fn a_node_that_was_initialised_by_mistake_joins_as_the_guide_says() {
     let scratch = Scratch::new();
     let first = found(&scratch, Kind::Unit).await;
     let second = unpack(&scratch, "cp-2", &first);
-    let screen = read_screen(&second, "runner init --launcher systemd --advertise-address 127.0.0.1 --name cp-2", 0).await;
+    let screen = read_screen(&second, "runner init --advertise-address 127.0.0.1 --name cp-2", 0).await;
     assert!(screen.contains("`runner join"), "{screen}");
 
     second.systemd.systemctl(&["disable", "--now", "etcd.service"]);

@@ -13,9 +13,13 @@ use super::machine::{Kind, Machine, run};
 const FEW_ENTRIES: &str = "--etcd-arg=--snapshot-count=10";
 
 async fn found(scratch: &Scratch, kind: Kind) -> Machine {
+    found_with(scratch, kind, &[FEW_ENTRIES]).await
+}
+
+async fn found_with(scratch: &Scratch, kind: Kind, flags: &[&str]) -> Machine {
     let first = Machine::new(scratch, Node::plan(scratch, "cp-1", &newest(), Tls::On), kind);
     let mut init = first.init();
-    init.arg(FEW_ENTRIES);
+    init.args(flags);
     run(init, 0).await;
     first.write_key().await;
     first
