@@ -91,7 +91,7 @@ boot() {
 }
 
 install_programs() {
-    run "$1" "mount -o ro /dev/vdb /mnt; dpkg --install /mnt/runner.deb; install /mnt/etcd /usr/local/bin/; umount /mnt"
+    run "$1" "mount -o ro /dev/vdb /mnt; dpkg --install /mnt/runner.deb; install /mnt/etcd /mnt/etcdutl /usr/local/bin/; umount /mnt"
     on "$1" "echo $programs_hash > /etc/programs-hash; sync" < /dev/null
 }
 

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs stages in the current folder, which has `programs` (runner.deb, etcd) and the disks that earlier stages have saved.
+# Runs stages in the current folder, which has `programs` (runner.deb, etcd, etcdutl) and the disks that earlier stages have saved.
 # Usage: run.sh IMAGE_FOLDER PREVIOUS_STAGE STAGE... The previous stage may be empty.
 # `cargo xtask machine` runs it with a network and processes of its own, so that nothing outlives it.
 set -euo pipefail

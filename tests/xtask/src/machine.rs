@@ -72,6 +72,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
     let programs = disks.join("programs");
     fs::create_dir_all(&programs)?;
     fs::copy(&etcd.program, programs.join("etcd"))?;
+    fs::copy(client.with_file_name("etcdutl"), programs.join("etcdutl"))?;
     write_package(context, arguments, &programs.join("runner.deb"))?;
 
     let own_path = env::var_os("PATH").unwrap_or_default();

@@ -38,6 +38,7 @@ codes! {
     NewerDataElsewhere = "newer-data-elsewhere",
     SnapshotLacksWrites = "snapshot-lacks-writes",
     DataNotComparable = "data-not-comparable",
+    V2KeysWouldBeLost = "v2-keys-would-be-lost",
 
     // Refusals of start
     RecoveredWithoutMember = "recovered-without-member",

@@ -11,6 +11,7 @@ use etcd_client::{
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
 use runner_core::diagnosis::{OldMembers, Origin, OriginsError, RecoveryClient};
 use runner_core::history::HistoryWrite;
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::stored_key::{self, KeyError, show_key};
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
@@ -99,6 +100,16 @@ impl RecoveryClient for EtcdCluster {
 
     async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()> {
         self.put_unless_present(endpoint, key.to_owned(), stored_key::encode(&BTreeMap::<(), ()>::new()), None).await
+    }
+
+    async fn replace_policy_keys(
+        &self,
+        endpoint: &str,
+        before: &PolicyKeys,
+        after: &PolicyKeys,
+        entry: Option<&HistoryWrite>,
+    ) -> Result<bool> {
+        self.write_policy_keys_with(endpoint, before, after, entry).await
     }
 
     async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()> {

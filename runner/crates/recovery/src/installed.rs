@@ -15,9 +15,7 @@ use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
-use runner_launch::recovery::{
-    Programs, Restore, Staging, check_service, is_member_database, lift_hold, reinstate, suspend,
-};
+use runner_launch::recovery::{Programs, Staging, check_service, is_member_database, lift_hold, reinstate, suspend};
 use runner_launch::wal::read_header;
 use runner_seed::stored::Recoveries;
 use runner_seed::{Contents, ContentsError, stored};
@@ -40,12 +38,17 @@ impl InstalledNode {
     }
 
     async fn find_programs(&self, request: &Request, given: &GivenPrograms) -> Result<Programs, Problem> {
-        let restore = match (&request.snapshot, request.revision_bump) {
-            (Some(_), _) => Restore::Always,
-            (None, 0) => Restore::Never,
-            (None, _) => Restore::IfPossible,
-        };
-        Programs::find(&self.installation, given.etcd.as_deref(), given.etcdutl.as_deref(), restore).await
+        let (etcd, etcdutl) = (given.etcd.as_deref(), given.etcdutl.as_deref());
+        let found = Programs::find(&self.installation, etcd, etcdutl, request.restores_database()).await;
+        let Err(problem) = found else { return found };
+        let needs_only_bump =
+            request.snapshot.is_none() && Programs::find(&self.installation, etcd, etcdutl, false).await.is_ok();
+        if !needs_only_bump {
+            return Err(problem);
+        }
+        let text = format!("cannot raise the revision, so clients that watch would miss writes: {}", problem.message);
+        Err(Problem { message: text, hints: problem.hints }
+            .hint("to recover without etcdutl, add --bump-revision=0, and restart all clients afterwards"))
     }
 }
 
@@ -116,7 +119,7 @@ impl Node for InstalledNode {
                 .hint(format!("give a file that {} or `etcdctl snapshot save` has written", runner!("snapshot").mentioned()))
         })?;
         snapshot.check_unchanged()?;
-        Ok((snapshot.path.canonicalize().ok() != self.database_path().canonicalize().ok()).then_some(data))
+        Ok((!snapshot.is_at(&self.database_path())).then_some(data))
     }
 
     fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem> {
@@ -127,6 +130,10 @@ impl Node for InstalledNode {
         self.staging.find_last_write()
     }
 
+    fn find_v2_key(&self) -> Option<String> {
+        self.staging.find_v2_key()
+    }
+
     async fn is_running(&self) -> bool {
         self.installation.get_launcher().running().await == Running::Yes
     }
@@ -135,7 +142,7 @@ impl Node for InstalledNode {
         request.snapshot.as_ref().map_or(Ok(()), Snapshot::verify)?;
         let programs = self.find_programs(request, given).await;
         let snapshot = request.snapshot.as_ref().map(|snapshot| snapshot.path.as_path());
-        let bumps_copy = snapshot.is_none() && programs.as_ref().is_ok_and(Programs::can_restore);
+        let bumps_copy = snapshot.is_none() && request.restores_database();
         let room = self.staging.check_room(snapshot, bumps_copy).await.map_err(|problem| match bumps_copy {
             true => problem.hint("with --bump-revision=0 it needs less, but revisions may go back"),
             false => problem,

@@ -46,6 +46,9 @@ pub struct Request {
     /// Whether the snapshot's cluster is to go on working beside the new cluster.
     #[serde(default)]
     pub is_copy: bool,
+    /// Whether to go on although the member's keys of the v2 API are lost.
+    #[serde(default)]
+    pub drops_v2_keys: bool,
 }
 
 /// How far a recovery has come.
@@ -85,6 +88,9 @@ pub struct Recovery {
     /// What the operator has agreed to for the old members.
     #[serde(default)]
     pub separation: Separation,
+    /// Whether the old data is of the snapshot's cluster, so that its newer policies stay in force.
+    #[serde(default)]
+    pub keeps_policies: bool,
     /// Whose the new data is, once it is complete.
     pub new_identity: Option<Identity>,
     /// The data that the new cluster begins with, once it is complete.
@@ -128,6 +134,11 @@ impl Request {
         self.snapshot == earlier.snapshot && self.is_copy == earlier.is_copy && !needs_more
     }
 
+    /// Whether etcdutl makes the new data, from a snapshot or from a copy of the member's database.
+    pub(crate) fn restores_database(&self) -> bool {
+        self.snapshot.is_some() || self.revision_bump > 0
+    }
+
     /// Returns what is added to the revision.
     pub(crate) fn get_bump(&self) -> u64 {
         self.snapshot.as_ref().map_or(self.revision_bump, |snapshot| snapshot.revision_bump)
@@ -160,12 +171,23 @@ impl Recovery {
             .find(|recovery| matches!(recovery.phase, Phase::Preparing | Phase::Exchanging)))
     }
 
-    /// Returns the last recovery if it has done what is asked for now, and its member still is the
-    /// only voter and serves.
+    /// Returns the last recovery if it has done what is asked for now, and its member still is the only voter and serves.
+    ///
+    /// A restore never counts as done, because clients may have written since. If an alarm has kept a restore from its last write,
+    /// a request without a snapshot makes up for that.
     pub async fn find_repeated(folder: &Path, local: &LocalMember, request: &Request) -> Result<Option<Self>, Failure> {
-        let last = Self::read_all(folder)?.pop();
-        let is_same = |last: &Self| last.phase == Phase::Recovered && request.is_met_by(&last.request);
-        let (Some(last), Some(endpoint)) = (last.filter(is_same), local.plan.client_urls.first()) else { return Ok(None) };
+        if request.snapshot.as_ref().is_some_and(|snapshot| !snapshot.is_at(&local.node.database_path())) {
+            return Ok(None);
+        }
+        let last = Self::read_all(folder)?.pop().filter(|last| last.phase == Phase::Recovered);
+        let (Some(last), Some(endpoint)) = (last, local.plan.client_urls.first()) else { return Ok(None) };
+        if !request.is_met_by(&last.request) {
+            let origins = local.cluster.read_origins(endpoint).await;
+            let lacks_origin = origins.is_ok_and(|origins| origins.iter().all(|origin| origin.run != last.plan.run));
+            if !lacks_origin || request.snapshot.is_some() || request.has_high_bump() {
+                return Ok(None);
+            }
+        }
         let Ok(list) = local.cluster.member_list(endpoint).await else { return Ok(None) };
         let voters: Vec<_> =
             list.voters().map(|voter| Identity { cluster_id: list.cluster_id, member_id: voter.id }).collect();

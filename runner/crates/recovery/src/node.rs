@@ -73,6 +73,9 @@ pub(crate) trait Node: Send + Sync {
     /// Returns the index of the last write in the member's log.
     fn find_last_write(&self) -> u64;
 
+    /// Returns one of the keys that the member has in etcd's v2 store, as far as its files can be read.
+    fn find_v2_key(&self) -> Option<String>;
+
     async fn is_running(&self) -> bool;
 
     /// Finds the programs, and checks all else that the request needs of this node. Changes nothing.

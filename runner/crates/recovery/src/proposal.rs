@@ -3,6 +3,8 @@
 use runner_core::cluster::Member;
 use runner_core::diagnosis::Separation;
 use runner_core::pipeline::Failure;
+use runner_core::refusal::Code;
+use runner_core::text::one_line;
 use runner_core::{Problem, clock};
 use runner_seed::stored::Recoveries;
 
@@ -12,6 +14,9 @@ use crate::question::Question;
 use crate::separation::{self, Past};
 use crate::situation::{Inquiry, Situation};
 use crate::{Clues, GivenPrograms, LocalMember, Phase, Recovery, RecoveryJournal, Request, Snapshot};
+
+/// How much of a key a message shows, in characters.
+const MAX_KEY_LENGTH: usize = 80;
 
 /// A recovery that has passed its checks, and has changed nothing yet.
 pub struct Proposal {
@@ -23,7 +28,7 @@ pub struct Proposal {
     separation: Separation,
     request: Request,
     given: GivenPrograms,
-    can_restore: bool,
+    is_same_cluster: bool,
 }
 
 impl Proposal {
@@ -46,30 +51,23 @@ impl Proposal {
         let case = Case { situation: &situation, request: &request };
         case.check_is_possible()?;
 
-        let programs = local.node.check_ready(&request, &given).await;
-        let problem =
-            find_missing_login(local, &situation).into_iter().chain(programs.as_ref().err().cloned()).reduce(Problem::and);
-        match (case.find_risks(true), problem) {
+        let unready = local.node.check_ready(&request, &given).await.err();
+        let problem = find_missing_login(local, &situation).into_iter().chain(unready).reduce(Problem::and);
+        let risks = case.find_risks(true).into_iter().chain(find_lost_v2_keys(local, &request)).reduce(Failure::and);
+        match (risks, problem) {
             (Some(risks), problem) => return Err(problem.into_iter().fold(risks, Failure::and_problem)),
             (None, Some(problem)) => return Err(Failure::bad_input(problem)),
             (None, None) => {}
         }
 
-        let can_restore = programs.is_ok_and(|programs| programs.can_restore());
         let past = read_past(local, &request, journal);
-        let (separation, gap) = separation::plan(&situation, &request, &past, can_restore);
+        let (separation, gap) = separation::plan(&situation, &request, &past);
+        let is_same_cluster = !separation.is_copy && separation::is_from_own_cluster(&situation, &past);
         let uses_database_alone = request.snapshot.is_some() && !situation.is_from_file;
         let last_write = uses_database_alone.then(|| local.node.find_last_write());
-        let question = Question {
-            last_write,
-            situation: &situation,
-            request: &request,
-            separation: &separation,
-            gap,
-            is_bumped: can_restore,
-        };
+        let question = Question { last_write, situation: &situation, request: &request, separation: &separation, gap };
         let (warnings, summary) = (question.list_warnings(), question.summarize());
-        Ok(Self { warnings, summary, situation, separation, request, given, can_restore })
+        Ok(Self { warnings, summary, situation, separation, request, given, is_same_cluster })
     }
 
     /// Writes the journal of the new recovery. `setup` is what the command needs to describe this member again.
@@ -82,11 +80,6 @@ impl Proposal {
         // A pod may have been restarted while the operator read.
         let folder = journal.renew_work_folder()?;
         let programs = local.node.secure_programs(&self.request, &self.given, &folder).await.map_err(Failure::bad_input)?;
-        if self.can_restore && !programs.can_restore() {
-            return Err(
-                Failure::bad_input("the program that raises the revision is gone").hint("run the same command again")
-            );
-        }
 
         let former_members: Vec<Member> = self.situation.list_left_behind().map(|other| other.member.clone()).collect();
         let mut plan = local.plan.clone();
@@ -101,6 +94,7 @@ impl Proposal {
             was_running: local.node.is_running().await,
             programs,
             separation: self.separation,
+            keeps_policies: self.is_same_cluster,
             new_identity: None,
             origin: None,
             phase: Phase::Preparing,
@@ -124,6 +118,20 @@ fn read_past(local: &LocalMember, request: &Request, journal: &RecoveryJournal) 
         own: [journal.list_origins(), stored].concat(),
         of_snapshot: request.snapshot.as_ref().map(read).unwrap_or_default(),
     }
+}
+
+/// etcdutl restores only the database, and the keys of the v2 API are not in it.
+fn find_lost_v2_keys(local: &LocalMember, request: &Request) -> Option<Failure> {
+    if request.drops_v2_keys || !request.restores_database() {
+        return None;
+    }
+    let key = one_line(&local.node.find_v2_key()?, MAX_KEY_LENGTH);
+    let text = format!("this member has keys of etcd's v2 API, such as {key}, which the recovery would lose");
+    let way = match request.snapshot {
+        Some(_) => "no snapshot has such keys: to keep them, export them first, and write them again afterwards",
+        None => "to keep them, add --bump-revision=0; revisions of the v3 API may then go back, and there is no fence",
+    };
+    Some(Failure::refusal(Code::V2KeysWouldBeLost, text).hint(way).hint("to give them up, add --drop-v2-keys"))
 }
 
 /// A password cannot be tried without a quorum, but the data tells whether one is needed.

@@ -20,8 +20,6 @@ pub(crate) struct Question<'a> {
     pub(crate) request: &'a Request,
     pub(crate) separation: &'a Separation,
     pub(crate) gap: Option<Gap>,
-    /// Whether the revision is raised.
-    pub(crate) is_bumped: bool,
     /// The index of the last write in the member's log, if that was read.
     pub(crate) last_write: Option<u64>,
 }
@@ -70,15 +68,12 @@ impl Question<'_> {
             warnings
                 .push("the snapshot may be another cluster's: none of its members was at an address of this one".to_owned());
         }
-        if !self.is_bumped {
-            let cause = match self.request.revision_bump {
-                0 => "the revision is not raised",
-                _ => "this node has no etcdutl to raise the revision (pass one as --etcdutl)",
-            };
-            warnings.push(format!(
-                "{cause}, so revisions may go back, and a client that watches would miss writes; restart all clients \
-                 afterwards, in Kubernetes also the kubelets and operators"
-            ));
+        if !self.request.restores_database() {
+            warnings.push(
+                "the revision is not raised, so revisions may go back, and a client that watches would miss writes; restart \
+                 all clients afterwards, in Kubernetes also the kubelets and operators"
+                    .to_owned(),
+            );
         }
         for alarm in &situation.source.alarms {
             let members = situation.source.members.iter().chain(situation.list_all().map(|survivor| &survivor.member));

@@ -1,25 +1,79 @@
-//! Says which rules a recovered cluster has. They are keys, so a snapshot or a survivor that was behind brings back earlier ones.
+//! Keeps a cluster's policies through a restore, and says which ones the cluster has where that is not possible.
+//!
+//! Policies are keys, so a snapshot or a survivor that was behind brings back earlier ones.
 
 use std::fs::File;
 use std::path::Path;
 
+use runner_core::cluster::ClusterError;
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::Requirement;
+use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 use runner_seed::stored;
 
-use crate::Recovery;
+use crate::{LocalMember, Recovery};
 
 /// Where the database is below a folder with old data.
 const DATABASE_PATHS: [&str; 2] = ["member/snap/db", "snap/db"];
 
-/// Returns one warning about the requirement, and one for each difference in the stored policies.
-pub(crate) fn describe(keys: &PolicyKeys, recovery: &Recovery) -> Vec<String> {
+/// What the data from before a restore says about the policies.
+struct OldData {
+    keys: PolicyKeys,
+    revision: Option<u64>,
+}
+
+/// Gives the recovered cluster the policies of its newer old data. Returns what the operator must know of its policies.
+pub(crate) async fn settle(local: &LocalMember, recovery: &Recovery) -> Result<Vec<String>, ClusterError> {
+    let keys = local.cluster.read_policy_keys(local.endpoint()).await?;
     let is_restore = recovery.request.snapshot.is_some();
-    let before = if is_restore { read_old_keys(recovery) } else { None };
-    compare(keys, is_restore, before.as_ref())
+    let Some(old) = is_restore.then(|| read_old_data(recovery)).flatten() else {
+        return Ok(compare(&keys, is_restore, None));
+    };
+    let Some(origin) = &recovery.origin else { return Ok(compare(&keys, true, Some(&old.keys))) };
+    // A cluster that was bootstrapped again can have the old id. Without any of these keys, it has never stored a policy.
+    let is_newer = old.revision >= Some(origin.revision) && !old.keys.values.is_empty();
+    if !recovery.keeps_policies || !is_newer {
+        return Ok(compare(&keys, true, Some(&old.keys)));
+    }
+    // The origin is a recovery's last write. After it, the operator may have changed the policies.
+    let origins = local.cluster.read_origins(local.endpoint()).await;
+    if keys.values == old.keys.values || origins.is_ok_and(|origins| origins.iter().any(|it| it.run == origin.run)) {
+        return Ok(Vec::new());
+    }
+
+    let cause = match write(local, &keys, &old.keys).await {
+        Ok(true) => {
+            let command = runner!("policy get");
+            return Ok(vec![format!("the cluster keeps the policies that it had before the restore; {command} lists them")]);
+        }
+        Ok(false) => "somebody has changed them meanwhile".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let mut warnings = vec![format!("cannot keep the policies from before the restore: {cause}")];
+    warnings.extend(compare(&keys, true, Some(&old.keys)));
+    Ok(warnings)
+}
+
+/// Replaces the restored keys, and tells the history of it. Returns `false` if either has changed meanwhile.
+async fn write(local: &LocalMember, restored: &PolicyKeys, kept: &PolicyKeys) -> Result<bool, ClusterError> {
+    let (cluster, endpoint) = (&*local.cluster, local.endpoint());
+    let subtract = |all: &PolicyKeys, others: &PolicyKeys| -> Vec<PolicyId> {
+        let others = others.list_stored_ids();
+        all.list_stored_ids().into_iter().filter(|policy| !others.contains(policy)).collect()
+    };
+    let mut entry = HistoryEntry::of_command(EntryKind::Policy, "stored", &cluster.member_list(endpoint).await?);
+    entry.policies = subtract(kept, restored);
+    entry.ended_policies = subtract(restored, kept);
+
+    let before = ClusterHistory::read_recent(cluster, endpoint).await?;
+    let mut after = before.clone();
+    if !entry.policies.is_empty() || !entry.ended_policies.is_empty() {
+        after.append(entry);
+    }
+    cluster.replace_policy_keys(endpoint, restored, kept, before.plan_write(&after).as_ref()).await
 }
 
 /// Returns the warnings about the policies in data that was restored by hand.
@@ -73,9 +127,11 @@ fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<&PolicyKeys>) -> 
     warnings
 }
 
-fn read_old_keys(recovery: &Recovery) -> Option<PolicyKeys> {
+fn read_old_data(recovery: &Recovery) -> Option<OldData> {
     let mut paths = recovery.old_data.iter().flat_map(|folder| DATABASE_PATHS.map(|path| folder.join(path)));
-    read_keys(&paths.find(|path| path.is_file())?)
+    let database = paths.find(|path| path.is_file())?;
+    let position = stored::read_position(&File::open(&database).ok()?).unwrap_or_default();
+    Some(OldData { keys: read_keys(&database)?, revision: position.revision })
 }
 
 fn read_keys(database: &Path) -> Option<PolicyKeys> {

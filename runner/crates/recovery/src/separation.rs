@@ -30,11 +30,11 @@ pub(crate) struct Past {
     pub(crate) of_snapshot: Vec<Origin>,
 }
 
-/// Returns the separation, and what the operator must know of its fence. `is_restored` says whether etcdutl makes the new data.
-pub(crate) fn plan(situation: &Situation, request: &Request, past: &Past, is_restored: bool) -> (Separation, Option<Gap>) {
+/// Returns the separation, and what the operator must know of its fence.
+pub(crate) fn plan(situation: &Situation, request: &Request, past: &Past) -> (Separation, Option<Gap>) {
     let is_copy = request.is_copy || situation.others.iter().any(|other| situation.is_working_source(other));
     let mut separation = Separation { fence: None, left_behind: list_left_behind(situation, request, past), is_copy };
-    if is_copy || !is_restored {
+    if is_copy || !request.restores_database() {
         return (separation, None);
     }
 
@@ -58,6 +58,11 @@ pub(crate) fn plan(situation: &Situation, request: &Request, past: &Past, is_res
         }
     };
     (separation, gap)
+}
+
+/// Whether the new data comes from the cluster to which this node's member belongs.
+pub(crate) fn is_from_own_cluster(situation: &Situation, past: &Past) -> bool {
+    situation.identity.is_some_and(|own| find_source_id(situation, past) == Some(own.cluster_id))
 }
 
 /// Adds the ids and the terms that this situation has seen.

@@ -32,8 +32,8 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
         }
     }
 
-    match cluster.read_policy_keys(endpoint).await {
-        Ok(keys) => restored_policies::describe(&keys, recovery).iter().for_each(|text| host.warn(text)),
+    match restored_policies::settle(local, recovery).await {
+        Ok(warnings) => warnings.iter().for_each(|text| host.warn(text)),
         Err(error) => host.warn(&format!(
             "cannot read which policies the recovered cluster has: {error}; {} shows that",
             runner!("status")
@@ -113,7 +113,7 @@ fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
     let text = format!("{} is recovered, but refuses writes: an alarm {name} is raised", recovery.plan.name);
     Failure::new(Outcome::Stuck, text)
         .hint(hint)
-        .hint(format!("then run the same {} again, which only tries a write", runner!("recover").mentioned()))
+        .hint(format!("then run {} without --snapshot, which only tries a write", runner!("recover").mentioned()))
 }
 
 /// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).

@@ -31,6 +31,11 @@ impl Snapshot {
         Self { checksum: read_checksum(&path), path, revision_bump }
     }
 
+    /// Whether this path leads to the snapshot's file.
+    pub(crate) fn is_at(&self, path: &Path) -> bool {
+        self.path.canonicalize().ok().is_some_and(|own| path.canonicalize().ok() == Some(own))
+    }
+
     /// Fails if another file has taken its place.
     pub(crate) fn check_unchanged(&self) -> Result<(), Problem> {
         if read_checksum(&self.path) == self.checksum {

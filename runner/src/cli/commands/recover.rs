@@ -29,7 +29,7 @@ pub(crate) struct Args {
     /// Make a separate copy, as for a drill: the snapshot's cluster goes on working, and none of its members is stopped
     #[arg(long, requires = "snapshot")]
     copy: bool,
-    /// What is added to the revision; it must exceed the number of writes that are lost. Without --snapshot, 0 adds nothing
+    /// What is added to the revision; it must exceed the number of writes that are lost. Without --snapshot, 0 adds nothing and needs no etcdutl
     #[arg(long, value_name = "COUNT", default_value_t = USUAL_BUMP)]
     #[arg(value_parser = clap::value_parser!(u64).range(0..=1_000_000_000_000_000))]
     bump_revision: u64,
@@ -42,6 +42,9 @@ pub(crate) struct Args {
     /// Go on although this member runs and cannot be asked, or works in another cluster; may be given several times
     #[arg(long = "ignore-member", value_name = "NAME")]
     ignored_members: Vec<String>,
+    /// Go on although the member has keys of etcd's v2 API, which are lost
+    #[arg(long)]
+    drop_v2_keys: bool,
     /// Do not ask; this accepts none of the risks that the other flags do
     #[arg(long, short)]
     yes: bool,
@@ -99,6 +102,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             ignored_members: args.ignored_members,
             revision_bump: args.bump_revision,
             is_copy: args.copy,
+            drops_v2_keys: args.drop_v2_keys,
         },
         programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
         start_timeout: args.start_timeout,

@@ -30,9 +30,12 @@ pub(crate) struct Args {
     /// The new file, after `save`
     #[arg(hide = true, value_name = "FILE")]
     file_after_save: Option<PathBuf>,
-    /// Save nothing and exit with 13 if no member has a quorum; for timers that rotate backups
+    /// Save nothing and exit with 13 if no member has a quorum; this is the default
     #[arg(long)]
     require_quorum: bool,
+    /// If no member has a quorum, save the survivor with the newest data; the snapshot may lack committed writes
+    #[arg(long, conflicts_with = "require_quorum")]
+    without_quorum: bool,
     #[command(flatten)]
     cluster: ClusterArgs,
     #[command(flatten)]
@@ -40,8 +43,8 @@ pub(crate) struct Args {
 }
 
 const EXAMPLES: &str = "\
-The database comes from a healthy follower, or from the leader if there is none. Without a quorum it comes from the member \
-with the newest data that answers, and may lack writes. `etcdutl snapshot restore` reads the file, which holds every secret of the cluster.";
+The database comes from a healthy follower, or from the leader if there is none, and has every write that was acknowledged \
+before the command began. `etcdutl snapshot restore` reads the file, which holds every secret of the cluster.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let file = match args.file_after_save {
@@ -58,13 +61,8 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     signals::begin();
     let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, context).await?;
-    let chosen = choose_snapshot_source(&*cluster, &known).await?;
+    let chosen = choose_snapshot_source(&*cluster, &known, args.without_quorum).await?;
     let source = chosen.source;
-    if !chosen.has_quorum && args.require_quorum {
-        let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
-        return Err(Failure::new(Outcome::Unreachable, text)
-            .hint(format!("{} says why; without --require-quorum, its data is saved", runner!("status"))));
-    }
     if !chosen.has_quorum {
         context.printer.print_warning(&format!(
             "{} has the newest data of the members that answer, but no quorum: the snapshot may lack committed writes",

@@ -17,12 +17,6 @@ const KUBEADM_ADMIN_CONFIG: &str = "/etc/kubernetes/admin.conf";
 
 /// Prints the outcome of a recovery that has got so far, and returns the command's result.
 pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, context: &Context) -> CommandResult {
-    if !is_changed && recovery.request.snapshot.is_some() {
-        context.printer.print_warning(
-            "nothing was restored now, as this snapshot has been restored before; to give up the writes since then, copy the file \
-             to another name, and recover from that with --ignore-newer",
-        );
-    }
     if recovery.phase == Phase::Recovered {
         print_outcome(&recovery, is_changed, context)?;
     }

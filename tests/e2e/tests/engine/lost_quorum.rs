@@ -15,6 +15,7 @@ mod rival_histories;
 mod second_cluster;
 pub(super) mod survivors;
 mod unrecorded_members;
+mod v2_keys;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -39,8 +40,19 @@ async fn run(mut command: Command, arguments: &[&str]) -> Finished {
     Spawned::start(command).finish(SOON).await
 }
 
+/// Returns the command `recover` with these arguments. It does without etcdutl if neither they nor the node's etcd have one.
+fn make_recovery(node: &Node, arguments: &[&str]) -> Command {
+    let mut command = node.command("recover");
+    command.args(arguments);
+    let decides = |argument: &&str| ["--etcdutl", "--snapshot", "--bump-revision"].iter().any(|it| argument.starts_with(it));
+    if !arguments.iter().any(decides) && !node.binary.path.with_file_name("etcdutl").exists() {
+        command.arg("--bump-revision=0");
+    }
+    command
+}
+
 async fn recover(node: &Node, arguments: &[&str]) -> Finished {
-    run(node.command("recover"), arguments).await
+    run(make_recovery(node, arguments), &[]).await
 }
 
 /// Asserts that `leave` keeps the data. After a kill, it depends on the moment whether the database or only the log has a write.
@@ -92,10 +104,8 @@ async fn lose_one_of_two() -> Stage {
 }
 
 async fn kill_recovery_at(node: &Node, step: &str) -> Finished {
-    let mut command = node.command("recover");
     // The port of the lost voter may hang.
-    command.args(["--yes", "--ignore-member=m1"]);
-    let recovery = Spawned::start(command);
+    let recovery = Spawned::start(make_recovery(node, &["--yes", "--ignore-member=m1"]));
     let deadline = std::time::Instant::now() + SOON;
     while !recovery.stderr().lines().any(|line| line.starts_with(step)) {
         assert!(std::time::Instant::now() < deadline, "no {step} in {}", recovery.stderr());
@@ -303,7 +313,7 @@ async fn a_snapshot_is_restored_with_a_higher_revision_by_runner_or_by_hand() {
     let node = &stage.node;
     let (keys, revision) = read_all(node).await;
     let snapshot = stage.cluster.scratch.join("snapshot.db").display().to_string();
-    run(node.command("snapshot"), &[&snapshot]).await.expect_code(0);
+    run(node.command("snapshot"), &["--without-quorum", &snapshot]).await.expect_code(0);
     let etcdutl = find_etcdutl().display().to_string();
     let restore =
         async |file: &str| recover(node, &["--yes", "--ignore-newer", "--etcdutl", &etcdutl, "--snapshot", file]).await;
@@ -330,12 +340,11 @@ async fn a_snapshot_is_restored_with_a_higher_revision_by_runner_or_by_hand() {
     assert_eq!(restored, keys);
     assert!(bumped >= revision + 1_000_000_000, "{revision} to {bumped}");
 
-    assert_ends(restore(&snapshot).await, 0, "recovered already");
-    fs::rename(&snapshot, &damaged).unwrap();
-    run(node.command("snapshot"), &[&snapshot]).await.expect_code(0);
-    let other_file = restore(&snapshot).await.expect_code(0);
-    assert!(!other_file.stderr.contains("recovered already"), "{}", other_file.stderr);
-    fs::rename(&damaged, &snapshot).unwrap();
+    node.client().await.delete("written-before", None).await.unwrap();
+    restore(&snapshot).await.expect_code(0);
+    let (restored_again, bumped_again) = read_all(node).await;
+    assert_eq!(restored_again, keys);
+    assert!(bumped_again > bumped + 1, "{bumped} to {bumped_again}");
 
     end(&node.data_dir, Signal::TERM).await.unwrap();
     fs::remove_dir_all(&node.data_dir).unwrap();

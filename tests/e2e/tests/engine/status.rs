@@ -82,7 +82,8 @@ async fn a_cluster_decays_until_nothing_answers() {
     assert!(get_step(&shown, 1).ends_with("`runner recover` on the node of m1, which has the newest data"), "{shown:#}");
 
     let file = cluster.scratch.join("survivor.db");
-    let snapshot_arguments = [file.to_str().unwrap()];
+    let snapshot_arguments = ["--without-quorum", file.to_str().unwrap()];
+    assert!(get_step(&shown, 2).contains("`runner snapshot --without-quorum"), "{shown:#}");
     let (text, saved, planned) = tokio::join!(
         run(status(&cluster), &[]),
         run(build_command(&cluster, "snapshot", &[&first]), &snapshot_arguments),
@@ -91,11 +92,17 @@ async fn a_cluster_decays_until_nothing_answers() {
     let text = text.expect_code(13).stdout;
     assert!(text.contains("INDEX") && text.contains("the quorum is lost"), "{text}");
     assert!(saved.expect_code(0).stderr.contains("may lack") && file.exists());
-    let timer =
-        run(build_command(&cluster, "snapshot", &[&first]), &[&format!("{}.new", file.display()), "--require-quorum"]).await;
-    assert!(
-        timer.expect_code(13).stderr.contains("no snapshot was saved") && !cluster.scratch.join("survivor.db.new").exists()
+    let stale = cluster.scratch.join("stale.db");
+    let (plain, spelled) = ([stale.to_str().unwrap()], [stale.to_str().unwrap(), "--require-quorum"]);
+    let (plain, spelled, history) = tokio::join!(
+        run(build_command(&cluster, "snapshot", &[&first]), &plain),
+        run(build_command(&cluster, "snapshot", &[&first]), &spelled),
+        run(build_command(&cluster, "history", &[&first]), &["--output=json"]),
     );
+    assert!(plain.expect_code(13).stderr.contains("--without-quorum") && !stale.exists());
+    spelled.expect_code(13);
+    let history: serde_json::Value = serde_json::from_str(&history.expect_code(0).stdout).unwrap();
+    assert!(history["warnings"].to_string().contains("no quorum"), "{history:#}");
     let said = planned.expect_code(13).stderr;
     assert!(said.contains("has no quorum") && !said.contains("firewall"), "{said}");
 

@@ -60,7 +60,7 @@ async fn two_of_three_nodes_are_lost_and_the_printed_steps_bring_back_three() {
     let manifest = survivor.read(MANIFEST);
     let status = survivor.runner(&["status"]).await;
     assert!(format!("{}{}", status.stdout, status.stderr).contains("`runner recover"), "{status:?}");
-    let recovered = survivor.runner(&["recover", "--yes"]).await.expect_code(0);
+    let recovered = survivor.runner(&["recover", "--yes", "--bump-revision=0"]).await.expect_code(0);
     assert_eq!(survivor.read(MANIFEST), manifest);
 
     // One of the three may be between two restarts.

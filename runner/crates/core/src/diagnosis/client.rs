@@ -5,6 +5,7 @@ use async_trait::async_trait;
 use super::Origin;
 use crate::cluster::{Alarm, Cluster, ClusterError, Result};
 use crate::history::HistoryWrite;
+use crate::policy_keys::PolicyKeys;
 use crate::stored_key::LaterKey;
 
 /// Why a cluster's records of recoveries cannot be used.
@@ -38,6 +39,15 @@ pub trait RecoveryClient: Cluster {
 
     /// Stores such a key, unless it is there already.
     async fn mark_cleaned(&self, endpoint: &str, key: &str) -> Result<()>;
+
+    /// Replaces the policies' keys, together with their entry in the history. Returns `false` if either has changed since it was read.
+    async fn replace_policy_keys(
+        &self,
+        endpoint: &str,
+        before: &PolicyKeys,
+        after: &PolicyKeys,
+        entry: Option<&HistoryWrite>,
+    ) -> Result<bool>;
 
     /// Disarms one alarm.
     async fn disarm(&self, endpoint: &str, alarm: Alarm) -> Result<()>;

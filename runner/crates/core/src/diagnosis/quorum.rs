@@ -217,6 +217,7 @@ fn explain_lost_quorum(
             runner!("start").elsewhere()
         ))
         .then(format!("only if they are permanently lost, and not just partitioned: run {step}"))
+        .then(format!("to save a survivor's data first, run {}", runner!("snapshot --without-quorum FILE")))
 }
 
 fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {

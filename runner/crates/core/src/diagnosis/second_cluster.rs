@@ -32,7 +32,7 @@ pub(super) async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference
     let cause = Cause::new(Severity::Error, "second-cluster", message)
         .then(format!(
             "decide which one counts, and keep all clients away from the others; {} with --endpoints saves each",
-            runner!("snapshot")
+            runner!("snapshot --without-quorum")
         ))
         .then(
             "on the other nodes, stop etcd permanently and move its data aside; then join them to the cluster that counts",
@@ -203,7 +203,7 @@ pub(super) async fn explain(
     let mut cause = Cause::new(Severity::Error, "second-cluster", message)
         .then(format!(
             "decide which one counts, and keep all clients away from the other; {} with --endpoints saves either",
-            runner!("snapshot")
+            runner!("snapshot --without-quorum")
         ))
         .then("if one is a deliberate copy with clients of its own, stop neither; keep the copy in a separate network");
     cause.next_steps.extend(first.describe_choice(cluster, &second).await);

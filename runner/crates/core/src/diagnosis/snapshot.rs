@@ -4,6 +4,7 @@ use super::survey::{Survey, Witness, rank_data};
 use super::{Known, RecoveryClient, quorum};
 use crate::cluster::{Class, View};
 use crate::pipeline::{Failure, Source, backup_source};
+use crate::runner;
 use crate::terms::Outcome;
 
 /// The member whose database is saved.
@@ -16,14 +17,32 @@ pub struct SnapshotSource {
     pub has_quorum: bool,
 }
 
-/// Chooses a healthy voter, or else the member with the newest data among those that answer.
+/// Chooses a healthy voter that has every acknowledged write. With `accepts_stale`, a member without a quorum will do.
 ///
 /// # Errors
 ///
-/// Fails if no member serves clients, if one refuses this client, or if the endpoints lead to two clusters.
-pub async fn choose_snapshot_source(cluster: &dyn RecoveryClient, known: &Known) -> Result<SnapshotSource, Failure> {
+/// Fails if there is no such member, if a member refuses this client, or if the endpoints lead to two clusters.
+pub async fn choose_snapshot_source(
+    cluster: &dyn RecoveryClient,
+    known: &Known,
+    accepts_stale: bool,
+) -> Result<SnapshotSource, Failure> {
+    let source = find_newest(cluster, known).await?;
+    // A member answers this read only after it has applied all that a quorum had committed before.
+    let has_quorum = cluster.linearizable_read(&source.endpoint).await.is_ok();
+    if !has_quorum && !accepts_stale {
+        let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
+        return Err(Failure::new(Outcome::Unreachable, text)
+            .hint(format!("{} says why", runner!("status")))
+            .hint("to save that data anyway, add --without-quorum"));
+    }
+    Ok(SnapshotSource { source, has_quorum })
+}
+
+/// Returns a healthy voter, or else the member with the newest data among those that answer.
+async fn find_newest(cluster: &dyn RecoveryClient, known: &Known) -> Result<Source, Failure> {
     let error = match View::read(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
-        Ok(Some(source)) => return Ok(SnapshotSource { source, has_quorum: true }),
+        Ok(Some(source)) => return Ok(source),
         Ok(None) => None,
         Err(error) if error.class() == Class::Fatal => {
             return Err(Failure::cluster("cannot read the cluster", &error).with_outcome(Outcome::Unreachable));
@@ -45,7 +64,7 @@ pub async fn choose_snapshot_source(cluster: &dyn RecoveryClient, known: &Known)
     if let Some((witness, status)) = newest.max_by_key(|(_, status)| rank_data(status)) {
         let source =
             Source { id: status.member_id, name: witness.label(), endpoint: witness.url.clone(), db_size: status.db_size };
-        return Ok(SnapshotSource { source, has_quorum: witness.has_quorum });
+        return Ok(source);
     }
 
     let diagnosis = quorum::diagnose_stopped(cluster, known, &survey, error.as_ref()).await;

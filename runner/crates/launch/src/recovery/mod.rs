@@ -6,7 +6,7 @@
 pub use crate::data_dir::format_archive_time;
 pub use crate::data_dir::hold::find_hold;
 pub use private_etcd::PrivateEtcd;
-pub use programs::{Programs, Restore};
+pub use programs::Programs;
 pub(crate) use service::set_manifest_aside;
 pub use service::{assign_identity, check_service, follow_own_manifest, follow_own_unit, lift_hold, reinstate, suspend};
 pub use staging::{Staging, is_member_database};

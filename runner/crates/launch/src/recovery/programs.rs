@@ -10,7 +10,7 @@ use tokio::process::Command;
 
 use super::program_trust::check_irreplaceable;
 use crate::program::EtcdProgram;
-use crate::{Installation, process_table};
+use crate::{Installation, StaticPodLauncher, process_table};
 use runner_core::Problem;
 use runner_core::text::quote_for_shell;
 
@@ -27,25 +27,16 @@ pub struct Programs {
     pub(super) etcdutl: Option<PathBuf>,
 }
 
-/// Whether a recovery restores a database, which also raises its revision.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Restore {
-    /// It does not.
-    Never,
-    /// It does if the node has a program for that.
-    IfPossible,
-    /// It must.
-    Always,
-}
-
 impl Programs {
     /// Finds the programs that are not given, and checks all. Changes nothing. A pod's programs are
     /// those in its running container. The problem names all that is missing.
+    ///
+    /// `restores` says whether the recovery restores a database, which is also how it raises the revision.
     pub async fn find(
         installation: &Installation,
         etcd: Option<&Path>,
         etcdutl: Option<&Path>,
-        restore: Restore,
+        restores: bool,
     ) -> Result<Self, Problem> {
         let own = find_own_program(installation);
         let program = EtcdProgram::new(etcd.or(own.as_deref()).unwrap_or(Path::new("etcd")));
@@ -58,14 +49,11 @@ impl Programs {
             Ok(()) => check_etcd(installation, &program, own.as_deref().filter(|own| check_trust(own).is_ok())).await,
             untrusted => untrusted,
         };
-        let restorer = match restore {
-            Restore::Never => Ok(None),
-            Restore::IfPossible if etcdutl.is_none() => Ok(find_etcdutl(program.path(), None).await.ok()),
-            Restore::IfPossible | Restore::Always => find_etcdutl(program.path(), etcdutl).await.map(Some),
-        };
+        let restorer = if restores { find_etcdutl(program.path(), etcdutl).await.map(Some) } else { Ok(None) };
         match (checked, restorer) {
             (Ok(()), Ok(etcdutl)) => Ok(Self { etcd: program.path().to_owned(), etcdutl }),
-            (Err(problem), Ok(_)) | (Ok(()), Err(problem)) => Err(problem),
+            (Err(problem), Ok(_)) => Err(problem),
+            (Ok(()), Err(problem)) => Err(offer_images_etcdutl(problem, installation)),
             (Err(first), Err(second)) => Err(first.and(second)),
         }
     }
@@ -136,13 +124,9 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
         let problem =
             Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint);
         match (installation, own) {
-            (Installation::StaticPod(launcher), None) => problem
-                .hint(format!(
-                    "or take it from the pod's image: run `mkdir -p /run/etcd-image`, then \
-                     `ctr -n k8s.io images mount {} /run/etcd-image`, and pass --etcd=/run/etcd-image/usr/local/bin/etcd",
-                    quote_for_shell(&launcher.find_image())
-                ))
-                .hint("if the kubelet is about to start etcd's container again, wait: runner then takes the program from there"),
+            (Installation::StaticPod(launcher), None) => problem.hint(advise_image(launcher, "--etcd", "etcd")).hint(
+                "if the kubelet is about to start etcd's container again, wait: runner then takes the program from there",
+            ),
             _ => problem,
         }
     })?;
@@ -153,6 +137,21 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
         }
         None => Ok(()),
     }
+}
+
+/// Returns the commands with which the operator takes a program from the pod's image.
+fn advise_image(launcher: &StaticPodLauncher, flag: &str, program: &str) -> String {
+    format!(
+        "or take it from the pod's image: run `mkdir -p /run/etcd-image`, then \
+         `ctr -n k8s.io images mount {} /run/etcd-image`, and pass {flag}=/run/etcd-image/usr/local/bin/{program}",
+        quote_for_shell(&launcher.find_image())
+    )
+}
+
+fn offer_images_etcdutl(problem: Problem, installation: &Installation) -> Problem {
+    let Installation::StaticPod(launcher) = installation else { return problem };
+    let has_etcdutl = launcher.read_version().is_none_or(|version| version.minor > 5);
+    problem.hint(advise_image(launcher, "--etcdutl", if has_etcdutl { "etcdutl" } else { "etcdctl" }))
 }
 
 /// Kubernetes' images of etcd 3.5 have no etcdutl, but their etcdctl restores as well.

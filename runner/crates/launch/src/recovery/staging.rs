@@ -81,6 +81,11 @@ impl Staging {
         wal::find_last_write(&self.locate_live_log()).unwrap_or(u64::MAX)
     }
 
+    /// Returns one of the keys that the member has in etcd's v2 store.
+    pub fn find_v2_key(&self) -> Option<String> {
+        wal::list_v2_keys(&self.locate_live_log(), &self.live.data.join(SNAPSHOTS)).pop_first()
+    }
+
     /// Whether the member's data is as etcdutl has restored it, and [`Self::accept_restore`] has not seen that restore.
     pub fn is_new_restore(&self) -> bool {
         wal::is_new_restore(&self.locate_live_log(), &self.live.data.join(SNAPSHOTS))

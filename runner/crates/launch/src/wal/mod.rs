@@ -11,6 +11,7 @@ mod fence;
 pub mod messages;
 mod new_restore;
 mod read;
+mod v2_keys;
 mod write;
 mod writes;
 
@@ -18,6 +19,7 @@ pub(crate) use commits::has_commit_after;
 pub(crate) use fence::write_fence;
 pub(crate) use new_restore::{accept_restore, is_new_restore, is_unused_restore};
 pub use read::{WalError, read_header};
+pub(crate) use v2_keys::list_v2_keys;
 pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
 pub(crate) use writes::find_last_write;
 

@@ -280,7 +280,7 @@ impl NodeMember {
                 .hint(format!(
                     "otherwise save its data with {}, and stop it permanently; then give it an enabled unit that runs etcd itself, with \
                      the same options and --data-dir={}, and run the same command again",
-                    runner!("snapshot FILE"),
+                    runner!("snapshot --without-quorum FILE"),
                     quote_for_shell(&self.data_dir().unwrap_or_default().to_string_lossy())
                 )),
         }

@@ -264,6 +264,10 @@ impl RecoveryClient for Client {
         self.call(endpoint, true, write).await
     }
 
+    async fn replace_policy_keys(&self, _: &str, _: &PolicyKeys, _: &PolicyKeys, _: Option<&HistoryWrite>) -> Result<bool> {
+        panic!("no simulated node has old data with policies")
+    }
+
     async fn disarm(&self, _: &str, _: Alarm) -> Result<()> {
         panic!("no alarm is raised")
     }

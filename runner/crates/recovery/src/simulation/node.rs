@@ -111,12 +111,16 @@ impl Node for SimulatedNode {
         0
     }
 
+    fn find_v2_key(&self) -> Option<String> {
+        None
+    }
+
     async fn is_running(&self) -> bool {
         self.world.lock().hosts[self.host].process != Process::Stopped
     }
 
     async fn check_ready(&self, request: &Request, _: &GivenPrograms) -> Result<Programs, Problem> {
-        let etcdutl = (self.world.lock().has_etcdutl || request.snapshot.is_some()).then_some("etcdutl");
+        let etcdutl = request.restores_database().then_some("etcdutl");
         Ok(serde_json::from_value(serde_json::json!({ "etcd": "etcd", "etcdutl": etcdutl })).unwrap())
     }
 

@@ -75,7 +75,11 @@ fn make_request(snapshot: Option<&str>) -> Request {
 
 impl Operator {
     pub(super) fn new(world: &World, host: usize, source: Source) -> Self {
-        Self { world: world.clone(), host, request: make_request((source == Source::Snapshot).then_some("/backup.db")) }
+        let mut request = make_request((source == Source::Snapshot).then_some("/backup.db"));
+        if !world.lock().has_etcdutl {
+            request.revision_bump = 0;
+        }
+        Self { world: world.clone(), host, request }
     }
 
     pub(super) fn give_up_newer_data(&mut self) {

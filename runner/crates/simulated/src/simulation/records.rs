@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use runner_core::cluster::{Alarm, Result};
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
 use runner_core::history::HistoryWrite;
+use runner_core::policy_keys::PolicyKeys;
 
 use super::SimulatedCluster;
 
@@ -32,6 +33,10 @@ impl RecoveryClient for SimulatedCluster {
 
     async fn mark_cleaned(&self, _endpoint: &str, _key: &str) -> Result<()> {
         panic!("no simulated run cleans a node")
+    }
+
+    async fn replace_policy_keys(&self, _: &str, _: &PolicyKeys, _: &PolicyKeys, _: Option<&HistoryWrite>) -> Result<bool> {
+        panic!("no simulated node has old data with policies")
     }
 
     async fn disarm(&self, _endpoint: &str, _alarm: Alarm) -> Result<()> {

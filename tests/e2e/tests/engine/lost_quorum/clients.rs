@@ -59,7 +59,9 @@ async fn revisions_do_not_go_back_and_the_writes_that_were_left_behind_are_not_e
     kill(&b).await;
     kill(&c).await;
 
-    let unbumped = recover(&a, &[]).await.expect_code(2);
+    let refused = run(a.command("recover"), &["--yes"]).await.expect_code(2);
+    assert!(refused.stderr.contains("--bump-revision=0") && refused.stderr.contains("--etcdutl"), "{refused:?}");
+    let unbumped = recover(&a, &["--bump-revision=0"]).await.expect_code(2);
     assert!(unbumped.stderr.contains("revisions may go back"), "{}", unbumped.stderr);
     let recovered = recover(&a, &["--yes", &etcdutl_flag()]).await.expect_code(0);
     assert!(!recovered.stderr.contains("may go back"), "{}", recovered.stderr);
@@ -119,7 +121,7 @@ async fn a_missing_or_wrong_login_is_found_before_the_exchange() {
     let log_in = async |password: &str| {
         let mut command = node.command("recover");
         command.env("ETCDCTL_PASSWORD", password);
-        run(command, &["--yes", "--user=root"]).await
+        run(command, &["--yes", "--bump-revision=0", "--user=root"]).await
     };
 
     let etcd_before = running_on(&node.data_dir);

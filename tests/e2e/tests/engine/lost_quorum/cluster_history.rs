@@ -74,7 +74,7 @@ async fn it_is_read_without_a_quorum_and_from_a_snapshot_and_has_the_recovery() 
     recover
         .env("RUNNER_POLICY", scratch.write("own.yaml", policy.to_string()))
         .env("HOOK", format!("https://127.0.0.1:{}/", pager.port));
-    run(recover, &["--yes"]).await.expect_code(0);
+    run(recover, &["--yes", "--bump-revision=0"]).await.expect_code(0);
     let told: Value = serde_json::from_slice(&pager.requests(200).pop().unwrap().body).unwrap();
     assert_eq!(
         json!([told["operation"], told["outcome"], told["author"]["user"], told["policies"][0]["name"]]),

@@ -67,6 +67,6 @@ async fn a_notifier_that_reads_the_history_reports_a_policy_a_removal_a_lost_vot
     expect_news("voter-lost after join join policy remove join remove").await;
     watcher.kill();
 
-    run(make_command(&["recover", "--yes"]), &[]).await.expect_code(0);
+    run(make_command(&["recover", "--yes", "--bump-revision=0"]), &[]).await.expect_code(0);
     expect_news("run-finished after join join policy remove join remove recover").await;
 }

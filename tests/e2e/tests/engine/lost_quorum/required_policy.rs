@@ -1,10 +1,18 @@
 //! What a recovery says about the policies that the cluster requires or stores.
 
+use etcd_client::GetOptions;
 use runner_harness::{Node, Scratch, Tls, newest};
+use serde_json::Value;
 
 use super::restored_by_hand::restore_by_hand;
 use super::survivors::{found, kill, restore, save_snapshot};
 use super::{recover, run};
+
+async fn list_policies(node: &Node) -> Vec<String> {
+    const PREFIX: &str = "/runner.dev/policies/";
+    let answer = node.client().await.get(PREFIX, Some(GetOptions::new().with_prefix())).await.unwrap();
+    answer.kvs().iter().map(|pair| pair.key_str().unwrap().replace(PREFIX, "")).collect()
+}
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
@@ -23,8 +31,7 @@ async fn an_unreadable_requirement_is_reported_and_still_refuses_a_join() {
 }
 
 #[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
+async fn a_restore_keeps_the_newer_policies_of_its_own_cluster() {
     let scratch = Scratch::new();
     let [a] = found(&scratch, ["a"]).await;
     let edit = async |line: &[&str]| {
@@ -32,20 +39,28 @@ async fn a_restore_names_the_policies_that_it_has_brought_back_and_lost() {
         command.args(line).args(["--yes", "--state-dir"]).arg(&a.state_dir);
         run(command, &[]).await.expect_code(0)
     };
-    let write = |name: &str| {
-        let text = format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{}}");
+    let write = |name: &str, spec: &str| {
+        let text = format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {spec}");
         scratch.write(format!("{name}.yaml"), text).to_str().unwrap().to_owned()
     };
-    edit(&["apply", &write("earlier")]).await;
+    edit(&["apply", &write("earlier", "{}")]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     edit(&["delete", "earlier"]).await;
-    edit(&["apply", &write("later")]).await;
+    let freeze = "{plugins: [{source: 'builtin:cel-rules', settings: {checks: [{expression: 'false'}]}}]}";
+    edit(&["apply", &write("freeze", freeze)]).await;
 
-    let restored = restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0).stderr;
-    assert!(
-        restored.contains("brought back the policy earlier") && restored.contains("lost the policy later"),
-        "{restored}"
-    );
+    let newcomer = Node::plan(&scratch, "b", &newest(), Tls::Off);
+    for _ in 0..2 {
+        restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+        assert_eq!(list_policies(&a).await, ["freeze"]);
+        run(newcomer.join(&[a.client_url()]), &[]).await.expect_code(11);
+        let history = run(a.command("history"), &["--output=json"]).await.expect_code(0).stdout;
+        assert!(serde_json::from_str::<Value>(&history).unwrap()["policyDifference"].is_null(), "{history}");
+    }
+
+    // A copy is another cluster.
+    restore(&a, &snapshot, &["--ignore-newer", "--copy"]).await.expect_code(0);
+    assert_eq!(list_policies(&a).await, ["earlier"]);
 
     kill(&a).await;
     std::fs::remove_dir_all(a.data_dir.join("member")).unwrap();

@@ -51,7 +51,7 @@ pub(super) async fn write_keys(node: &Node, prefix: &str, count: usize) {
 
 pub(super) async fn save_snapshot(scratch: &Scratch, node: &Node, name: &str) -> String {
     let file = scratch.join(name).display().to_string();
-    run(node.command("snapshot"), &[&file]).await.expect_code(0);
+    run(node.command("snapshot"), &["--without-quorum", &file]).await.expect_code(0);
     file
 }
 

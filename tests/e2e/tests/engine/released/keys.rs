@@ -55,7 +55,7 @@ pub(super) async fn read_digests(release: &Path) -> BTreeMap<String, Value> {
 /// Recovers a cluster, requires a policy, and returns the keys while a join holds the lock.
 pub(super) async fn write_keys(release: &Path) -> Keys {
     let site = lose_quorum("process").await;
-    site.run("recover", &["--yes"]).await;
+    site.run("recover", &["--yes", "--bump-revision=0"]).await;
     let (node, policy) = (&site.stage.node, release.join("policies").join(REQUIRED_POLICY));
     let mut require = node.stateless("policy");
     require.arg("require").arg(&policy).arg("--state-dir").arg(&node.state_dir);

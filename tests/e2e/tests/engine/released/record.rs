@@ -163,9 +163,10 @@ async fn kill_recovery_at(site: &Site, step: &str, args: &[String]) {
 #[tokio::test]
 #[ignore = "tests/released/record.sh"]
 async fn recoveries() {
+    let without_etcdutl = ["--bump-revision=0".to_owned()];
     for launcher in ["process", "systemd", "static-pod"] {
         let site = lose_quorum(launcher).await;
-        kill_recovery_at(&site, "found:", &[]).await;
+        kill_recovery_at(&site, "found:", &without_etcdutl).await;
         save_recovery(&site, &format!("preparing-{launcher}"), "preparing").await;
     }
 
@@ -174,18 +175,18 @@ async fn recoveries() {
     save_recovery(&site, "preparing-snapshot", "preparing").await;
 
     let site = lose_quorum("process").await;
-    kill_recovery_at(&site, "found:", &[]).await;
+    kill_recovery_at(&site, "found:", &without_etcdutl).await;
     site.run("rollback", &[]).await;
     save_recovery(&site, "rolled-back", "rolled-back").await;
 
     let site = lose_quorum("process").await;
-    kill_recovery_at(&site, "start:", &[]).await;
+    kill_recovery_at(&site, "start:", &without_etcdutl).await;
     let folder = save_recovery(&site, "exchanging", "exchanging").await;
     site.run("resume", &[]).await;
     save_old_data_path(&site, &folder);
 
     let site = lose_quorum("process").await;
-    let recovered = site.run("recover", &["--yes"]).await;
+    let recovered = site.run("recover", &["--yes", "--bump-revision=0"]).await;
     let folder = save_recovery(&site, "recovered", "recovered").await;
     save_old_data_path(&site, &folder);
     write_private(&folder.join("output.json"), recovered.stdout);

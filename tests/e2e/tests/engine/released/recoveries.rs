@@ -29,7 +29,7 @@ pub(super) async fn lose_quorum(launcher: &'static str) -> Site {
 /// Saves a snapshot on the site, and returns the arguments with which `recover` restores it.
 pub(super) async fn save_snapshot(site: &Site) -> Vec<String> {
     let (snapshot, etcdutl) = (site.path("snapshot.db"), site.path("etcdutl"));
-    site.run("snapshot", &[snapshot.to_str().unwrap()]).await;
+    site.run("snapshot", &["--without-quorum", snapshot.to_str().unwrap()]).await;
     symlink(find_etcdutl(), &etcdutl).unwrap();
     vec![format!("--snapshot={}", snapshot.display()), format!("--etcdutl={}", etcdutl.display()), "--ignore-newer".into()]
 }
@@ -79,7 +79,7 @@ async fn restore_suspended(site: &Site, recorded: &Path) -> PathBuf {
 /// Recovers the site, and replaces today's journal by the recorded one.
 async fn restore_exchanged(site: &Site, recorded: &Path) -> PathBuf {
     let values = site.values().await;
-    site.run("recover", &["--yes"]).await;
+    site.run("recover", &["--yes", "--bump-revision=0"]).await;
     let own = find_journal(site);
     let old_data = read_json(&own)["oldData"][0].as_str().unwrap().to_owned();
     fs::remove_file(own).unwrap();
@@ -186,7 +186,8 @@ async fn a_finished_recovery_is_not_made_twice() {
     for recorded in list_recorded("recovered") {
         let site = lose_quorum("process").await;
         let journal = restore_exchanged(&site, &recorded).await;
-        let repeated: Value = serde_json::from_str(&site.run("recover", &["--yes"]).await.stdout).unwrap();
+        let repeated: Value =
+            serde_json::from_str(&site.run("recover", &["--yes", "--bump-revision=0"]).await.stdout).unwrap();
         assert_eq!((&repeated["changed"], &repeated["run"]), (&false.into(), &read_json(&journal)["plan"]["run"]));
     }
 }

@@ -55,7 +55,7 @@ pub(super) async fn fill_cluster(release: &Path) -> BTreeMap<&'static str, Strin
         running::end(&old.data_dir, Signal::KILL).await.unwrap();
     }
     let mut recover = node.command("recover");
-    recover.arg("--yes");
+    recover.args(["--yes", "--bump-revision=0"]);
     Spawned::start(recover).finish(SOON).await.expect_code(0);
     run(node, endpoint, &["remove", "cleaned", "--yes"]).await.expect_code(0);
 

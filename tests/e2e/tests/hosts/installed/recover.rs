@@ -87,7 +87,7 @@ async fn a_pod_is_recovered_from_the_folder_that_its_manifest_has_now() {
     survivor.node.client().await.put("moved", "x", None).await.unwrap();
     first.kill_etcd().await;
 
-    run(survivor.command("recover", &["--yes", "--start-timeout=30s"]), 0).await;
+    run(survivor.command("recover", &["--yes", "--bump-revision=0", "--start-timeout=30s"]), 0).await;
     assert_eq!(survivor.node.client().await.get("moved", None).await.unwrap().count(), 1);
     run(survivor.command("status", &["--check", "--kubernetes=off"]), 0).await;
 }

@@ -328,7 +328,7 @@ async fn survive_a_bad_day(layout: Layout) {
 
     second.stop().await;
     first.await_status("`runner recover").await;
-    let recovered = first.run("recover --yes").await.expect_code(0).stderr;
+    let recovered = first.run("recover --yes --bump-revision=0").await.expect_code(0).stderr;
     first.await_health().await;
     first.assert_unedited();
     assert_eq!(first.systemd.enabled().is_empty(), layout == Layout::Kubeadm);

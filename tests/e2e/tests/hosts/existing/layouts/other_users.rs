@@ -59,7 +59,7 @@ async fn another_users_process_is_not_the_member() {
     run(a.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
     assert_eq!(running_on(&a.data_dir).len(), 1);
     running::end(&a.data_dir, Signal::KILL).await.unwrap();
-    run(a.command("recover"), &["--yes"]).await.expect_code(0);
+    run(a.command("recover"), &["--yes", "--bump-revision=0"]).await.expect_code(0);
     assert!(impostor.0.try_wait().unwrap().is_none(), "runner has ended the other user's process");
 }
 
@@ -83,7 +83,7 @@ async fn root_runs_no_program_of_a_unit_that_another_user_can_replace() {
 
     let refused = first.run("recover --yes").await.expect_code(2).stderr;
     assert!(refused.contains("--etcd") && refused.contains(home.to_str().unwrap()), "{refused}");
-    first.run(&format!("recover --yes --etcd {real}")).await.expect_code(0);
+    first.run(&format!("recover --yes --bump-revision=0 --etcd {real}")).await.expect_code(0);
     assert!(!trace.exists());
 }
 
