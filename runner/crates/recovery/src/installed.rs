@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
 use runner_core::diagnosis::{Fence, Position};
+use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
@@ -124,6 +125,10 @@ impl Node for InstalledNode {
 
     fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem> {
         read_file(&snapshot.path, stored::read_origins)
+    }
+
+    fn read_last_entry(&self, snapshot: &Snapshot) -> Option<HistoryEntry> {
+        read_file(&snapshot.path, stored::read_history).ok()?.entries.into_values().next_back()
     }
 
     fn find_last_write(&self) -> u64 {

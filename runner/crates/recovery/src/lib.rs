@@ -20,6 +20,7 @@ pub use workflow::{Host, abandon, roll_back, run};
 
 mod advice;
 mod decision;
+mod founders;
 mod installed;
 mod journal;
 mod local;

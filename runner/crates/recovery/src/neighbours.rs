@@ -16,7 +16,6 @@ use runner_core::text::quote_for_shell;
 use crate::StoredMember;
 
 mod forgotten;
-mod founders;
 #[cfg(test)]
 mod tests;
 

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId};
 use runner_core::diagnosis::{Fence, Position};
+use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
 use runner_launch::recovery::Programs;
 use runner_seed::stored::Recoveries;
@@ -69,6 +70,9 @@ pub(crate) trait Node: Send + Sync {
 
     /// Returns the recoveries that a snapshot's data has gone through. Reads the whole file.
     fn read_origins(&self, snapshot: &Snapshot) -> Result<Recoveries, Problem>;
+
+    /// Returns the last entry of a snapshot's history, if that can be read. Reads the whole file.
+    fn read_last_entry(&self, snapshot: &Snapshot) -> Option<HistoryEntry>;
 
     /// Returns the index of the last write in the member's log.
     fn find_last_write(&self) -> u64;

@@ -117,6 +117,7 @@ fn read_past(local: &LocalMember, request: &Request, journal: &RecoveryJournal) 
     Past {
         own: [journal.list_origins(), stored].concat(),
         of_snapshot: request.snapshot.as_ref().map(read).unwrap_or_default(),
+        last_entry: request.snapshot.as_ref().and_then(|snapshot| local.node.read_last_entry(snapshot)),
     }
 }
 

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use runner_core::cluster::{Member, MemberId, quorum};
 use runner_core::diagnosis::{Fence, LeftBehind, Origin, Separation, USUAL_BUMP};
+use runner_core::history::{HistoryEntry, MemberRole};
 
 use crate::Request;
+use crate::founders::derive_cluster_id;
 use crate::members::merge;
 use crate::node::StoredData;
 use crate::situation::{Situation, Survivor};
@@ -21,13 +23,15 @@ pub(crate) enum Gap {
     TwoIds,
 }
 
-/// The earlier recoveries, as far as their records can be read.
+/// The earlier recoveries and changes, as far as their records can be read.
 #[derive(Default)]
 pub(crate) struct Past {
     /// Those in this node's data and journals.
     pub(crate) own: Vec<Origin>,
     /// Those in the snapshot.
     pub(crate) of_snapshot: Vec<Origin>,
+    /// The last entry of the snapshot's history.
+    pub(crate) last_entry: Option<HistoryEntry>,
 }
 
 /// Returns the separation, and what the operator must know of its fence.
@@ -97,7 +101,7 @@ fn count_common_members(situation: &Situation) -> usize {
     situation.source.members.iter().filter(|member| own.contains(&member.id)).count()
 }
 
-/// Returns the id of the cluster that the new data comes from. A snapshot does not have it.
+/// Returns the id of the cluster that the new data comes from. etcd does not write it into a snapshot.
 fn find_source_id(situation: &Situation, past: &Past) -> Option<u64> {
     let (source, own_id) = (&situation.source, situation.identity.map(|own| own.cluster_id));
     if !situation.is_from_file {
@@ -110,7 +114,21 @@ fn find_source_id(situation: &Situation, past: &Past) -> Option<u64> {
     let recorded = fences.next_back().filter(|fence| fence.removed.iter().all(|id| source.removed.contains(id)));
     // A cluster that was founded again can have its founder's member id, and yet another cluster id.
     let is_own = count_common_members(situation) >= source.members.len().clamp(1, 2);
-    source.cluster_id.or(answered).or(recorded.map(|fence| fence.cluster_id)).or(own_id.filter(|_| is_own))
+    // The new cluster can keep only one id, and this node's own peers are the first to come back.
+    let has_own_peers = situation.others.iter().any(|other| other.is_listed);
+    let inferred = infer_id(source, past).filter(|id| !has_own_peers || Some(*id) == own_id);
+    source.cluster_id.or(answered).or(recorded.map(|fence| fence.cluster_id)).or(inferred).or(own_id.filter(|_| is_own))
+}
+
+/// Returns the cluster's id according to the snapshot's history, or else according to its first member.
+fn infer_id(snapshot: &StoredData, past: &Past) -> Option<u64> {
+    // A restore by hand keeps the history, but gives the cluster and its members new ids.
+    let is_current = |entry: &&HistoryEntry| {
+        let members = entry.members_after.as_ref().unwrap_or(&entry.members_before);
+        list_ids(snapshot).any(|id| members.get_role(id) != MemberRole::Absent)
+    };
+    let recorded = past.last_entry.iter().find(is_current).and_then(|entry| u64::from_str_radix(&entry.cluster, 16).ok());
+    recorded.or_else(|| derive_cluster_id(&snapshot.members, &snapshot.removed))
 }
 
 /// Returns the members whose nodes may have old data, without those that a record in the new data lists already.

@@ -12,9 +12,9 @@ use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 
-use super::founders::is_cofounder;
 use super::{format_ignored, is_among};
 use crate::StoredMember;
+use crate::founders::is_cofounder;
 
 #[cfg(test)]
 mod tests;

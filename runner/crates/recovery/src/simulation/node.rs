@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::diagnosis::Fence;
+use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
 use runner_launch::recovery::Programs;
 use runner_seed::stored::Recoveries;
@@ -105,6 +106,10 @@ impl Node for SimulatedNode {
         let state = self.world.lock();
         let data = if snapshot.path == self.database_path() { &state.hosts[self.host].data } else { &state.snapshot };
         Ok(Recoveries::Known(data.iter().flat_map(|data| data.origins.clone()).collect()))
+    }
+
+    fn read_last_entry(&self, _: &Snapshot) -> Option<HistoryEntry> {
+        None
     }
 
     fn find_last_write(&self) -> u64 {

@@ -3,6 +3,7 @@
 use std::process::Child;
 use std::time::Duration;
 
+use etcd_client::DeleteOptions;
 use runner_core::refusal::Code;
 use runner_harness::running::{begin, end, running_on};
 use runner_harness::{
@@ -199,6 +200,34 @@ versions! {
     etcd_3_5: of_minor("3.5"), Some("3.6");
     etcd_3_6: of_minor("3.6"), Some("3.7");
     etcd_3_7: of_minor("3.7"), None;
+}
+
+#[tokio::test]
+async fn a_restore_on_a_reinstalled_node_stops_the_old_members() {
+    for has_history in [true, false] {
+        let scratch = Scratch::new();
+        let [a, b, c] = ["a", "b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
+        // Without a history, the cluster looks like one that kubeadm has made.
+        let token: &[&str] = if has_history { &[] } else { &["--etcd-arg=--initial-cluster-token=etcd-cluster"] };
+        run(a.init(), token).await.expect_code(0);
+        for node in [&b, &c] {
+            run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        }
+        if !has_history {
+            a.client().await.delete("/runner.dev/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
+        }
+        let snapshot = save_snapshot(&scratch, &c, "snapshot.db").await;
+        let pair = [Off::switch(&a).await, Off::switch(&b).await];
+        kill(&c).await;
+        for folder in [&c.data_dir, &c.state_dir] {
+            std::fs::remove_dir_all(folder).unwrap();
+        }
+
+        run(c.init(), &[]).await.expect_code(0);
+        restore(&c, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+
+        assert_fenced(&pair).await;
+    }
 }
 
 #[tokio::test]

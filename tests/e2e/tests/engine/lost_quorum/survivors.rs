@@ -60,16 +60,19 @@ pub(super) async fn restore(node: &Node, snapshot: &str, flags: &[&str]) -> Fini
     recover(node, &[&["--yes", "--etcdutl", &etcdutl, "--snapshot", snapshot], flags].concat()).await
 }
 
-/// Recovers a node that has kept only its database, so that nothing tells the old cluster's id. Releases before 0.2.0 have left the
+/// Recovers a node that has kept only its database, without the history, so that nothing tells the old cluster's id. Releases before 0.2.0 have left the
 /// same: a cluster with new ids, which stops no old member.
 pub(crate) async fn recover_without_fence(node: &Node) -> Finished {
     let _ = end(&node.data_dir, Signal::TERM).await;
     let kept = node.data_dir.with_file_name("kept");
     fs::rename(&node.data_dir, &kept).unwrap();
     fs::remove_dir_all(kept.join("member/wal")).unwrap();
+    let database = kept.join("member/snap/db");
+    let history = regex::bytes::Regex::new("/runner.dev/history/").unwrap();
+    fs::write(&database, history.replace_all(&fs::read(&database).unwrap(), b"/runner.dev/no-more/")).unwrap();
     fs::remove_dir_all(&node.state_dir).unwrap();
     run(node.init(), &[]).await.expect_code(0);
-    restore(node, kept.join("member/snap/db").to_str().unwrap(), &["--ignore-newer"]).await.expect_code(0)
+    restore(node, database.to_str().unwrap(), &["--ignore-newer"]).await.expect_code(0)
 }
 
 pub(super) async fn wait_for_advice(node: &Node, words: &str) -> String {
