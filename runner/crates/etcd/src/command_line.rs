@@ -1,7 +1,5 @@
 //! Reads the flags of a member that no status or metric has. Only Go's `/debug/vars` has the command line.
 
-use futures::stream::{FuturesUnordered, StreamExt as _};
-
 use super::{EtcdCluster, metrics};
 
 const FLAGS: [&str; 2] = ["snapshot-catchup-entries", "experimental-snapshot-catchup-entries"];
@@ -11,18 +9,6 @@ impl EtcdCluster {
     /// say so or cannot be read: a variable or a configuration file cannot be seen.
     pub async fn read_kept_entries(&self, endpoint: &str) -> Option<u64> {
         find_value(&self.read_command_line(endpoint).await?)
-    }
-
-    /// Returns the command line of the first of these members that tells it.
-    #[doc(hidden)]
-    pub async fn read_any_command_line(&self, endpoints: &[String]) -> Option<Vec<String>> {
-        let mut answers: FuturesUnordered<_> = endpoints.iter().map(|endpoint| self.read_command_line(endpoint)).collect();
-        while let Some(answer) = answers.next().await {
-            if answer.is_some() {
-                return answer;
-            }
-        }
-        None
     }
 
     pub(super) async fn read_command_line(&self, endpoint: &str) -> Option<Vec<String>> {

@@ -48,13 +48,13 @@ mod peer_port;
 mod peers;
 mod policy_keys;
 mod proxy;
-mod quota;
 mod read;
 mod recovery;
 mod series;
 mod silence;
 mod snapshot;
 mod user;
+mod voter_settings;
 
 /// How long making a connection may take, TCP and TLS together. kubeadm's dial timeout is 2 s, too.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

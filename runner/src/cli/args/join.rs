@@ -64,7 +64,7 @@ pub(crate) fn warn_insecure(args: &JoinArgs, context: &Context) {
 impl JoinArgs {
     /// Merges the arguments with the defaults, the kubeadm document and the policy, and checks the files that they name.
     /// Creates this node's missing certificates afterwards, if runner starts the member and the CA's key is here; unless
-    /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their quota.
+    /// this `joins`, in a temporary folder. Finds the cluster's endpoints, and asks the voters for their settings.
     pub(crate) async fn prepare(&self, joins: bool, context: &Context) -> Result<Prepared, Failure> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
         let mut defaults = self.resolve_defaults(api.as_ref(), context).await?;
@@ -114,22 +114,28 @@ impl JoinArgs {
         let trust = self.cluster.trust.trust_in(&pki.unwrap_or_else(|| self.cluster.trust.pki(defaults)));
         let client = trust.cluster()?;
         let (quotas, voter_arguments) =
-            tokio::join!(client.voter_quotas(&found.endpoints), client.read_any_command_line(&found.endpoints));
+            tokio::join!(client.voter_quotas(&found.endpoints), client.voter_command_lines(&found.endpoints));
         notes.extend(found.notes);
-        notes.extend(launcher.find_unapplied_flags());
-        notes.extend(voter_arguments.and_then(|arguments| launcher.compare_timings(&arguments)));
+        launcher.check_applied(&self.member.etcd_arg)?;
+        notes.extend(launcher.warn_of_unapplied());
+        launcher.run_as_the_others(found.images);
+        notes.extend(launcher.inherit_settings(&voter_arguments, defaults).await);
         notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
             notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
         }
-        launcher.run_as_the_others(found.images);
         let run_config = RunConfig {
             notes,
             copy_rate: self.seed.copy_rate(),
             certificates: issuer.and_then(|issuer| issuer.temporary),
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
-        Ok(Prepared { plan: plan(member.planned, found.endpoints, limits), run_config, state })
+        Ok(Prepared {
+            plan: plan(member.planned, found.endpoints, limits),
+            run_config,
+            state,
+            passed_flags: self.member.etcd_arg.clone(),
+        })
     }
 
     /// Returns the flag or the key with which this command is told the node's address.
@@ -192,7 +198,7 @@ impl JoinArgs {
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
         let run_config = RunConfig { notes, ..run_config(defaults, trust, launcher, chosen, kubernetes) };
         let state = self.state.resolve(defaults)?.member(&planned.name);
-        Ok(Prepared { plan: plan(planned, endpoints, limits), run_config, state })
+        Ok(Prepared { plan: plan(planned, endpoints, limits), run_config, state, passed_flags: Vec::new() })
     }
 
     fn read_policy(&self, defaults: &Defaults, is_external: bool) -> Result<NodePolicy, Failure> {

@@ -51,7 +51,7 @@ pub(crate) struct MemberArgs {
     /// A further argument for etcd, for example `--etcd-arg=--quota-backend-bytes=8589934592`; may be given several
     /// times
     #[arg(long, value_name = "ARG", allow_hyphen_values = true)]
-    etcd_arg: Vec<String>,
+    pub(crate) etcd_arg: Vec<String>,
 }
 
 /// The member, merged from the command line and the defaults.

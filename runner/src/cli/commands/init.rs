@@ -67,7 +67,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let founding = Founding {
         planned,
         state,
-        chosen,
+        chosen: chosen.clone(),
         pki,
         cacert: args.trust.cacert.clone(),
         trust: &|| args.trust.trust(&defaults),
@@ -77,6 +77,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         is_dry_run: args.dry_run,
     };
     let is_started = init::run(founding, context).await?;
+    chosen.check_applied(&args.member.etcd_arg)?;
     if args.dry_run {
         return Ok(print_dry_run("the checks would accept this node now; nothing was changed", context));
     }

@@ -1,5 +1,6 @@
 //! Commands that are run again, as by Ansible or cloud-init.
 
+use runner_core::refusal::Code;
 use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, guest, newest};
 use serde_json::{Value, json};
 
@@ -43,10 +44,8 @@ async fn a_repeated_join_asks_and_tells_nobody_even_if_the_cluster_is_unwell() {
     assert!(is_changed(&promoted) && promoted.stderr.contains("only with --policy"), "{}", promoted.stderr);
     assert_idle(run_on(&stage.node, "promote", &["new", &freeze]).await);
 
-    let flags = ["--etcd-arg=--snapshot-count=5000", "--etcd-arg=--quota-backend-bytes=8589934592", &freeze];
-    let findings = assert_idle(stage.joined_with(&flags).await).events_of("finding");
-    let warning = findings.iter().find(|finding| finding["code"] == "flags-not-applied").expect("a warning");
-    assert!(warning["message"].as_str().unwrap().ends_with(": --quota-backend-bytes"), "{warning}");
+    assert_idle(stage.joined_with(&["--etcd-arg=--snapshot-count=5000", &freeze]).await);
+    stage.joined_with(&["--etcd-arg=--quota-backend-bytes=8589934592"]).await.expect_refusal(Code::FlagsNotApplied);
     let changes: Vec<_> = stage.node.records().iter().map(|record| record["changed"].clone()).collect();
     assert_eq!(changes, [false, true, false, false, false]);
 

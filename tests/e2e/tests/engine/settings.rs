@@ -150,16 +150,25 @@ async fn nobody_joins_a_member_that_is_forced_at_each_start() {
 }
 
 #[tokio::test]
-async fn a_voters_timings_that_the_new_member_lacks_are_named() {
-    let extra = vec!["--heartbeat-interval=200".to_owned(), "--election-timeout=2000".to_owned()];
-    let options = runner_harness::ClusterOptions { members: 1, binary: newest(), tls: Tls::Off, extra };
-    let cluster = runner_harness::RealCluster::start_at(std::net::Ipv4Addr::LOCALHOST.into(), options).await;
-    let node = runner_harness::Node::plan(&cluster.scratch, "new", &newest(), Tls::Off);
-    let is_warned = async |flags: &[&str]| {
-        let mut check = node.check(&cluster.endpoints());
-        check.args(flags);
-        Spawned::start(check).finish(SOON).await.expect_code(0).stderr.contains("[timings-differ]")
-    };
-    assert!(is_warned(&[]).await);
-    assert!(!is_warned(&["--etcd-arg=--heartbeat-interval=200", "--etcd-arg=--election-timeout=2000"]).await);
+async fn the_voters_settings_outlast_the_voters() {
+    let settings = ["--auto-compaction-retention=1h", "--heartbeat-interval=200", "--election-timeout=2000"];
+    let extra = settings.map(str::to_owned).into();
+    let stage = Stage::with(runner_harness::ClusterOptions { members: 1, binary: newest(), tls: Tls::Off, extra }).await;
+    let (second, third) = (&stage.node, &stage.another("third"));
+    let list_flags = |node: &runner_harness::Node| runner_harness::running_on(&node.data_dir).remove(0).1;
+
+    let mut replace = second.joining("replace", &stage.cluster.endpoints());
+    replace.args(["m1", "--yes"]);
+    run(replace).await.expect_code(0);
+    let mut join = third.join(&[second.client_url()]);
+    join.arg("--etcd-arg=--auto-compaction-retention=2h");
+    run(join).await.expect_code(0);
+
+    for (node, retention) in [(second, settings[0]), (third, "--auto-compaction-retention=2h")] {
+        let mut flags = list_flags(node);
+        flags.retain(|flag| ["--auto-compaction", "--heartbeat", "--election"].iter().any(|it| flag.starts_with(it)));
+        assert_eq!(flags, [retention, settings[1], settings[2]]);
+    }
+    let disputed = run(stage.another("fourth").check(&[second.client_url()])).await.expect_code(0);
+    assert!(disputed.stderr.contains("[settings-differ]"), "{disputed:?}");
 }

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use runner_core::refusal::Code;
 use runner_harness::{
     Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, assert_serves, newest, running, running_on,
 };
@@ -99,4 +100,19 @@ async fn an_existing_member_keeps_its_launcher() {
     std::fs::remove_dir_all(&node.state_dir).unwrap();
     scene.join(&[]).await.expect_code(0);
     assert_eq!((running_on(&node.data_dir).len(), scene.systemd.files()), (1, Vec::new()));
+}
+
+#[tokio::test]
+async fn a_repeated_join_starts_the_unit_and_fails_for_a_flag_that_the_unit_lacks() {
+    let scene = Scene::set().await;
+    scene.join(&[]).await.expect_code(0);
+    let third = scene.stage.another("third").join(&scene.stage.cluster.endpoints());
+    Spawned::start(third).finish(SOON).await.expect_code(0);
+    let unit = scene.systemd.units.join("etcd.service");
+    std::fs::write(&unit, std::fs::read_to_string(&unit).unwrap() + "# edited\n").unwrap();
+    scene.systemd.systemctl(&["stop", "etcd.service"]);
+
+    scene.join(&["--etcd-arg=--max-txn-ops=500"]).await.expect_refusal(Code::FlagsNotApplied);
+
+    assert_serves(&scene.stage.node).await;
 }

@@ -2,16 +2,21 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Finding;
+use runner_core::Problem;
 
 use super::Installation;
 use crate::{flags, process_table};
 
 impl Installation {
-    /// Returns a warning if the member runs with other values than the additional flags ask for.
-    pub fn find_unapplied_flags(&self) -> Option<Finding> {
+    /// Returns the problem if the member runs with other values than its additional flags ask for.
+    pub fn find_unapplied_flags(&self) -> Option<Problem> {
+        self.find_unapplied(&self.member().extra_args)
+    }
+
+    /// Does the same for these arguments.
+    pub fn find_unapplied(&self, arguments: &[String]) -> Option<Problem> {
         let member = self.member();
-        let names = member.extra_args.iter().filter_map(|argument| flags::name(argument));
+        let names = arguments.iter().filter_map(|argument| flags::name(argument));
         // runner merges these with its own values, or spells them as the version needs.
         let mut names: Vec<&str> = names.filter(|name| !flags::is_merged(name) && !name.contains("corrupt-check")).collect();
         if names.is_empty() {
@@ -22,20 +27,13 @@ impl Installation {
             let plain = name.trim_start_matches("experimental-");
             let running = process_table::option_of(pid, plain)
                 .or_else(|| process_table::option_of(pid, &format!("experimental-{plain}")));
-            let wanted = member
-                .extra_args
-                .iter()
-                .rev()
-                .filter_map(|argument| flags::split(argument))
-                .find(|(other, _)| other == name);
+            let wanted =
+                arguments.iter().rev().filter_map(|argument| flags::split(argument)).find(|(other, _)| other == name);
             wanted.and_then(|(_, value)| value).is_some_and(|value| running.as_deref() != Some(value))
         });
         (!names.is_empty()).then(|| {
-            Finding::warning(
-                "flags-not-applied",
-                format!("not applied, because runner does not restart a member that runs: --{}", names.join(", --")),
-            )
-            .with_remedy(match self.own_path() {
+            let text = format!("this member's etcd runs without the requested value of --{}", names.join(", --"));
+            Problem::new(text).hint(match self.own_path() {
                 Some(path) => format!("while all other voters are healthy, edit {} and restart the member", path.display()),
                 None => "while all other voters are healthy, restart the member with these flags".to_owned(),
             })

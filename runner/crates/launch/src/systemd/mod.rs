@@ -1,5 +1,6 @@
 //! etcd as a unit of this node's systemd.
 
+pub use drop_ins::read_drop_ins;
 pub use launcher::SystemdLauncher;
 pub use systemctl::check_systemd_usable;
 

@@ -3,15 +3,25 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use runner_core::pipeline::{Finding, Launcher};
+use runner_core::cluster::Version;
+use runner_core::pipeline::{Failure, Finding, Launcher};
+use runner_core::refusal::Code;
 use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
 use runner_launch::recovery::follow_own_manifest;
 use runner_launch::{
-    ClusterQuota, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig, ProcessLauncher,
-    StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher,
+    ClusterQuota, ClusterSettings, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig,
+    ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher, blocking,
+    read_drop_ins,
 };
 use runner_tls::ClientTls;
 use serde::{Deserialize, Serialize};
+
+use crate::defaults::Defaults;
+
+/// Returns the file in which launchers remember the version of their etcd program.
+pub(super) fn locate_version_file(plugin_cache: &Path) -> Option<PathBuf> {
+    Some(plugin_cache.parent()?.join("etcd-version.json"))
+}
 
 /// The launcher that starts the member.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -125,10 +135,28 @@ impl ChosenLauncher {
         }
     }
 
-    /// Warns if a member that runner starts would lack the timings in this command line of a voter.
-    pub fn compare_timings(&self, voter_arguments: &[String]) -> Option<Finding> {
-        let patches = if let Self::StaticPod(config) = self { config.patches.as_slice() } else { &[] };
-        runner_launch::warn_of_missing_timings(voter_arguments, self.member()?, patches)
+    /// Gives the member the settings on which the voters' command lines agree. Returns what the operator should know.
+    pub async fn inherit_settings(&mut self, voters: &[Vec<String>], defaults: &Defaults) -> Vec<Finding> {
+        let Some(mut member) = self.own_member_mut().cloned() else {
+            return ClusterSettings::compare(voters, &MemberConfig::default(), &[]).advise();
+        };
+        let further = match self {
+            Self::StaticPod(config) => config.patches.iter().map(|patch| patch.text.clone()).collect(),
+            Self::Systemd(config) => read_drop_ins(&config.unit).await,
+            _ => Vec::new(),
+        };
+        let settings = ClusterSettings::compare(voters, &member, &further);
+        let mut minor = None;
+        if settings.has_agreed() {
+            let launcher = self.build(defaults.plugin_cache().as_deref().and_then(locate_version_file), |_| {});
+            let version = blocking(move || launcher.version()).await;
+            minor = version.and_then(|version| Version::parse(&version)).map(|version| version.minor);
+        }
+        let findings = settings.apply(&mut member, minor);
+        if let Some(own) = self.own_member_mut() {
+            *own = member;
+        }
+        findings
     }
 
     /// Sets the image of a static pod if none was given and all other members run the same image.
@@ -178,9 +206,16 @@ impl ChosenLauncher {
         self.installation()?.own_path()
     }
 
-    /// See [`Installation::find_unapplied_flags`].
-    pub fn find_unapplied_flags(&self) -> Option<Finding> {
-        self.installation()?.find_unapplied_flags()
+    /// Fails if the member's etcd runs without these arguments, which the operator has passed.
+    pub fn check_applied(&self, passed: &[String]) -> Result<(), Failure> {
+        let problem = self.installation().and_then(|installation| installation.find_unapplied(passed));
+        problem.map_or(Ok(()), |problem| Err(Failure::refusal(Code::FlagsNotApplied, problem)))
+    }
+
+    /// Warns if the member's etcd runs without the arguments of its configuration, such as those of a kubeadm document.
+    pub fn warn_of_unapplied(&self) -> Option<Finding> {
+        let problem = self.installation()?.find_unapplied_flags()?;
+        Some(Finding::warning(Code::FlagsNotApplied.name(), problem.message).with_remedy(problem.hints.join("; ")))
     }
 
     /// Takes the folders from runner's own manifest, which is what really starts etcd.

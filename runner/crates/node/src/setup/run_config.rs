@@ -1,6 +1,6 @@
 //! The configuration of a run. The journal keeps it, so that `resume` and `rollback` need no arguments.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use super::certificates;
-use super::launcher::ChosenLauncher;
+use super::launcher::{ChosenLauncher, locate_version_file};
 use super::run_plugins::PluginPlace;
 use super::run_policies::{RunPolicies, split_by_mode};
 use super::trust::Trust;
@@ -260,7 +260,7 @@ impl RunConfig {
         trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
         let certificates = certificates::findings(&trust, self.launcher.tls(), &self.launcher.tls_files(), &plan.name);
         self.notes.iter().chain(&certificates).for_each(|finding| sink.emit(Event::now(finding.to_event())));
-        let version_file = self.plugin_cache.as_deref().and_then(Path::parent).map(|cache| cache.join("etcd-version.json"));
+        let version_file = self.plugin_cache.as_deref().and_then(locate_version_file);
         let launcher = self.launcher.build(version_file, announce);
         let platform: Option<Arc<dyn Platform>> = Some(Arc::new(ControlPlane {
             nodes: session.map(KubernetesSession::open_platform),

@@ -83,8 +83,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         check_is_data_dir(named, launcher, has_data)?;
     }
     let installation = chosen.installation();
-    if let Some(finding) = installation.as_ref().and_then(Installation::find_unapplied_flags) {
-        host.warn(&finding.message);
+    if let Some(problem) = installation.as_ref().and_then(Installation::find_unapplied_flags) {
+        host.warn(&problem.message);
     }
     let known = state.member_runs()?.into_iter().next().map(|run| run.state);
     let mut earlier = None;

@@ -16,17 +16,23 @@ pub struct Prepared {
     pub plan: JoinPlan,
     pub run_config: RunConfig,
     pub state: MemberState,
+    /// The flags of etcd that the operator has passed to this command.
+    pub passed_flags: Vec<String>,
 }
 
 impl Prepared {
     /// Begins a new run, and returns how it ended.
     pub async fn join(&self, host: &dyn Host) -> Result<Outcome, Failure> {
-        let Self { plan, run_config, state } = self;
+        let Self { plan, run_config, state, passed_flags } = self;
         let member = NodeMember::open(plan.clone(), run_config.clone(), state.clone(), JournalState::default(), host).await;
         let is_repeated = check_takeover(&member, host).await?;
         let outcome = execute(Operation::Join, &member, run_config.fresh_journal(state)?, host).await?;
         if is_repeated {
             warn_if_still_lost(member.installation().as_ref(), host);
+        }
+        // A stopped member was started from its unit or manifest, which the operator may have edited.
+        if is_repeated && matches!(outcome, Outcome::Joined | Outcome::StandingBy) {
+            run_config.launcher.check_applied(passed_flags)?;
         }
         Ok(outcome)
     }

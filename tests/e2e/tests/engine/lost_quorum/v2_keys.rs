@@ -57,3 +57,15 @@ async fn a_deleted_key_refuses_nothing() {
 
     restore(&node, &snapshot, &["--ignore-newer"]).await.expect_code(0);
 }
+
+#[tokio::test]
+async fn a_new_member_serves_the_v2_api_if_the_voters_do() {
+    let scratch = Scratch::new();
+    let first = start_only_voter(&scratch).await;
+    assert_eq!(call(&first, "PUT", "/service/config"), "201");
+    let second = Node::plan(&scratch, "b", &first.binary, Tls::Off);
+
+    run(second.join(&[first.client_url()]), &[]).await.expect_code(0);
+
+    assert_eq!(call(&second, "GET", "/service/config"), "200");
+}

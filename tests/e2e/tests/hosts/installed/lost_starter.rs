@@ -155,11 +155,11 @@ async fn an_old_pod_proves_no_flag_that_it_lacks() {
         join.arg("--etcd-arg=--snapshot-count=many");
         join
     };
-    run(join_with_typo(), 0).await;
+    assert_refuses(join_with_typo(), Code::FlagsNotApplied).await;
     second.kubelet.go_down();
     fs::remove_file(second.flags_path()).unwrap();
 
-    assert_refuses(join_with_typo(), Code::FlagsNotTried).await;
+    assert_refuses(join_with_typo(), Code::FlagsNotApplied).await;
     assert!(!second.flags_path().exists());
     run(second.command("start", &[]), 0).await;
     assert!(!second.flags().contains("=many"));

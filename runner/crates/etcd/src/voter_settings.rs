@@ -1,4 +1,4 @@
-//! Reads the members' `--quota-backend-bytes`.
+//! Reads the settings that a new member takes from the voters.
 
 use std::time::Duration;
 
@@ -25,19 +25,43 @@ impl EtcdCluster {
 
     /// Returns the [`quota`](Self::quota) of each voter that reports one. Needs no quorum.
     pub async fn voter_quotas(&self, endpoints: &[String]) -> Vec<i64> {
+        self.ask_voters(endpoints, async |url| self.quota(url).await).await
+    }
+
+    /// Returns the command line of each voter that tells it. Needs no quorum.
+    ///
+    /// A variable may enable the v2 API, so a voter that serves that API also gets its flag.
+    pub async fn voter_command_lines(&self, endpoints: &[String]) -> Vec<Vec<String>> {
+        let read = async |url: &str| {
+            let v2_page = format!("{}/v2/members", url.trim_end_matches('/'));
+            let (arguments, v2) = tokio::join!(self.read_command_line(url), metrics::read_page(&self.http, &v2_page, url));
+            let mut arguments = arguments?;
+            if v2.is_ok() {
+                arguments.push("--enable-v2=true".to_owned());
+            }
+            Some(arguments)
+        };
+        self.ask_voters(endpoints, read).await
+    }
+
+    /// Returns the answers of the voters that answer in time.
+    async fn ask_voters<T>(&self, endpoints: &[String], ask: impl AsyncFn(&str) -> Option<T>) -> Vec<T> {
         let Some((listed_by, voters)) = self.list_voters(endpoints).await else { return Vec::new() };
         // This node may reach the cluster only through a load balancer.
         let others = voters.iter().flat_map(|voter| &voter.client_urls).filter(|url| *url != listed_by);
-        let mut pending: FuturesUnordered<_> = others.chain([listed_by]).map(|url| self.quota(url)).collect();
+        let mut pending = FuturesUnordered::new();
+        for url in others.chain([listed_by]) {
+            pending.push(ask(url));
+        }
 
-        let mut quotas = Vec::new();
+        let mut answers = Vec::new();
         loop {
-            let answer = match quotas.is_empty() {
+            let next = match answers.is_empty() {
                 true => pending.next().await,
                 false => timeout(SLOW_VOTER_TIMEOUT, pending.next()).await.unwrap_or_default(),
             };
-            let Some(quota) = answer else { return quotas };
-            quotas.extend(quota);
+            let Some(answer) = next else { return answers };
+            answers.extend(answer);
         }
     }
 
