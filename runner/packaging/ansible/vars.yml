@@ -49,8 +49,12 @@ pair_node_labels: "{{ (hostvars[successor].runner_node_labels | default({})).ite
 pair_run_labels: "{{ (runner_labels | default({})).items() | map('join', '=') | list }}"
 pair_flags: "{{ ['--output=json'] + ['--label='] | product(pair_run_labels + pair_node_labels) | map('join') | list }}"
 
+pair_vip_manifest: /etc/kubernetes/manifests/kube-vip.yaml
+pair_vip_aside: /etc/kubernetes/kube-vip.yaml.stopped
+
 pair_config_file: /run/runner-join.json
 pair_join_command: >-
   {{ [pair_runner, 'kubeadm-join', '--config', pair_config_file, '--replace', pair_old_name, '--yes']
+     + (['--ignore-missing-flags'] if runner_allow_missing_flags | default(false) | bool else [])
      + pair_flags + runner_join_arguments | default([]) }}
 pair_given_config: "{{ hostvars[successor].runner_join_configuration | default({}) }}"

@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Container, Pod, Probe};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use rustix::process::{Pid, Signal, kill_process};
@@ -76,6 +77,7 @@ pub(crate) struct PodRun {
     starts: u64,
     next_start: Instant,
     since: Instant,
+    started_at: Timestamp,
     started: bool,
     ready: bool,
     failures: [i32; 3],
@@ -105,6 +107,7 @@ impl PodRun {
             starts: before.map_or(0, |n| n + 1),
             next_start: now,
             since: now,
+            started_at: Timestamp::now(),
             started: false,
             ready: false,
             failures: [0; 3],
@@ -195,6 +198,7 @@ impl PodRun {
         let now = Instant::now();
         self.child = Some(child);
         self.starts += 1;
+        self.started_at = Timestamp::now();
         (self.since, self.started, self.ready, self.failures) =
             (now, self.spec.container.startup_probe.is_none(), false, [0; 3]);
         self.next_probe = [now; 3];
@@ -265,7 +269,8 @@ impl PodRun {
         }
         pod["spec"]["nodeName"] = self.node.clone().into();
         let runs = self.child.is_some();
-        let state = if runs { json!({ "running": {} }) } else { json!({ "waiting": { "reason": "CrashLoopBackOff" } }) };
+        let running = json!({ "running": { "startedAt": format!("{:.0}", self.started_at) } });
+        let state = if runs { running } else { json!({ "waiting": { "reason": "CrashLoopBackOff" } }) };
         let ready = if self.ready { "True" } else { "False" };
         pod["status"] = json!({
             "phase": if self.starts == 0 { "Pending" } else { "Running" },

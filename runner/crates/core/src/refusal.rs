@@ -88,6 +88,7 @@ codes! {
     DataDirSealed = "data-dir-sealed",
     ApiEndpointWouldStop = "api-endpoint-would-stop",
     ApiServerFileMissing = "api-server-file-missing",
+    FlagsMissing = "flags-missing",
     FlagsNotApplied = "flags-not-applied",
     NodeNameTaken = "node-name-taken",
     SharedCertificatesMissing = "shared-certificates-missing",

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use k8s_openapi::api::core::v1::{Container, Pod, Volume};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::{Container, ContainerStatus, Pod, Volume};
 use kube::core::params::ListParams;
 
 use super::names::KUBE_SYSTEM;
+use super::time::ours;
 use super::{ADVERTISE_CLIENT_URLS, Api, ApiError};
 
 /// The name of kubeadm's pod for the API server.
@@ -33,6 +35,8 @@ pub struct StaticPod {
     pub host_ip: Option<String>,
     /// Whether all of its containers are ready.
     pub is_ready: bool,
+    /// Since when all of its containers run without a restart. `None` if one of them does not run.
+    pub runs_since: Option<Timestamp>,
     /// The flags of its first container.
     pub flags: Flags,
     /// The client URLs of its member, if the pod is etcd's.
@@ -82,6 +86,7 @@ impl StaticPod {
             node,
             host_ip: status.host_ip,
             is_ready: !containers.is_empty() && containers.iter().all(|container| container.ready),
+            runs_since: find_last_start(&containers),
             flags: parse_flags(container.command.iter().chain(&container.args).flatten()),
             client_urls: urls.iter().flat_map(|urls| urls.split(',')).map(str::to_owned).collect(),
             mounts: list_mounts(&container, &spec.volumes.unwrap_or_default()),
@@ -105,6 +110,12 @@ pub fn parse_flags<'a>(words: impl IntoIterator<Item = &'a String>) -> Flags {
             .or_insert(value.to_owned());
     }
     flags
+}
+
+fn find_last_start(containers: &[ContainerStatus]) -> Option<Timestamp> {
+    let read_start =
+        |container: &ContainerStatus| Some(ours(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0));
+    containers.iter().map(read_start).collect::<Option<Vec<_>>>()?.into_iter().max()
 }
 
 fn list_mounts(container: &Container, volumes: &[Volume]) -> Vec<(PathBuf, PathBuf)> {

@@ -32,6 +32,25 @@
       when: not pair_is_replaced and not pair_old_is_off
       changed_when: true
 
+    # A drain leaves static pods running, and kube-vip would hold the address for a whole lease after its API server has stopped.
+    - name: Stop the old node's kube-vip
+      ansible.builtin.command: mv {{ pair_vip_manifest }} {{ pair_vip_aside }}
+      args:
+        removes: "{{ pair_vip_manifest }}"
+      register: pair_vip
+      when: not pair_is_replaced and not pair_old_is_off
+
+    - name: Wait until another node has the address
+      ansible.builtin.command: kubectl get pod kube-vip-{{ pair_old_name | quote }} --namespace=kube-system --ignore-not-found --output=name --request-timeout=5s
+      environment: "{{ pair_new_environment }}"
+      register: pair_vip_pod
+      delegate_to: "{{ successor }}"
+      when: pair_vip.changed
+      until: pair_vip_pod.rc == 0 and pair_vip_pod.stdout == ''
+      retries: 30
+      delay: 2
+      changed_when: false
+
     - name: Remove the old member
       ansible.builtin.command:
         argv: "{{ pair_join_command }}"
@@ -57,6 +76,9 @@
         pair_last_status: "{{ pair_last_answer.stdout | default('{}', true) | from_json }}"
       when: pair_old_name in pair_last_status.members | default([]) | selectattr('healthy') | map(attribute='name')
       block:
+        - name: Start the old node's kube-vip again
+          ansible.builtin.import_tasks: restore-vip.yml
+
         - name: Put the old node back into the load balancer
           ansible.builtin.include_tasks: balance.yml
           vars:

@@ -1,4 +1,7 @@
 ---
+- name: Undo what an interrupted run has done to kube-vip
+  ansible.builtin.import_tasks: restore-vip.yml
+
 - name: Run your tasks that prepare the successor
   ansible.builtin.include_tasks: "{{ pair_prepare_tasks }}"
   vars:
@@ -25,14 +28,6 @@
 
     - name: Report the checks
       ansible.builtin.import_tasks: report.yml
-
-    # Nobody reads a warning of an unattended run, and the reset deletes the only copy of a manifest that was edited by hand.
-    - name: Stop if the successor lacks flags of the old node
-      ansible.builtin.fail:
-        msg: >-
-          {{ successor }} lacks flags that {{ inventory_hostname }} has; see flags-missing above. The cluster was not changed.
-          If the successor does not need those flags, set runner_allow_missing_flags to true.
-      when: pair_run.stdout is search('"code":"flags-missing"') and not runner_allow_missing_flags | default(false) | bool
 
     - name: Save the database on the old node
       ansible.builtin.command:
@@ -80,7 +75,11 @@
 - name: Delete the old Node
   ansible.builtin.command: kubectl delete node {{ pair_old_name | quote }} --ignore-not-found
   environment: "{{ pair_new_environment }}"
+  register: pair_deletion
   delegate_to: "{{ successor }}"
+  until: pair_deletion.rc == 0
+  retries: 10
+  delay: 3
   changed_when: true
 
 # Exit status 4 means warnings, such as a certificate that an old node has not renewed.

@@ -28,6 +28,9 @@ pub(crate) struct PurposeArgs {
     /// Remove the replaced member although this node's Node is not Ready
     #[arg(long, requires = "replace", conflicts_with = "print")]
     ignore_node_not_ready: bool,
+    /// Replace a working member although its etcd or its API server has flags that this node lacks
+    #[arg(long, requires = "replace", conflicts_with = "print")]
+    ignore_missing_flags: bool,
     /// How long to wait for this node to work before the replaced member leaves [default: 6m]
     #[arg(long, value_name = "DURATION", requires = "replace", conflicts_with = "print")]
     node_timeout: Option<HumanDuration>,
@@ -52,6 +55,7 @@ impl PurposeArgs {
             yes: self.yes,
             prepares_only: self.prepare_only,
             proof,
+            ignores_missing_flags: self.ignore_missing_flags,
             ignores_api_endpoint: self.departure.ignore_api_endpoint,
         }
     }

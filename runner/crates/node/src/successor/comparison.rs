@@ -1,6 +1,7 @@
 //! Compares this node's static pods with those of an old node, before the join changes anything.
 
 use runner_core::pipeline::Finding;
+use runner_core::refusal::Code;
 use runner_core::text::one_line;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, Flags};
 
@@ -76,7 +77,7 @@ fn warn_of_flags<'a>(
     let mut findings = Vec::new();
     if !missing.is_empty() {
         let message = format!("{program} has flags on {old_node} that it lacks on this node: {}", missing.join(" "));
-        findings.push(Finding::warning("flags-missing", message).with_remedy(FLAGS_REMEDY));
+        findings.push(Finding::warning(Code::FlagsMissing.name(), message).with_remedy(FLAGS_REMEDY));
     }
     if !different.is_empty() {
         let message = format!("the flags of {program} differ from those on {old_node}: {}", different.join("; "));

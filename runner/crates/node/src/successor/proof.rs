@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use jiff::SignedDuration;
 use runner_core::pipeline::{Failure, Journal, Record, SuccessorNode};
-use runner_core::{Problem, runner};
+use runner_core::{Problem, clock, runner};
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, explain_unready_node};
 use runner_launch::KUBELET_CONFIG;
@@ -20,6 +21,9 @@ use super::own_node::{OwnManifests, describe_missing_files};
 
 /// The kubelet waits for up to five minutes before it restarts a container that has crashed.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(6 * 60);
+
+/// The kubelet calls a container without a readiness probe ready whenever it runs, also between two crashes. kube-vip has no probe.
+const MIN_POD_AGE: SignedDuration = SignedDuration::from_secs(10);
 
 /// The journal's record that a run must prove its node before the old member leaves.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -125,6 +129,11 @@ impl OwedProof {
     }
 }
 
+/// Whether a pod of this node has run for long enough. The kubelet has taken its start from the same clock.
+fn has_lasted(pod: &StaticPod) -> bool {
+    pod.runs_since.is_some_and(|start| clock::now().duration_since(start) >= MIN_POD_AGE)
+}
+
 /// Whether kubeadm's remaining phases have succeeded within the run with this id.
 pub fn has_run_remaining_phases(folder: &Folder, run: &str) -> bool {
     folder.has_input(Part::Finish, run)
@@ -228,6 +237,12 @@ impl NodeProof {
                 Some(own) if wanted.is_ready && !own.is_ready => lacks.push(
                     Problem::new(format!("the static pod {name} is not ready on {node}"))
                         .hint(format!("look at `kubectl describe pod {name}-{node}` and at that pod's log; {waiver}")),
+                ),
+                Some(own) if wanted.is_ready && !has_lasted(own) => lacks.push(
+                    Problem::new(format!(
+                        "the static pod {name} has not run on {node} for {MIN_POD_AGE:#} without a restart"
+                    ))
+                    .hint(format!("look at `kubectl logs --previous {name}-{node}`; {waiver}")),
                 ),
                 Some(_) => {}
             }

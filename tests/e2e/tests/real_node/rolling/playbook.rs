@@ -158,7 +158,7 @@ async fn the_playbook_keeps_an_old_node_until_its_successor_has_its_static_pods(
         if pod.stdout.contains("--profiling") { Ok(()) } else { Err(pod.stderr) }
     };
     eventually("the edited manifest", Duration::from_secs(240), has_flag).await;
-    expect_refusal(&scene, &[first_pair], "runner_allow_missing_flags").await;
+    expect_refusal(&scene, &[first_pair], "--ignore-missing-flags").await;
     let allow_flags = "--extra-vars=runner_allow_missing_flags=true";
 
     let short_wait = r#"--extra-vars={"runner_join_arguments": ["--node-timeout=30s"]}"#;

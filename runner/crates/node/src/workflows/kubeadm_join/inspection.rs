@@ -54,17 +54,27 @@ impl NodeJoin<'_> {
         if self.purpose.prepares_only && !self.folder.is_kubelet_bootstrapped() {
             self.check_name_is_free(name).await?;
         }
-        let missing = describe_missing_files(&own.list_missing_files());
-        let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
-        if let (Some(message), false) = (missing.clone(), is_strict) {
-            findings.push(Finding::warning(Code::ApiServerFileMissing.name(), message).with_remedy(COPY_HINT));
+        if let Some(message) = describe_missing_files(&own.list_missing_files()) {
+            findings.insert(0, Finding::warning(Code::ApiServerFileMissing.name(), message).with_remedy(COPY_HINT));
         }
-        self.host.report_findings(&findings);
-        match missing {
-            Some(message) if is_strict => Err(Failure::refusal(Code::ApiServerFileMissing, message)
-                .hint(COPY_HINT)
-                .hint("then run the same command again; the cluster was not changed")),
-            _ => Ok(()),
+
+        let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
+        let (mut warnings, mut refusals) = (Vec::new(), Vec::new());
+        for finding in findings {
+            let refuse =
+                |code| Failure::refusal(code, finding.message.clone()).hint(finding.remedy.clone().unwrap_or_default());
+            match Code::from_name(&finding.code) {
+                Some(code @ Code::ApiServerFileMissing) if is_strict => refusals.push(refuse(code)),
+                Some(code @ Code::FlagsMissing) if is_strict && !self.purpose.ignores_missing_flags => {
+                    refusals.push(refuse(code).hint("if this node does not need those flags, pass --ignore-missing-flags"));
+                }
+                _ => warnings.push(finding),
+            }
+        }
+        self.host.report_findings(&warnings);
+        match refusals.into_iter().reduce(Failure::and) {
+            Some(refusal) => Err(refusal.hint("then run the command again; the cluster was not changed")),
+            None => Ok(()),
         }
     }
 

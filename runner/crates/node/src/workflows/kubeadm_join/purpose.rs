@@ -21,6 +21,8 @@ pub struct NodePurpose {
     pub prepares_only: bool,
     /// What this node must prove before a working member leaves for it.
     pub proof: ProofTerms,
+    /// Whether that member may leave although its node has flags that this node lacks.
+    pub ignores_missing_flags: bool,
     /// Whether that member may leave although the cluster's endpoint needs it.
     pub ignores_api_endpoint: bool,
 }
