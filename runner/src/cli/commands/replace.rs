@@ -45,7 +45,7 @@ On the new node, with the arguments of `runner join`:
 A voter that works leaves once the new one is a verified voter. Any other member leaves right before the new one is added; all \
 checks, and the copy of the database, come before that. A member that has left stays away, however the command ends.
 
-If the old member's data is corrupt, stop its etcd first: a running leader would send that data to the new one.";
+The new member never gets its data from the member that it replaces, unless that is the only voter.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);

@@ -87,6 +87,43 @@ async fn status_and_the_watcher_report_voters_that_have_restored_different_snaps
     eventually("the metric", SOON, read).await;
 }
 
+#[tokio::test]
+async fn only_the_replacement_of_the_voter_that_differs_is_accepted_and_gets_the_majoritys_data() {
+    let mut stage = Stage::set(3, &newest(), Tls::Off).await;
+    restore_each(&mut stage.cluster, &[2000, 2000, 1000], |_| ()).await;
+    stage.cluster.make_leader(2).await;
+    let replace = async |name: &str| {
+        let mut command = stage.node.joining("replace", &stage.cluster.endpoints());
+        command.args([name, "--yes", "--seed=never", "--output=json"]);
+        Spawned::start(command).finish(SOON).await
+    };
+
+    for refused in [stage.joined_with(&["--dry-run"]).await, replace("m1").await] {
+        let findings = refused.expect_code(10).events_of("finding");
+        assert!(findings.iter().any(|finding| finding["code"] == "data-differs"), "{findings:?}");
+    }
+    stage.assert_baseline().await;
+
+    replace("m3").await.expect_code(0);
+    let read_revision =
+        async |mut client: etcd_client::Client| client.get("any", None).await.unwrap().header().unwrap().revision();
+    assert_eq!(read_revision(stage.node.client().await).await, read_revision(stage.cluster.client_of(0).await).await);
+}
+
+/// That version leaves the names and client URLs out of the database, from which etcd 3.6 reads its members.
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_learner_that_lists_voters_as_unstarted_gets_no_vote() {
+    let binary = etcd_versions().into_iter().find(|etcd| etcd.number() == (3, 5, 16)).expect("etcd 3.5.16");
+    let extra = vec!["--snapshot-count=20".to_owned()];
+    let mut stage = Stage::with(runner_harness::ClusterOptions { members: 3, binary, tls: Tls::Off, extra }).await;
+    stage.cluster.write_entries(30).await;
+    stage.node.binary = of_minor("3.6");
+
+    expect_finding(stage.joined_with(&[]).await, Code::LearnerMembersDiffer);
+    stage.assert_baseline().await;
+}
+
 /// A later etcdutl writes no snapshot file. The leader then sends only its log.
 #[tokio::test]
 async fn a_learner_without_the_restored_keys_gets_no_vote() {

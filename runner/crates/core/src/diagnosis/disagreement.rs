@@ -8,7 +8,7 @@ use crate::terms::Severity;
 
 pub(super) async fn find(cluster: &dyn Cluster, view: &View) -> Vec<Cause> {
     match compare_voters(cluster, view).await {
-        Agreement::Different(found) => found.iter().map(explain).collect(),
+        Agreement::Different(found) => found.iter().map(explain_disagreement).collect(),
         Agreement::Same => Vec::new(),
         Agreement::Unknown => {
             let message =
@@ -19,7 +19,7 @@ pub(super) async fn find(cluster: &dyn Cluster, view: &View) -> Vec<Cause> {
 }
 
 /// No step names a member that is to leave: the member with the lower revision may be the one with the right data.
-fn explain(disagreement: &Disagreement) -> Cause {
+pub(crate) fn explain_disagreement(disagreement: &Disagreement) -> Cause {
     let replace = runner!("replace MEMBER").elsewhere();
     match disagreement {
         Disagreement::Revisions { ahead: (ahead, higher), behind: (behind, lower) } => {
@@ -31,7 +31,8 @@ fn explain(disagreement: &Disagreement) -> Cause {
             Cause::new(Severity::Error, "data-differs", message)
                 .then("save each voter's database, and find out which voters have the keys that your clients expect")
                 .then(format!(
-                    "if most voters have those keys, stop the etcd of another voter, and run {replace} for it on a new node"
+                    "if most voters have those keys, run {replace} on a new node for a voter that lacks them; if several lack them, \
+                     first stop their etcd"
                 ))
                 .then(format!(
                     "otherwise stop every other voter, and run {} on a node that has those keys",

@@ -16,6 +16,7 @@ use crate::terms::Severity;
 pub use certificates::CertificateFile;
 pub use client::{OriginsError, RecoveryClient};
 pub use decision::{Command, Verdict, decide};
+pub(crate) use disagreement::explain_disagreement;
 pub use encounter::{Encounter, Strength};
 pub use fact::Fact;
 pub use history::{Comparison, Holdings, Origin, Position};

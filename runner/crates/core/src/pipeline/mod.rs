@@ -53,6 +53,7 @@ pub(crate) mod replacement;
 mod backoff;
 mod backup;
 mod claim;
+mod data_source;
 mod departure;
 pub(crate) mod describe;
 mod execute;

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::learner_link;
 use crate::cluster::same_data::describe_other_members;
-use crate::cluster::{Class, Cluster, Member, MemberId, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
+use crate::cluster::{Class, Cluster, Member, MemberId, MemberList, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
 use crate::diagnosis::Fact;
 use crate::pipeline::Failure;
 use crate::refusal::Code;
@@ -222,9 +222,9 @@ impl<'a> FutureCluster<'a> {
         let learner = self.candidate.and_then(|candidate| self.view.get(candidate.id));
         let Some(peer_url) = learner.and_then(|seen| seen.member.peer_urls.first()) else { return Ok(None) };
         match self.cluster.peer_members(peer_url).await {
-            Ok(list) if describe_other_members(&self.view.list(), &list).is_none() => Ok(None),
+            Ok(list) if describe_damage(&self.view.list(), &list).is_none() => Ok(None),
             // The view may be older than the learner's list.
-            Ok(list) => Ok(describe_other_members(&self.cluster.member_list(leader.endpoint).await?, &list)),
+            Ok(list) => Ok(describe_damage(&self.cluster.member_list(leader.endpoint).await?, &list)),
             Err(error) => {
                 let question = "whether the learner has the leader's member list";
                 unchecked::note_because(
@@ -334,6 +334,20 @@ impl<'a> FutureCluster<'a> {
         }
         disconnected
     }
+}
+
+/// Says how a learner's list differs from the leader's. With its own list, a voter would take the others for learners or for unstarted.
+fn describe_damage(leaders: &MemberList, learners: &MemberList) -> Option<String> {
+    let is_damaged = |voter: &&Member| {
+        learners
+            .get(voter.id)
+            .is_some_and(|listed| listed.learner || listed.name.is_empty() || listed.client_urls.is_empty())
+    };
+    let started = leaders.voters().filter(|voter| !voter.name.is_empty() && !voter.client_urls.is_empty());
+    let damaged: Vec<_> = started.filter(is_damaged).map(Member::label).collect();
+    describe_other_members(leaders, learners).or_else(|| {
+        (!damaged.is_empty()).then(|| format!("lacks the vote, the name or the client URLs of {}", damaged.join(", ")))
+    })
 }
 
 fn refuse_lower_revision(reached: u64, wanted: u64) -> Failure {

@@ -364,6 +364,11 @@ impl Run {
         }
     }
 
+    /// Whether the run is a join whose member has got no data from the cluster yet.
+    pub(super) fn has_yet_to_start_member(&self) -> bool {
+        !self.workflow.is_promotion() && !self.journal.state().start_intended
+    }
+
     /// Returns this node if it must work before that member leaves.
     pub(super) fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
         self.leaves_last()?;

@@ -135,12 +135,13 @@ fn a_leader_that_alone_reaches_all_voters_stays_and_leads() {
 }
 
 #[test]
-fn a_leader_that_is_replaced_hands_over_to_its_successor() {
+fn a_leader_that_is_replaced_hands_over_before_its_successor_gets_data() {
     for version in VERSIONS {
         let world = prepare(Command::Replace(1), version, 3, 0);
+        let staying = [2, 3].map(|number| Some(voter(&world, number).id));
         assert_eq!(run(&world).outcome, Outcome::Joined, "{}", world.story());
-        let successor = world.simulation.members().members.into_iter().find(|member| member.name == NODE).unwrap();
-        assert_eq!((world.simulation.leader(), world.simulation.count(Op::MoveLeader)), (Some(successor.id), 1));
+        assert!(staying.contains(&world.simulation.leader()), "{}", world.story());
+        assert_eq!(world.simulation.count(Op::MoveLeader), 1);
     }
 }
 

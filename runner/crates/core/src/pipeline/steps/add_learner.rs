@@ -14,12 +14,12 @@ use crate::event::EventKind;
 use crate::pipeline::Failure;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
-use crate::pipeline::forecast;
 use crate::pipeline::journal::Record;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
+use crate::pipeline::{data_source, forecast};
 use crate::runner;
 use crate::terms::{Outcome, StaleLearner, Step};
 
@@ -41,6 +41,9 @@ impl Action for AddLearner {
         // The learners that were in the list when etcd refused another one. Until they change, it will refuse again.
         let mut full: Option<Vec<MemberId>> = None;
         let mut checked = true;
+        if run.has_yet_to_start_member() {
+            data_source::move_leadership(run).await?;
+        }
         loop {
             run.check_interrupt()?;
             let list = match run.member_list().await {

@@ -18,7 +18,9 @@ use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
 use crate::pipeline::seed::choice;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Finding, backup, checks, departure, findings, notices, peer_ports, redundant, versions};
+use crate::pipeline::{
+    Failure, Finding, backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions,
+};
 use crate::terms::{Outcome, Severity, Step};
 
 /// Runs all checks. There is nothing to undo.
@@ -99,6 +101,11 @@ impl Action for Check {
         // The operator asks for a pause in order to move the clients away from the old node.
         if let Some(old) = run.leaves_last().filter(|_| !run.pauses()) {
             built_in.extend(departure::examine(run, old).await?);
+        }
+        // A cluster that the other checks refuse may serve no linearizable read.
+        let is_accepted = built_in.iter().all(|found| found.severity != Severity::Error);
+        if is_accepted && self.0 == CheckFor::Member && !is_redundant && run.has_yet_to_start_member() {
+            built_in.extend(data_source::compare(run, &whole).await?);
         }
         if is_redundant {
             redundant::soften(&mut built_in);
