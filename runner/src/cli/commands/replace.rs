@@ -3,6 +3,7 @@
 use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Failure, Replaced, observe_led, plan_replacement};
+use runner_node::workflows::history::check_was_member;
 use runner_node::workflows::join::Prepared;
 
 use super::plan::{is_listed, member};
@@ -23,7 +24,7 @@ pub(crate) struct Args {
     /// Do not ask
     #[arg(long, short)]
     yes: bool,
-    /// Only join if that member has left already; the command can then be repeated
+    /// Only join if the cluster's history shows that this member has left already; the command can then be repeated
     #[arg(long)]
     if_present: bool,
     /// Only run the checks and the policy; change nothing, and call no notifier
@@ -59,6 +60,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
     if args.if_present && has_left(&prepared, &view, &args.old)? {
+        check_was_member(&*prepared.run_config.cluster()?, &view, &args.old).await?;
         let members: Vec<_> = view.members.iter().map(|seen| seen.member.label()).collect();
         let text = format!("there is no {} to replace, so this node only joins {}", args.old, members.join(", "));
         context.printer.say(&context.printer.stderr.style.clean(&text));

@@ -73,12 +73,14 @@ async fn if_present_makes_replace_and_remove_repeatable() {
         command.args(["--yes", "--if-present", "--output=json"]).args(arguments);
         Spawned::start(command).finish(SOON).await
     };
+    replace(&["m-3"]).await.expect_code(2);
     assert!(is_changed(&replace(&["m3"]).await.expect_code(0)));
     assert_idle(replace(&["m3", &freeze]).await);
 
     assert!(is_changed(&run_on(&node, "remove", &["m2", "--yes", "--if-present"]).await.expect_code(0)));
     assert_idle(run_on(&node, "remove", &["m2", "--yes", "--if-present", &freeze]).await);
     assert_idle(replace(&["m2", &freeze]).await);
+    replace(&["m-2"]).await.expect_code(2);
     run_on(&node, "remove", &["m2", "--yes"]).await.expect_code(2);
     let decimal = stage.cluster.client_of(0).await.status().await.unwrap().leader().to_string();
     run_on(&node, "remove", &[&decimal, "--yes", "--if-present"]).await.expect_code(2);

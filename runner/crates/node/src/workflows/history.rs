@@ -3,8 +3,9 @@
 use std::fs::File;
 use std::path::Path;
 
+use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::diagnosis::{Known, RecoveryClient, diagnose};
-use runner_core::history::HistoryReport;
+use runner_core::history::{ClusterHistory, HistoryReport};
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
 use runner_recovery::Snapshot;
@@ -31,6 +32,21 @@ pub async fn read_cluster(client: &dyn RecoveryClient, known: &Known) -> Result<
     Err(Failure::new(Outcome::Unreachable, format!("{doing}: {why}"))
         .hint(format!("{} says what is wrong", runner!("status")))
         .hint("--snapshot reads the history from a snapshot, or from member/snap/db in a stopped member's data directory"))
+}
+
+/// Fails unless the history knows a former member with this name or id. A mistyped name must not turn a replacement into a join.
+pub async fn check_was_member(cluster: &dyn Cluster, view: &View, who: &str) -> Result<(), Failure> {
+    let read = async { cluster.read_history(view.membership_endpoint()?, ClusterHistory::MAX_KEYS).await };
+    let history = read.await.map_err(|error| Failure::cluster("cannot read the cluster's history", &error))?;
+    let lists = history.entries.values().flat_map(|entry| entry.members_after.iter().chain([&entry.members_before]));
+    let mut former = lists.flat_map(|members| &members.0).filter(|member| view.get(member.id).is_none());
+    if former.any(|member| member.name == who || who.parse::<MemberId>().is_ok_and(|id| id == member.id)) {
+        return Ok(());
+    }
+    let members: Vec<_> = view.members.iter().map(|seen| seen.member.label()).collect();
+    Err(Failure::bad_input(format!("{who} is no member, and the history knows no former member of that name"))
+        .hint(format!("the members are {}", members.join(", ")))
+        .hint(format!("to add this node without replacing a member, use {}", runner!("join").mentioned())))
 }
 
 /// Also reads a stopped member's own database.
