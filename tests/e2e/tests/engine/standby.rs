@@ -186,3 +186,24 @@ async fn a_connection_that_etcd_has_missed_is_reported_and_the_advised_restart_h
     })
     .await;
 }
+
+#[tokio::test]
+async fn status_offers_the_standby_for_a_dead_voter() {
+    let mut stage = Stage::set(3, &newest(), Tls::Off).await;
+    stage.joined_with(&["--standby"]).await.expect_code(0);
+    stage.cluster.make_leader(0).await;
+    stage.cluster.kill(2);
+
+    let command = runner_harness::eventually("the advice", SOON, async || {
+        let shown = Spawned::start(stage.node.status(&stage.cluster.endpoints())).finish(SOON).await.stdout;
+        let is_down = shown.contains("member-down");
+        let printed = shown.split('`').find_map(|text| text.strip_prefix("runner promote ")).map(str::to_owned);
+        printed.filter(|_| is_down).ok_or(shown)
+    })
+    .await;
+    let mut promote = stage.node.stateless("promote");
+    promote.args(command.split(' ')).arg("--yes");
+    Spawned::start(promote).finish(SOON).await.expect_code(0);
+
+    assert!(stage.is_voter().await && stage.list().await.len() == 3);
+}

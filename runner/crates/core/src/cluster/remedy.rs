@@ -174,9 +174,20 @@ pub fn list_steps_for_down_member(member: Option<&Member>, new_node: NewNode<'_>
     }
     let replace = match new_node {
         NewNode::This => format!("{} on this node instead", runner!("replace {argument}")),
+        // The standby holds etcd's only slot for a learner, so no new node could join.
+        NewNode::Other(Some(view)) if let Some(standby) = find_standby(view) => {
+            format!(
+                "{}, which gives its vote to the standby",
+                runner!("promote {} --replace {argument}", standby.argument())
+            )
+        }
         NewNode::Other(view) => format!("{} on a new node", suggest_replacement(&argument, view)),
     };
     vec![start, format!("if {name} is permanently lost, run {replace}"), format!("without a new node, {remove}")]
+}
+
+fn find_standby(view: &View) -> Option<&Member> {
+    view.members.iter().find(|seen| seen.member.learner && seen.healthy()).map(|seen| &seen.member)
 }
 
 /// Returns the command with which another node takes this member's place.

@@ -17,6 +17,9 @@ mod facts;
 mod judge;
 mod mark;
 mod metadata;
+mod unfinished;
+
+pub use unfinished::find_unfinished_nodes;
 
 /// The nodes of the Kubernetes cluster.
 pub(super) struct Nodes {

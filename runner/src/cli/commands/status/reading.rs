@@ -71,6 +71,15 @@ impl Reading {
             Some(view) => HistoryReport::read(&*inquiry.client, view, diagnosis.has_quorum == Some(true), false).await,
             None => None,
         };
+        // Without etcd, the API would only keep the answer waiting.
+        let settings = inquiry.kubernetes.as_ref().filter(|_| diagnosis.error.is_none());
+        let api = settings.map(|settings| Api::new(settings.kubeconfig.clone()));
+        if let (Some(api), Some(view)) = (&api, &diagnosis.view) {
+            // The question about the joins reports an API that does not answer.
+            let unfinished = kubernetes::find_unfinished_nodes(api, view).await.unwrap_or_default();
+            diagnosis.causes.extend(unfinished.into_iter().map(Cause::from));
+            diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
+        }
         if let Some(installer) = context.commands.get_installer() {
             diagnosis.causes.iter_mut().for_each(|cause| installer.amend(cause));
         }
@@ -79,10 +88,8 @@ impl Reading {
         for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {
             *step = commands.complete(step);
         }
-        // Without etcd, the API would only keep the answer waiting.
-        let joins = match inquiry.kubernetes.as_ref().filter(|_| failure.is_none()) {
-            Some(settings) => {
-                let api = Api::new(settings.kubeconfig.clone());
+        let joins = match api {
+            Some(api) => {
                 let joins = kubernetes::joins(&api, &context.defaults.kubernetes, clock::now()).await;
                 Some(joins.map_err(|error| error.to_string()))
             }

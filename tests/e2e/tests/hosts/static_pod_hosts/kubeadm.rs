@@ -19,6 +19,7 @@ mod printed_line;
 mod released;
 mod replacement;
 mod settings;
+mod standby;
 
 /// kubeadm's phases in a whole join, in order. None of them is run twice, and none is about etcd.
 const WHOLE: [&str; 6] = [

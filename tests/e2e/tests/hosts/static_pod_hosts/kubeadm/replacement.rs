@@ -18,7 +18,7 @@ fn make_pod(name: &str, flags: &[String]) -> Value {
 }
 
 /// Returns a ready static pod as the API shows it.
-fn make_mirror(name: &str, node: &str, flags: &[String], started_at: Timestamp) -> Value {
+pub(super) fn make_mirror(name: &str, node: &str, flags: &[String], started_at: Timestamp) -> Value {
     let mut pod = make_pod(name, flags);
     pod["metadata"]["name"] = format!("{name}-{node}").into();
     pod["metadata"]["annotations"] = json!({ "kubernetes.io/config.mirror": "0" });
