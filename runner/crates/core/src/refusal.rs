@@ -87,6 +87,8 @@ codes! {
     OldStarterRemains = "old-starter-remains",
     DataDirSealed = "data-dir-sealed",
     ApiEndpointWouldStop = "api-endpoint-would-stop",
+    ApiServerWouldStop = "api-server-would-stop",
+    ApiServersUnknown = "api-servers-unknown",
     ApiServerFileMissing = "api-server-file-missing",
     FlagsMissing = "flags-missing",
     FlagsNotApplied = "flags-not-applied",

@@ -31,6 +31,18 @@ impl EtcdCluster {
         Ok(answer.kvs().first().map(key_value))
     }
 
+    /// Whether a key begins with `prefix`. Reads no value.
+    ///
+    /// # Errors
+    ///
+    /// Fails like every call to the endpoint, within [`READ_TIMEOUT`].
+    pub async fn has_keys(&self, endpoint: &str, prefix: &str) -> Result<bool> {
+        let options = GetOptions::new().with_prefix().with_count_only().with_serializable();
+        let read =
+            self.call(endpoint, READ_TIMEOUT, |client| async move { client.kv_client().get(prefix, Some(options)).await });
+        Ok(read.await?.count() > 0)
+    }
+
     /// Reads up to `limit` keys that begin with `prefix`, in order, linearizably and all at one revision. Returns
     /// `None` if the keys and values have more than `room` bytes.
     ///

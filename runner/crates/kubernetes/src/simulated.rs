@@ -170,7 +170,7 @@ impl Platform for Nodes {
         None
     }
 
-    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+    async fn check_departure(&self, _view: &View, _leaving: &Member) -> Vec<Finding> {
         Vec::new()
     }
 

@@ -8,6 +8,7 @@
 pub mod defaults;
 pub mod discovery;
 pub mod distribution;
+pub mod external_etcd;
 pub mod host;
 pub mod kubeadm_config_map;
 pub mod member;

@@ -61,6 +61,11 @@ pub fn host(url: &str) -> &str {
     rest.rsplit_once(':').map_or(rest, |(host, _)| host).trim_start_matches('[').trim_end_matches(']')
 }
 
+/// Whether the URL leads to the machine on which it is used.
+pub(crate) fn is_loopback(url: &str) -> bool {
+    host(url) == "localhost" || host(url).parse().is_ok_and(|address: std::net::IpAddr| address.is_loopback())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

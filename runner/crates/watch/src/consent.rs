@@ -53,7 +53,7 @@ impl Platform for Consent {
         Vec::new()
     }
 
-    async fn check_departure(&self, _leaving: &Member) -> Vec<Finding> {
+    async fn check_departure(&self, _view: &View, _leaving: &Member) -> Vec<Finding> {
         Vec::new()
     }
 

@@ -24,6 +24,7 @@ use super::certificate::CertificateArgs;
 use super::kubernetes::KubernetesArgs;
 use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
+use runner_node::external_etcd::ExternalEtcd;
 use runner_node::member::installer::Installer;
 
 /// Arguments about the cluster.
@@ -169,7 +170,10 @@ impl ClusterArgs {
     /// node that the command may be about.
     pub(crate) async fn use_own_member(&mut self, state: &StateArgs, context: &Context) -> Result<Vec<NodeMember>, Failure> {
         let defaults = &context.defaults;
-        let Some(folder) = state.resolve(defaults).ok().filter(|_| !self.has_endpoints()) else { return Ok(Vec::new()) };
+        let Some(folder) = state.resolve(defaults).ok().filter(|_| !self.has_endpoints()) else {
+            self.use_external_etcd(defaults);
+            return Ok(Vec::new());
+        };
         let (settings, connection) =
             (self.kubernetes.settings(defaults, "", false)?, |stored: Option<&_>| self.trust.merge(stored, defaults));
         let Local { members, own } =
@@ -182,7 +186,23 @@ impl ClusterArgs {
             own.config.trust = self.trust.trust(defaults);
             self.own = Some(Box::new(own));
         }
+        if members.is_empty() && settings.is_none_or(|it| it.kubeconfig.as_ref() == Some(&defaults.kubeconfig)) {
+            self.use_external_etcd(defaults);
+        }
         Ok(members)
+    }
+
+    /// Takes what the arguments do not say from this node's API server. Given endpoints get its certificates only if the node has no others.
+    fn use_external_etcd(&mut self, defaults: &Defaults) {
+        let Some(external) = ExternalEtcd::find(defaults) else { return };
+        let has_endpoints = self.has_endpoints();
+        if has_endpoints && self.trust.trust(defaults).cert.is_none_or(|cert| cert.exists()) {
+            return;
+        }
+        self.trust.fall_back_to(&Trust { insecure: external.trust.insecure && !has_endpoints, ..external.trust });
+        if !has_endpoints {
+            self.endpoints = external.endpoints;
+        }
     }
 
     /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.

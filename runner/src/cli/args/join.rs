@@ -124,12 +124,15 @@ impl JoinArgs {
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
             notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
         }
-        let run_config = RunConfig {
+        let mut run_config = RunConfig {
             notes,
             copy_rate: self.seed.copy_rate(),
             certificates: issuer.and_then(|issuer| issuer.temporary),
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
+        if self.cluster.kubernetes.is_off() {
+            run_config.endpoint_check = None;
+        }
         Ok(Prepared {
             plan: plan(member.planned, found.endpoints, limits),
             run_config,

@@ -42,6 +42,11 @@ impl KubernetesArgs {
         Self { kubernetes: if kubeconfig.is_some() { Use::Auto } else { Use::Off }, kubeconfig, node_name: None }
     }
 
+    /// Whether the operator has forbidden the API, which also waives the checks that need it.
+    pub(crate) fn is_off(&self) -> bool {
+        self.kubernetes == Use::Off
+    }
+
     /// Returns a client of the API, or `None` if the API is not used or no kubeconfig is found. Sends no request.
     pub(crate) fn api(&self, defaults: &Defaults) -> Result<Option<Api>, Failure> {
         // The node's name does not matter for reading.

@@ -125,7 +125,7 @@ impl PromotionArgs {
             policies: PolicySet::resolve(Sources { request: Some(request), ..sources }),
             kubernetes,
             is_dry_run: false,
-            checks_endpoint: true,
+            checks_endpoint: !cluster.kubernetes.is_off(),
             notes: Vec::new(),
             cluster,
             defaults,
@@ -140,7 +140,7 @@ impl Promotions {
     }
 
     pub(crate) fn apply_waiver(&mut self, departure: DepartureArgs) {
-        self.checks_endpoint = !departure.ignore_api_endpoint;
+        self.checks_endpoint &= !departure.ignore_api_endpoint;
     }
 
     /// Finds the cluster's endpoints. Asks Kubernetes for them only if none were given.

@@ -2,5 +2,6 @@
 
 mod client;
 mod config_map;
+mod external_etcd;
 mod joins;
 mod side;

@@ -43,9 +43,9 @@ connect_traits! {
     sync {}
     only_released {}
     only_private {
-        async fn check_departure(&self, leaving: &Member) -> Vec<Finding> {
+        async fn check_departure(&self, view: &View, leaving: &Member) -> Vec<Finding> {
             match self.0.as_builtin() {
-                Some(platform) => platform.check_departure(leaving).await,
+                Some(platform) => platform.check_departure(view, leaving).await,
                 None => Vec::new(),
             }
         }

@@ -92,7 +92,7 @@ pub struct RunConfig {
     /// The settings for Kubernetes, or `None` if the API is not used.
     #[serde(default)]
     pub kubernetes: Option<KubernetesSettings>,
-    /// The check before a working member leaves, or `None` if there is no API to ask or the operator has waived the check.
+    /// The check before a working member leaves, or `None` if the operator has waived the check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint_check: Option<EndpointCheck>,
     /// The proof of this node that must come before the replaced member leaves.
@@ -264,6 +264,7 @@ impl RunConfig {
         let launcher = self.launcher.build(version_file, announce);
         let platform: Option<Arc<dyn Platform>> = Some(Arc::new(ControlPlane {
             nodes: session.map(KubernetesSession::open_platform),
+            cluster: Arc::clone(&cluster),
             endpoint: self.endpoint_check.clone(),
             successor: self.node_proof.as_ref().map(|proof| proof.open(&plan.run)),
         }));
@@ -362,7 +363,7 @@ pub fn run_config(
         policy_source: Some(chosen.source),
         overrides: chosen.overrides,
         kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
-        endpoint_check: kubernetes.as_ref().map(|settings| EndpointCheck { kubeconfig: settings.kubeconfig.clone() }),
+        endpoint_check: Some(EndpointCheck::new(kubernetes.as_ref())),
         kubernetes,
         profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),

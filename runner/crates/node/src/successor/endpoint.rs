@@ -1,139 +1,158 @@
-//! Keeps the member whose API server is the only way into the cluster.
+//! Keeps a member that an API server or the cluster's endpoint needs.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use runner_core::cluster::Member;
-use runner_core::pipeline::{Finding, Severity};
+use futures::future::{join_all, try_join_all};
+use runner_core::cluster::{Cluster as _, Member, MemberId, View};
+use runner_core::pipeline::Finding;
 use runner_core::refusal::Code;
+use runner_etcd::EtcdCluster;
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
-use runner_kubernetes::{Api, ApiError, read_control_plane_endpoint};
+use runner_kubernetes::{Api, ApiError, KubernetesSettings, read_control_plane_endpoint};
 use serde::{Deserialize, Serialize};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
+use super::api_servers::{ApiServer, Endpoint, judge};
 use super::old_node::find_node_name;
 use super::own_node::read_api_port;
-use crate::urls::host;
+use crate::urls::{host, is_loopback};
 
 /// How long the check may delay a removal. The API server is often away while etcd is unwell.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The check of kubeadm's `controlPlaneEndpoint` before a working member leaves.
+/// How long a URL that no member advertises may take to answer. A former member's machine may be off.
+const URL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The API server's default `--etcd-prefix`.
+const KUBERNETES_PREFIX: &str = "/registry/";
+
+/// The check of the API servers and of kubeadm's `controlPlaneEndpoint` before a working member leaves.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EndpointCheck {
     /// `None` stands for the kubeconfig that the environment names.
-    pub kubeconfig: Option<PathBuf>,
+    kubeconfig: Option<PathBuf>,
+    /// Whether the node has no kubeconfig at all.
+    #[serde(default)]
+    lacks_kubeconfig: bool,
+    /// Whether the member's successor brings an API server.
+    #[serde(default)]
+    pub(crate) adds_api_server: bool,
+}
+
+/// The cluster from which a member is to leave.
+#[derive(Clone, Copy)]
+struct Departure<'a> {
+    cluster: &'a EtcdCluster,
+    view: &'a View,
+    leaving: &'a Member,
 }
 
 impl EndpointCheck {
-    /// Returns an error if the endpoint leads only to an API server that has no other etcd than this member.
-    pub(super) async fn run(&self, leaving: &Member) -> Option<Finding> {
-        let label = leaving.label();
+    pub(crate) fn new(settings: Option<&KubernetesSettings>) -> Self {
+        let kubeconfig = settings.and_then(|settings| settings.kubeconfig.clone());
+        Self { kubeconfig, lacks_kubeconfig: settings.is_none(), adds_api_server: false }
+    }
+
+    /// Returns an error if Kubernetes cannot do without this member, or may not.
+    pub(super) async fn run(&self, cluster: &EtcdCluster, view: &View, leaving: &Member) -> Vec<Finding> {
+        let departure = Departure { cluster, view, leaving };
+        let reason = match timeout(CHECK_TIMEOUT, self.examine(departure)).await {
+            Ok(Ok(findings)) => return findings,
+            Ok(Err(reason)) => reason,
+            Err(_) => "the Kubernetes API does not answer in time".to_owned(),
+        };
+        if let Ok(endpoint) = view.membership_endpoint()
+            && cluster.has_keys(endpoint, KUBERNETES_PREFIX).await == Ok(false)
+        {
+            return Vec::new();
+        }
+        let message = format!("cannot tell whether a Kubernetes API server needs {}: {reason}", leaving.label());
+        let remedy = "pass a --kubeconfig that works; or, if every API server lists a member that stays in --etcd-servers, \
+                      pass --ignore-api-endpoint or --kubernetes off";
+        vec![Finding::error(Code::ApiServersUnknown.name(), message).with_remedy(remedy)]
+    }
+
+    /// Returns the findings, or why they are not known.
+    async fn examine(&self, departure: Departure<'_>) -> Result<Vec<Finding>, String> {
+        if self.lacks_kubeconfig {
+            return Err("this node has no kubeconfig".to_owned());
+        }
         let api = Api::new(self.kubeconfig.clone());
-        let answer = timeout(CHECK_TIMEOUT, find_lost_endpoint(&api, leaving)).await;
-        let (severity, code, message, remedy) = match answer.unwrap_or_else(|_| Err("there is no answer in time".to_owned())) {
-            Ok(endpoint) => (
-                Severity::Error,
-                Code::ApiEndpointWouldStop.name(),
-                format!("the cluster's endpoint {} leads only to {label}, whose API server stops when its member leaves", endpoint?),
-                Some(
-                    "point the endpoint to a load balancer or to a node that stays; `kubeadm-join --replace` waits for that with \
-                     --pause-before-removal; if other machines resolve the endpoint differently, pass --ignore-api-endpoint"
-                        .to_owned(),
-                ),
-            ),
-            Err(reason) => (
-                Severity::Warning,
-                "not-checked",
-                format!("not checked: whether the cluster's endpoint leads to another node than {label}: {reason}"),
-                None,
-            ),
+        let pods = StaticPod::list_control_plane(&api).await.map_err(|error| error.to_string())?;
+        let named = match read_control_plane_endpoint(&api).await {
+            Ok(endpoint) => Some(endpoint),
+            // kubeadm has not made this cluster.
+            Err(ApiError::NotFound { .. }) => None,
+            Err(error) => return Err(error.to_string()),
         };
-        Some(Finding { remedy, ..Finding::new(severity, code, message) })
+        let port = named.as_ref().map(|(_, port)| *port);
+        let described = pods.iter().filter(|pod| pod.name == API_SERVER).map(|pod| departure.describe(pod, &pods, port));
+        let servers = try_join_all(described).await?;
+        if servers.iter().all(|server| !server.uses_leaving && !server.has_other_member) {
+            return Err("Kubernetes has no API server's pod that uses this etcd".to_owned());
+        }
+
+        let mut endpoint = None;
+        if let Some((name, port)) = named
+            && servers.iter().any(|server| server.uses_leaving && !server.has_other_member)
+        {
+            endpoint = Some(Endpoint { addresses: resolve(&name).await?, name: format!("{name}:{port}") });
+        }
+        Ok(judge(&servers, endpoint.as_ref(), &departure.leaving.label(), self.adds_api_server))
     }
 }
 
-/// Returns the endpoint if it stops working without this member, or why that is not known.
-async fn find_lost_endpoint(api: &Api, leaving: &Member) -> Result<Option<String>, String> {
-    let (name, port) = match read_control_plane_endpoint(api).await {
-        Ok(endpoint) => endpoint,
-        // kubeadm has not made this cluster.
-        Err(ApiError::NotFound { .. }) => return Ok(None),
-        Err(error) => return Err(error.to_string()),
-    };
-    let pods = StaticPod::list_control_plane(api).await.map_err(|error| error.to_string())?;
-    let hosts = list_stopping_hosts(&pods, leaving, port);
-    if hosts.is_empty() {
-        return Ok(None);
-    }
-
-    let mut stopping = Vec::new();
-    for host in &hosts {
-        stopping.extend(resolve(host).await?);
-    }
-    let leads_only_there = resolve(&name).await?.iter().all(|address| stopping.contains(address));
-    Ok(leads_only_there.then(|| format!("{name}:{port}")))
-}
-
-/// Lists the hosts at which an API server on this port has no other etcd than this member.
-fn list_stopping_hosts(pods: &[StaticPod], leaving: &Member, port: u16) -> Vec<String> {
-    let members_node = find_node_name(pods, leaving);
-    let mut hosts = Vec::new();
-    for server in pods.iter().filter(|pod| pod.name == API_SERVER && read_api_port(pod) == port) {
-        let is_beside_member = server.node == members_node;
-        let is_members_url = |url: &str| {
-            let is_loopback =
-                host(url) == "localhost" || host(url).parse().is_ok_and(|address: IpAddr| address.is_loopback());
-            (is_loopback && is_beside_member) || leaving.client_urls.iter().any(|own| own == url)
+impl Departure<'_> {
+    /// `port` is that of the cluster's endpoint.
+    async fn describe(self, server: &StaticPod, pods: &[StaticPod], port: Option<u16>) -> Result<ApiServer, String> {
+        let mut hosts: Vec<&str> = server.flags.get("advertise-address").iter().map(|it| it.as_str()).collect();
+        hosts.extend(server.host_ip.as_deref());
+        let is_beside = |member: &&Member| {
+            find_node_name(pods, member) == server.node || member.peer_urls.iter().any(|url| hosts.contains(&host(url)))
         };
-        if !server.flags.get("etcd-servers").is_some_and(|urls| urls.split(',').all(is_members_url)) {
-            continue;
+        let local = self.view.members.iter().map(|seen| &seen.member).find(is_beside);
+
+        let urls = server.flags.get("etcd-servers").into_iter().flat_map(|urls| urls.split(','));
+        let listed: Vec<MemberId> = join_all(urls.map(|url| self.follow(url, local))).await.into_iter().flatten().collect();
+        let stays = |id: &MemberId| {
+            *id != self.leaving.id && self.view.get(*id).is_some_and(|seen| seen.member.voter() && seen.healthy())
+        };
+
+        let mut endpoint_addresses = Vec::new();
+        if Some(read_api_port(server)) == port {
+            for name in hosts.iter().copied().chain(local.iter().flat_map(|it| &it.peer_urls).map(|url| host(url))) {
+                endpoint_addresses.extend(resolve(name).await?);
+            }
         }
-        hosts.extend(server.flags.get("advertise-address").cloned());
-        hosts.extend(server.host_ip.clone());
-        if is_beside_member {
-            hosts.extend(leaving.peer_urls.iter().map(|url| host(url).to_owned()));
-        }
+        Ok(ApiServer {
+            node: server.node.clone(),
+            is_beside_member: local.is_some_and(|member| member.id == self.leaving.id),
+            uses_leaving: listed.contains(&self.leaving.id),
+            has_other_member: listed.iter().any(stays),
+            endpoint_addresses,
+        })
     }
-    hosts
+
+    /// Returns the member to which this URL leads from the node of the member `local`.
+    async fn follow(self, url: &str, local: Option<&Member>) -> Option<MemberId> {
+        let url = url.trim_end_matches('/');
+        if let Some(seen) = self.view.members.iter().find(|seen| seen.member.client_urls.iter().any(|own| own == url)) {
+            return Some(seen.member.id);
+        }
+        if is_loopback(url) {
+            return local.map(|member| member.id);
+        }
+        // It may be another name of a member, a load balancer, or the address of a member that has left.
+        let status = timeout(URL_TIMEOUT, self.cluster.status(url)).await.ok()?.ok()?;
+        (status.cluster_id == self.view.cluster_id).then_some(status.member_id)
+    }
 }
 
 async fn resolve(host: &str) -> Result<Vec<IpAddr>, String> {
     let addresses = lookup_host((host, 0)).await.map_err(|error| format!("cannot resolve {host}: {error}"))?;
     Ok(addresses.map(|address| address.ip()).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use runner_core::cluster::MemberId;
-
-    use super::*;
-
-    #[test]
-    fn only_an_api_server_without_another_etcd_stops() {
-        let urls = |port| vec![format!("https://10.0.0.1:{port}")];
-        let member = Member {
-            id: MemberId(1),
-            name: "cp-1".to_owned(),
-            peer_urls: urls(2380),
-            client_urls: urls(2379),
-            learner: false,
-        };
-        for (node, servers, port, stops) in [
-            ("cp-1", "https://127.0.0.1:2379", 6443, true),
-            ("cp-1", "https://127.0.0.1:2379", 8443, false),
-            ("cp-1", "https://127.0.0.1:2379,https://10.0.0.2:2379", 6443, false),
-            ("cp-2", "https://127.0.0.1:2379", 6443, false),
-            ("cp-2", "https://10.0.0.1:2379", 6443, true),
-        ] {
-            let mut server = StaticPod::default();
-            (server.name, server.node) = (API_SERVER.to_owned(), node.to_owned());
-            server.host_ip = Some("192.0.2.1".to_owned());
-            server.flags.insert("etcd-servers".to_owned(), servers.to_owned());
-            assert_eq!(!list_stopping_hosts(&[server], &member, port).is_empty(), stops, "{node} {servers} {port}");
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! What a kubeadm node needs around its etcd member, so that it can take the place of another node.
 
+mod api_servers;
 pub mod comparison;
 pub mod endpoint;
 pub mod old_node;

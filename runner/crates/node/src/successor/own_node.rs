@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use runner_config::document::MAX_SIZE;
 use runner_core::user_file;
-use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
+use runner_kubernetes::static_pods::{API_SERVER, ETCD, StaticPod};
 
 const DEFAULT_API_PORT: u16 = 6443;
 
@@ -42,6 +42,10 @@ impl OwnManifests {
 
     pub fn find_api_server(&self) -> Option<&StaticPod> {
         self.pods.iter().find(|pod| pod.name == API_SERVER)
+    }
+
+    pub(crate) fn has_etcd(&self) -> bool {
+        self.pods.iter().any(|pod| pod.name == ETCD)
     }
 
     /// Returns the address at which this node's API server listens.

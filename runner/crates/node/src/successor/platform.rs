@@ -5,12 +5,14 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use runner_core::cluster::{Member, View};
 use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
+use runner_etcd::EtcdCluster;
 
 use super::endpoint::EndpointCheck;
 
 /// A removal has no `nodes`, and a plain join has no `successor`.
 pub(crate) struct ControlPlane {
     pub(crate) nodes: Option<Arc<dyn Platform>>,
+    pub(crate) cluster: Arc<EtcdCluster>,
     pub(crate) endpoint: Option<EndpointCheck>,
     pub(crate) successor: Option<Arc<dyn SuccessorNode>>,
 }
@@ -35,9 +37,9 @@ impl Platform for ControlPlane {
         }
     }
 
-    async fn check_departure(&self, leaving: &Member) -> Vec<Finding> {
+    async fn check_departure(&self, view: &View, leaving: &Member) -> Vec<Finding> {
         match &self.endpoint {
-            Some(endpoint) => Vec::from_iter(endpoint.run(leaving).await),
+            Some(endpoint) => endpoint.run(&self.cluster, view, leaving).await,
             None => Vec::new(),
         }
     }

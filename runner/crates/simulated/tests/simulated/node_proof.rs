@@ -58,7 +58,7 @@ impl Platform for ControlPlane {
         Vec::new()
     }
 
-    async fn check_departure(&self, _: &Member) -> Vec<Finding> {
+    async fn check_departure(&self, _: &View, _: &Member) -> Vec<Finding> {
         Vec::from_iter(self.0.blocks_departure.load(Ordering::Relaxed).then(closed))
     }
 

@@ -25,7 +25,7 @@ pub trait Platform: Send + Sync {
     async fn joined(&self) -> Vec<Finding>;
 
     /// Checks whether the platform can do without this working voter. Changes nothing.
-    async fn check_departure(&self, leaving: &Member) -> Vec<Finding>;
+    async fn check_departure(&self, view: &View, leaving: &Member) -> Vec<Finding>;
 
     /// Returns the new member's node if that node must work before the replaced voter leaves.
     fn successor(&self) -> Option<Arc<dyn SuccessorNode>>;

@@ -100,7 +100,7 @@ impl Action for Check {
         built_in.extend(of_platform);
         // The operator asks for a pause in order to move the clients away from the old node.
         if let Some(old) = run.leaves_last().filter(|_| !run.pauses()) {
-            built_in.extend(departure::examine(run, old).await?);
+            built_in.extend(departure::examine(run, &whole, old).await?);
         }
         // A cluster that the other checks refuse may serve no linearizable read.
         let is_accepted = built_in.iter().all(|found| found.severity != Severity::Error);

@@ -50,7 +50,7 @@ impl Action for CheckRemoval<'_> {
         }
 
         if member.voter() && !run.workflow.is_leaving_as_down() {
-            departure::check(run, member).await?;
+            departure::check(run, &view, member).await?;
         }
         backup::preflight(run, &view).await?;
 

@@ -157,8 +157,9 @@ impl Action for ReplaceLast {
                 Verify.run(run).await?;
                 wait_for_node(run).await?;
             }
-            if observed(run, self.name()).await?.get(old.id).is_some_and(|seen| seen.healthy()) {
-                departure::check(run, old).await?;
+            let view = observed(run, self.name()).await?;
+            if view.get(old.id).is_some_and(|seen| seen.healthy()) {
+                departure::check(run, &view, old).await?;
             }
             let condition = run.journal.state().member().map_or(While::Chosen, |successor| While::Replaced { successor });
             remove_member(run, old, condition).await.map_err(|failure| match failure.outcome {

@@ -121,7 +121,7 @@ impl Unpromoted<'_> {
         let Some(seen) = view.get(id) else { return Ok(()) };
         check_removal(&view, id).map_err(|refusal| findings::report(self.run, refusal))?;
         if seen.healthy() {
-            departure::check(self.run, &seen.member).await?;
+            departure::check(self.run, &view, &seen.member).await?;
         }
         Ok(())
     }
