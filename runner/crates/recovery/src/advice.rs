@@ -144,7 +144,7 @@ mod tests {
         .unwrap();
 
         let mut printed = Vec::new();
-        for method in [JoinMethod::Kubeadm, JoinMethod::Runner(""), JoinMethod::OtherTool] {
+        for method in [JoinMethod::Kubeadm, JoinMethod::Runner(" --launcher systemd"), JoinMethod::OtherTool] {
             let mut rest = section.as_str();
             for command in list_next_steps(&recovery, method).join("\n").split('`').skip(1).step_by(2) {
                 rest = rest.split_once(command).unwrap_or_else(|| panic!("{method:?}: `{command}` is not in:\n{rest}")).1;
