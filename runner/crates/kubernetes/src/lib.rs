@@ -14,7 +14,7 @@ pub use kubeadm_config::{cluster_configuration, cluster_configuration_with_retri
 pub use lease::Holder;
 pub use locks::Locks;
 pub use names::{CONTROL_PLANE, CONTROLLER, KUBE_SYSTEM, Names};
-pub use nodes::{NodeReader, explain_unready_node, find_unfinished_nodes};
+pub use nodes::{NodeReader, explain_unready_node, find_unfinished_nodes, taint_node};
 pub use progress::ProgressEntry;
 pub use request::{TransportError, send_request, status_message};
 pub use session::{KubernetesSession, KubernetesSettings};

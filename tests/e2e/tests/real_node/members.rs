@@ -28,6 +28,12 @@ async fn a_node_that_stands_by_takes_the_place_of_a_member_that_is_removed() {
     eventually("the vote", SOON, promoted).await;
     plane.assert_voters(&[0, 2]).await;
     watch.kill();
+    let registered = async || {
+        let shown = plane.nodes[0].run("kubectl", &["get", "node", "n3", "--output=jsonpath={.spec.taints}"]).await;
+        if shown.status.success() { Ok(shown.stdout) } else { Err(shown.stderr) }
+    };
+    let taints = eventually("the Node", 3 * SOON, registered).await;
+    assert!(taints.contains("node-role.kubernetes.io/control-plane"), "{taints}");
     plane.runner_join(2, &[]).await;
     plane.assert_voters(&[0, 2]).await;
     let labels = plane.nodes[0].kubectl(&["get", "node", "n3", "--show-labels"]).await;

@@ -28,15 +28,24 @@ impl Kubeadm {
         kubeadm.write("pki-dir", node.pki_dir.display().to_string().as_bytes());
         // Another process copies the script: a child process of a parallel test could otherwise hold the file open for
         // writing, and then it could not be executed.
-        let script = repository().join("tests/harness/src/kubeadm/kubeadm.sh");
-        let copied = Command::new("install").args(["-m", "755"]).arg(script).arg(kubeadm.program()).status();
-        assert!(copied.is_ok_and(|status| status.success()), "the stand-in could not be copied");
+        for (name, target) in [("kubeadm.sh", kubeadm.program()), ("systemctl.sh", kubeadm.folder.join("bin/systemctl"))] {
+            let script = repository().join("tests/harness/src/kubeadm").join(name);
+            let copied = Command::new("install").args(["-D", "-m", "755"]).arg(script).arg(target).status();
+            assert!(copied.is_ok_and(|status| status.success()), "the stand-in could not be copied");
+        }
         kubeadm
     }
 
     /// The path of the program.
     pub fn program(&self) -> PathBuf {
         self.folder.join("kubeadm")
+    }
+
+    /// Gives the command a `systemctl` that can only restart the kubelet, which [`Kubeadm::ran`] then lists.
+    pub fn serve_systemctl(&self, command: &mut Command) {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let all = std::iter::once(self.folder.join("bin")).chain(std::env::split_paths(&path));
+        command.env("PATH", std::env::join_paths(all).expect("no colon in a scratch's path"));
     }
 
     /// The phases that it ran, in order, over all calls.

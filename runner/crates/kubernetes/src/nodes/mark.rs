@@ -9,6 +9,7 @@ use crate::{Api, ApiError, Change};
 
 /// kubeadm's constants.LabelExcludeFromExternalLB.
 const NOT_BALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+const LABELS: [&str; 2] = [CONTROL_PLANE, NOT_BALANCED];
 
 /// How many times in a row another client may change the Node at the same moment: its kubelet changes it all the time.
 const TRIES: usize = 5;
@@ -39,6 +40,18 @@ fn taint(text: &str) -> Taint {
 
 /// Adds the labels and taints that the node lacks, and keeps all others.
 pub(super) async fn mark(api: &Api, name: &str, taints: &[Taint]) -> Result<Marked, ApiError> {
+    add(api, name, &LABELS, taints).await
+}
+
+/// Adds these taints, each as `key[=value]:effect`, to a Node that is registered.
+///
+/// # Errors
+/// Fails if the API does not answer, or refuses.
+pub async fn taint_node(api: &Api, name: &str, taints: &[String]) -> Result<(), ApiError> {
+    add(api, name, &[], &mark_with(Some(taints))).await.map(drop)
+}
+
+async fn add(api: &Api, name: &str, labels: &[&str], taints: &[Taint]) -> Result<Marked, ApiError> {
     let mut last = None;
     for _ in 0..TRIES {
         let node: Node = match api.get(None, name).await {
@@ -46,7 +59,7 @@ pub(super) async fn mark(api: &Api, name: &str, taints: &[Taint]) -> Result<Mark
             Err(ApiError::NotFound { .. }) => return Ok(Marked::NotRegistered),
             Err(error) => return Err(error),
         };
-        let Some(change) = change(&node, taints) else { return Ok(Marked::Before) };
+        let Some(change) = change(&node, labels, taints) else { return Ok(Marked::Before) };
         match api.patch::<Node, _>(None, name, Change::Merge(change)).await {
             Ok(_) => return Ok(Marked::Now),
             Err(error @ ApiError::Conflict { .. }) => last = Some(error),
@@ -58,9 +71,9 @@ pub(super) async fn mark(api: &Api, name: &str, taints: &[Taint]) -> Result<Mark
 
 /// The merge patch that adds what is missing, or `None` if nothing is. A merge patch replaces the whole list of taints
 /// (Kubernetes has no key to merge them by), so it names the `resourceVersion` that it is based on.
-fn change(node: &Node, wanted: &[Taint]) -> Option<Value> {
+fn change(node: &Node, wanted_labels: &[&str], wanted: &[Taint]) -> Option<Value> {
     let labels = node.metadata.labels.as_ref();
-    let missing = [CONTROL_PLANE, NOT_BALANCED].into_iter().filter(|key| labels.is_none_or(|l| !l.contains_key(*key)));
+    let missing = wanted_labels.iter().copied().filter(|key| labels.is_none_or(|l| !l.contains_key(*key)));
     let missing: serde_json::Map<String, Value> = missing.map(|key| (key.to_owned(), "".into())).collect();
     // As kubeadm compares them (markcontrolplane.go): by key, value and effect.
     let has =
@@ -89,7 +102,7 @@ mod tests {
     fn a_document_s_taints_are_in_the_place_of_kubeadm_s() {
         let given = ["dedicated=etcd:NoExecute".to_owned(), "node.example/new:NoSchedule".to_owned()];
         let node = Node::default();
-        let change = change(&node, &mark_with(Some(&given))).unwrap();
+        let change = change(&node, &LABELS, &mark_with(Some(&given))).unwrap();
         insta::assert_snapshot!(change["spec"].to_string(), @r#"{"taints":[{"effect":"NoExecute","key":"dedicated","value":"etcd"},{"effect":"NoSchedule","key":"node.example/new"}]}"#);
         assert_eq!(mark_with(Some(&[])), Vec::new(), "an empty list is none at all, as kubeadm has it");
     }
@@ -101,12 +114,12 @@ mod tests {
             "spec": { "taints": [{ "key": "node.kubernetes.io/not-ready", "effect": "NoSchedule" }] },
         }))
         .unwrap();
-        insta::assert_snapshot!(change(&fresh, &mark_with(None)).unwrap().to_string(), @r#"{"metadata":{"resourceVersion":"7","labels":{"node-role.kubernetes.io/control-plane":"","node.kubernetes.io/exclude-from-external-load-balancers":""}},"spec":{"taints":[{"effect":"NoSchedule","key":"node.kubernetes.io/not-ready"},{"effect":"NoSchedule","key":"node-role.kubernetes.io/control-plane"}]}}"#);
+        insta::assert_snapshot!(change(&fresh, &LABELS, &mark_with(None)).unwrap().to_string(), @r#"{"metadata":{"resourceVersion":"7","labels":{"node-role.kubernetes.io/control-plane":"","node.kubernetes.io/exclude-from-external-load-balancers":""}},"spec":{"taints":[{"effect":"NoSchedule","key":"node.kubernetes.io/not-ready"},{"effect":"NoSchedule","key":"node-role.kubernetes.io/control-plane"}]}}"#);
         let marked: Node = serde_json::from_value(json!({
             "metadata": { "labels": { CONTROL_PLANE: "", NOT_BALANCED: "" } },
             "spec": { "taints": [{ "key": CONTROL_PLANE, "effect": "NoSchedule" }] },
         }))
         .unwrap();
-        assert_eq!(change(&marked, &mark_with(None)), None);
+        assert_eq!(change(&marked, &LABELS, &mark_with(None)), None);
     }
 }

@@ -9,6 +9,7 @@ use super::names::CONTROL_PLANE;
 use super::{Api, ApiError, WarningLog, discover};
 use mark::Marked;
 pub(super) use mark::mark_with;
+pub use mark::taint_node;
 pub use metadata::NodeReader;
 use runner_core::cluster::{Member, View};
 use runner_core::pipeline::{Finding, Newcomer, Platform, Severity, SuccessorNode};

@@ -7,6 +7,7 @@
 pub use address::DefaultAddress;
 pub use api_server_log::explain_api_server_exit;
 pub use drive::{DO_NOT_RESET, Driver, KubeadmError};
+pub use kubelet_taints::register_with_taints;
 pub use parts::{Done, Folder, Part};
 pub use phases::{Known, NEWEST, OLDEST};
 pub use plan::{CommandLine, Plan, PlanInput, shell};
@@ -16,6 +17,7 @@ pub use secrets::Secrets;
 mod address;
 mod api_server_log;
 mod drive;
+mod kubelet_taints;
 mod parts;
 mod phases;
 mod plan;

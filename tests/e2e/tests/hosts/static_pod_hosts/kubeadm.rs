@@ -31,6 +31,8 @@ const WHOLE: [&str; 6] = [
     "wait-control-plane",
 ];
 
+const KUBELET_FLAGS: &str = "kubeadm-flags.env";
+
 /// A cluster of one, and a host that kubeadm turns into a control-plane node.
 struct Scene {
     site: Site,
@@ -68,6 +70,7 @@ impl Scene {
             machine.node.address
         );
         let config = site.scratch.write(format!("{}/join.yaml", machine.host.name), text);
+        std::fs::write(machine.config.with_file_name(KUBELET_FLAGS), "KUBELET_KUBEADM_ARGS=\"\"\n").unwrap();
         Self { site, joiner, kubeadm, config, local_mode: minor >= 35 }
     }
 
@@ -77,6 +80,7 @@ impl Scene {
         let machine = &self.site.machines[self.joiner];
         command.arg("--data-dir").arg(&machine.node.data_dir).arg("--pki-dir").arg(&machine.node.pki_dir);
         command.arg("--kubelet-config").arg(&machine.config);
+        self.kubeadm.serve_systemctl(&mut command);
         command
     }
 

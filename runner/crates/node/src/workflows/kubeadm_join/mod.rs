@@ -41,6 +41,7 @@ pub mod purpose;
 mod same_cluster;
 mod same_etcd;
 mod shared_certificates;
+mod standby;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
 const KUBERNETES: &str = "/etc/kubernetes";
@@ -357,6 +358,9 @@ impl NodeJoin<'_> {
         self.undo_what_was_reset().await?;
         let mut journal = prepared.state.journal()?;
         self.purpose.continues(journal.state())?;
+        if self.purpose.standby {
+            self.taint_standby(&prepared).await?;
+        }
         if journal.state().unfinished() {
             same_etcd::check(&prepared, journal.state()).await?;
             self.host.say("an earlier join of this member is unfinished: resuming it");
