@@ -64,6 +64,7 @@ check_files() {
     test -f /usr/share/runner/ansible/replace-control-plane.yml
     test -f /usr/share/runner/ansible/tasks/survey.yml
     test -f /usr/lib/systemd/system/runner-watch.service
+    test -f /usr/lib/systemd/system/multi-user.target.wants/runner-fence.service
     test -z "$(find /etc -name runner-watch.service)"
 }
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lets systemd forget the watcher's unit.
+# Lets systemd forget the package's units.
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || true
 fi

@@ -12,6 +12,8 @@ description: |-
 contents:
   - {src: runner, dst: /usr/bin/runner, file_info: {mode: 0755}}
   - {src: runner-watch.service, dst: /usr/lib/systemd/system/runner-watch.service, file_info: &readable {mode: 0644}}
+  - {src: runner-fence.service, dst: /usr/lib/systemd/system/runner-fence.service, file_info: *readable}
+  - {src: ../runner-fence.service, dst: /usr/lib/systemd/system/multi-user.target.wants/runner-fence.service, type: symlink}
   - {src: man/*.gz, dst: /usr/share/man/man1/, file_info: *readable}
   - {src: completion.bash, dst: /usr/share/bash-completion/completions/runner, file_info: *readable}
   - {src: completion.fish, dst: /usr/share/fish/vendor_completions.d/runner.fish, file_info: *readable}

@@ -32,6 +32,7 @@ stage_install() {
     run 1 'systemctl --version | head -1; etcd --version | head -1; runner --version; dpkg --search /usr/bin/runner'
     run 1 'systemctl is-enabled runner-watch' 1
     expect_output '^disabled$'
+    run 1 'systemctl is-active runner-fence'
     check_stand_in_assumptions 1
 
     # Every other disk begins as this one.
@@ -103,8 +104,14 @@ stage_rollback() {
 }
 
 stage_join() {
+    local n
     run 3 "runner join $(join_flags 3 1)"
     expect_voters 1 2 3
+    for n in 1 2 3; do
+        reboot_guest $n
+        expect_finished_boot $n
+        expect_voters 1 2 3
+    done
 }
 
 # find_printed START: prints the first command in the last output that begins like this.
@@ -188,6 +195,37 @@ stage_leave() {
     expect_no_member 1
     run 1 "ls -d /var/lib/etcd.left-*/member; runner join $(join_flags 1 2)"
     expect_voters 1 2 4
+}
+
+# A drill on cp-4 fences the other two. cp-1 has only runner's unit for that, and cp-2 has only the package's service.
+stage_fence() {
+    local n unfence
+    run 1 'systemctl mask --now runner-fence; sync'
+    run 2 "sed -i /^ExecStopPost=/d $UNITS/etcd.service; sync"
+    cut_power 1 2
+    wait_for "the lost quorum" on 4 'runner status | grep "the quorum is lost"'
+    run 4 'runner recover --yes'
+    for n in 1 2; do
+        boot $n
+        wait_for "the fence" on $n 'runner status | grep member-fenced'
+    done
+
+    cut_power 4 1 2
+    boot 1 2
+    for n in 1 2; do
+        wait_for "etcd's refusal" on $n 'journalctl -b -u etcd | grep "member and proxy"'
+    done
+    ! ask 1 put /fenced written || fail "the fenced members have taken a write"
+    run 1 'runner start' 10
+    unfence=$(find_printed 'runner start --unfence')
+
+    boot 4
+    wait_for "the recovered cluster" has_keys 4
+    run 1 "$unfence" 10
+    run 4 "$(find_printed 'runner leave --give-up-recovery') --yes"
+    for n in 1 2; do run $n "$unfence"; done
+    for n in 1 2; do wait_for "all keys on cp-$n" has_keys $n; done
+    wait_for "a write" ask 1 put /unfenced written
 }
 
 # Needs no cluster, and ends it.

@@ -14,8 +14,8 @@ use tracing_subscriber::EnvFilter;
 
 use self::args::kubeadm_line;
 use self::commands::{
-    alerts, certs, check, demo, explain, history, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy, profile,
-    promote, rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
+    alerts, certs, check, demo, explain, fence, history, init, join, kubeadm, kubeadm_join, leave, plan, plugin, policy,
+    profile, promote, rbac, recover, reference, remove, replace, report, resume, runs, snapshot, start, status, watch,
 };
 use self::help::{habits, long_help, program_name, short_help};
 use self::invocation::context::{CommandResult, Context, Global};
@@ -93,6 +93,8 @@ enum Command {
     Start(start::Args),
     /// Make a cluster of one voter on this node, from its data or a snapshot, after the quorum is permanently lost
     Recover(Box<recover::Args>),
+    /// Keep this node's member stopped once a cluster has removed it; runs until it is ended
+    Fence(fence::Args),
     /// Resume an interrupted run
     Resume(resume::ResumeArgs),
     /// Undo an interrupted run
@@ -280,6 +282,7 @@ impl Command {
             Self::Explain(args) => explain::run(&args, context)?,
             Self::Start(args) => start::run(args, context).await?,
             Self::Recover(args) => recover::run(*args, context).await?,
+            Self::Fence(args) => fence::run(args, context).await?,
             Self::Resume(args) => resume::resume(args, context).await?,
             Self::Rollback(args) => resume::rollback(args, context).await?,
             Self::Runs(args) => runs::run(&args, context)?,

@@ -6,6 +6,7 @@
 //! - A unit's file is read when it is first needed, and again only at a reload. `enable` and `disable` reload, unless
 //!   they have `--no-reload`. Reading a unit that only its owner can read logs a warning.
 //! - A `Type=notify` unit is activating until etcd is ready, and the system is `starting` meanwhile.
+//! - `ExecStopPost=` runs after each exit, and can read what that start has logged.
 //! - An unknown `User=`, also in a drop-in, fails the start with status 217, and only systemd's own lines say why.
 //!
 //! As in systemd, a failed unit is started again, a queued start leaves the unit inactive, `NRestarts` stays after a
@@ -83,6 +84,8 @@ serve() {
     put main $main; put active active; put sub running
     wait $main; code=$?; put main 0
     if [ $code -gt 128 ] && [ $code -lt 200 ]; then put exit "2 $((code - 128))"; else put exit "1 $code"; fi
+    after=$(setting ExecStopPost | sed 's/^[-+]*//; s/\$\$/$/g; s/%%/%/g')
+    (export INVOCATION_ID=$unit PATH=$base/bin:$PATH; eval "$after")
     [ -e "$state/$unit.stopping" ] && break
     [ $code = 0 ] && { put active inactive; put sub dead; put pid 0; exit; }
     own "Main process exited, code=exited, status=$code/FAILURE"
@@ -134,12 +137,19 @@ esac
 
 const JOURNALCTL: &str = r#"#!/bin/bash
 base=$(dirname "$(dirname "$(readlink -f "$0")")")
-unit=; own=1; lines=1000
+unit=; own=1; lines=1000; since=0; is_last_start=
 while [ $# -gt 0 ]; do
-  case $1 in --unit) unit=$2; shift;; --identifier) own=; shift;; --since|-o) shift;; -n) lines=$2; shift;; esac
+  case $1 in
+    --sync) exit;; --unit) unit=$2; shift;; --identifier) own=; shift;; --since) since=${2#@}; shift;; -o) shift;; -n) lines=$2; shift;;
+    _SYSTEMD_INVOCATION_ID=*) unit=${1#*=}; is_last_start=1;;
+  esac
   shift
 done
-{ cat "$base/state/$unit.log" 2>/dev/null; [ -n "$own" ] && cat "$base/state/$unit.own" 2>/dev/null; } | tail -n "$lines"
+# The lines have no times, so --since leaves out only whole starts.
+is_older() { written=$(stat -c %.6Y "$base/state/$unit.$1" 2>/dev/null) && [ "${written/./}" -lt "${since/./}" ]; }
+from=1
+if [ -n "$is_last_start" ] || is_older offset; then from=$(cat "$base/state/$unit.offset"); fi
+{ is_older log || tail -c "+$from" "$base/state/$unit.log" 2>/dev/null; [ -n "$own" ] && cat "$base/state/$unit.own" 2>/dev/null; } | tail -n "$lines"
 "#;
 
 /// The programs and folders of a stand-in systemd.

@@ -19,8 +19,8 @@ use crate::{
 };
 
 /// The stages of `tests/machine/stages.sh`, in their order.
-const STAGES: [&str; 11] =
-    ["install", "foreign", "init", "resume", "rollback", "join", "recover", "reboot", "replace", "leave", "faults"];
+const STAGES: [&str; 12] =
+    ["install", "foreign", "init", "resume", "rollback", "join", "recover", "reboot", "replace", "leave", "fence", "faults"];
 
 /// The guests' release of Debian.
 const SUITE: &str = "bookworm";

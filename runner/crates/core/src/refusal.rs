@@ -45,6 +45,7 @@ codes! {
     ClusterWithoutMember = "cluster-without-member",
     OldClusterRuns = "old-cluster-runs",
     OtherClusterRuns = "other-cluster-runs",
+    MemberFenced = "member-fenced",
     MemberReplaced = "member-replaced",
     DataOfAnotherMember = "data-of-another-member",
     RestoredForOtherUrl = "restored-for-other-url",

@@ -28,6 +28,7 @@ pub(super) mod locks;
 mod path;
 mod room;
 pub(super) mod seal;
+pub(super) mod tombstone;
 pub(super) mod wal_dir;
 
 /// The directories in which a member keeps its data.
@@ -162,7 +163,7 @@ fn content(dirs: &Directories) -> Result<Content, Problem> {
     // The folder on the way to the log.
     names.retain(|name| !dirs.wal.as_ref().is_some_and(|wal| wal.starts_with(path.join(name))));
     names.retain(|name| name != MEMBER || !seal::is_sealed(path));
-    names.retain(|name| name != hold::NAME || hold::find_hold(path).is_none());
+    names.retain(|name| name != hold::NAME || hold::find_file(path).is_none());
     if names.is_empty() {
         return Ok(Content::Empty);
     }
@@ -191,9 +192,10 @@ pub(super) fn is_empty(dirs: &Directories) -> Result<bool, Problem> {
 }
 
 /// Creates the data directory with missing parents and mode 0700, and the folders in it that lead to the log. Returns
-/// whether the data directory was missing. etcd itself creates the log's directory. Lifts a seal.
+/// whether the data directory was missing. etcd itself creates the log's directory. Lifts a seal, and another member's tombstone.
 pub(super) fn ensure_all(dirs: &Directories) -> Result<bool, Problem> {
     seal::lift_seal(&dirs.data)?;
+    tombstone::lift_stale(dirs)?;
     let made = ensure(&dirs.data)?;
     let above = dirs.wal.as_deref().and_then(Path::parent).filter(|above| above.starts_with(&dirs.data));
     above.map_or(Ok(false), ensure)?;

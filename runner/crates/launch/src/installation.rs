@@ -18,6 +18,7 @@ pub use exit_log::ExitLog;
 
 mod bootstrap;
 mod exit_log;
+mod fence;
 mod lost_starter;
 mod unapplied;
 

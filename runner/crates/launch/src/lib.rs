@@ -61,6 +61,7 @@ mod process_proof;
 mod process_table;
 mod program;
 mod quota;
+mod removal;
 mod static_pod;
 mod supervise;
 mod systemd;

@@ -99,9 +99,14 @@ pub(super) fn open(path: &Path, version: &str, name: &str) -> Result<File, Probl
 /// Returns the last lines since the last start, in readable form, oldest first. Empty if the log cannot be read, for
 /// example because the member was never started.
 pub(super) fn tail(path: &Path, lines: usize) -> Vec<String> {
-    let Ok(bytes) = end_of(path) else { return Vec::new() };
+    last(&read_last_start(path), lines)
+}
+
+/// Returns the end of what the last start has logged, as etcd wrote it.
+pub(super) fn read_last_start(path: &Path) -> String {
+    let bytes = end_of(path).unwrap_or_default();
     let text = String::from_utf8_lossy(&bytes);
-    last(text.rfind(MARK).map_or(&*text, |at| text[at..].split_once('\n').map_or("", |(_, rest)| rest)), lines)
+    text.rfind(MARK).map_or(&*text, |at| text[at..].split_once('\n').map_or("", |(_, rest)| rest)).to_owned()
 }
 
 /// Returns the last lines of a text that etcd wrote, in readable form, oldest first.

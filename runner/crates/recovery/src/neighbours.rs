@@ -149,6 +149,14 @@ impl StoredMember<'_> {
             }
         });
         let relation = relate(&encounter.ours, &encounter.theirs);
+        if let (Code::RecoveredWithoutMember, Relation::Descendant(origin)) = (code, relation) {
+            refusal = refusal.hint(format!(
+                "only if that recovery was a mistake, and you give up its writes: run {} on each node of that cluster, and then {} \
+                 on each old node",
+                runner!("leave --give-up-recovery={}", quote_for_shell(&origin.run)).elsewhere(),
+                runner!("start --unfence")
+            ));
+        }
         let has_no_record = matches!(relation, Relation::SharesNode | Relation::Unrelated | Relation::Unknown);
         if has_no_record && list.cluster_id != self.identity.cluster_id && self.may_be_stranger(other, list) {
             let flags = format_ignored(ignored);

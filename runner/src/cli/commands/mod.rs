@@ -5,6 +5,7 @@ pub(crate) mod certs;
 pub(crate) mod check;
 pub(crate) mod demo;
 pub(crate) mod explain;
+pub(crate) mod fence;
 pub(crate) mod history;
 pub(crate) mod init;
 pub(crate) mod join;

@@ -22,6 +22,9 @@ pub(crate) struct Args {
     /// The data directory holds a snapshot that was restored by hand: take it as this node's member
     #[arg(long)]
     restored: bool,
+    /// Start a member that a recovery has removed by mistake; refused while the recovered cluster answers
+    #[arg(long, conflicts_with = "restored")]
+    unfence: bool,
     /// A member, by name or id, that is not asked; use it only under the condition in a refusal's hint; may be repeated
     #[arg(long, value_name = "NAME")]
     ignore_member: Vec<String>,
@@ -54,6 +57,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let order = StartOrder {
         name: args.name,
         is_restored: args.restored,
+        unfences: args.unfence,
         current_data: args.from_data,
         image: args.image,
         etcd_version: args.etcd_version,

@@ -6,7 +6,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Add a node", &["init", "check", "join", "kubeadm-join", "kubeadm"]),
     ("Change members", &["promote", "replace", "remove", "leave", "watch"]),
     ("Read a cluster", &["status", "history", "plan", "snapshot", "explain"]),
-    ("After an outage", &["start", "resume", "rollback", "recover"]),
+    ("After an outage", &["start", "resume", "rollback", "recover", "fence"]),
     ("Look after a node", &["runs", "report", "certs"]),
     ("Plugins and policy", &["plugin", "policy", "profile"]),
     ("Other", &["demo", "rbac", "alerts", "completion", "man", "version"]),
@@ -15,15 +15,11 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const JOIN_FLAGS: &str = "endpoints advertise-address launcher policy plugins";
 
 /// Each command, the arguments of its example, and the flags that `-h` shows.
-const PAGES: [(&str, &str, &str); 59] = [
-    ("", "join --launcher systemd --endpoints https://10.0.0.1:2379", ""),
-    ("init", "--launcher systemd --advertise-address 10.0.0.1", "name advertise-address launcher data-dir dry-run"),
-    ("check", "--launcher systemd --endpoints https://10.0.0.1:2379", JOIN_FLAGS),
-    (
-        "join",
-        "--launcher systemd --endpoints https://10.0.0.1:2379",
-        "endpoints advertise-address launcher policy plugins dry-run",
-    ),
+const PAGES: [(&str, &str, &str); 60] = [
+    ("", "join --endpoints https://10.0.0.1:2379", ""),
+    ("init", "--advertise-address 10.0.0.1", "name advertise-address launcher data-dir dry-run"),
+    ("check", "--endpoints https://10.0.0.1:2379", JOIN_FLAGS),
+    ("join", "--endpoints https://10.0.0.1:2379", "endpoints advertise-address launcher policy plugins dry-run"),
     (
         "kubeadm-join",
         "10.0.0.1:6443 --token TOKEN --control-plane \\\n    --discovery-token-ca-cert-hash HASH --certificate-key KEY",
@@ -31,7 +27,7 @@ const PAGES: [(&str, &str, &str); 59] = [
     ),
     ("kubeadm", "join --config join.yaml", ""),
     ("promote", "cp-4", "replace endpoints policy"),
-    ("replace", "cp-2 --launcher systemd --endpoints https://10.0.0.1:2379", "yes dry-run endpoints launcher policy"),
+    ("replace", "cp-2 --endpoints https://10.0.0.1:2379", "yes dry-run endpoints launcher policy"),
     ("remove", "cp-2", "yes dry-run endpoints policy"),
     ("leave", "", "yes dry-run endpoints policy"),
     ("watch", "--all --voters 3", "all voters endpoints policy"),
@@ -41,13 +37,14 @@ const PAGES: [(&str, &str, &str); 59] = [
     ("snapshot", "before-the-upgrade.db", "endpoints pki-dir"),
     ("explain", "quorum-at-risk", ""),
     ("start", "", "name"),
+    ("fence", "", "state-dir"),
     ("recover", "", "snapshot copy dry-run yes"),
     ("resume", "", "name state-dir endpoints"),
     ("rollback", "", "name state-dir endpoints"),
     ("runs", "", "state-dir"),
     ("report", "--to change-1234.html", "to state-dir"),
     ("certs", "renew --dry-run", ""),
-    ("certs renew", "--within 30d", "within dry-run pki-dir"),
+    ("certs renew", "--dry-run", "within dry-run pki-dir"),
     ("demo", "", "etcd plugins megabytes keep"),
     ("rbac", "", ""),
     ("alerts", "", ""),

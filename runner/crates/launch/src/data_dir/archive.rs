@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 
-use super::{Directories, MEMBER, ensure, guard, locks, look, names, seal};
+use super::{Directories, MEMBER, ensure, guard, locks, look, names, seal, tombstone};
 use runner_core::Problem;
 
 /// How the name of an archive inside the data directory begins. etcd only warns about such a folder.
@@ -33,6 +33,7 @@ pub(crate) fn archive(dirs: &Directories, vacancy: Vacancy) -> Result<Vec<PathBu
         // It was for the undo of the join that this member has finished.
         Vacancy::Open => drop(fs::remove_file(dirs.data.join(seal::LIFTED))),
     }
+    tombstone::lift(&dirs.data)?;
     Ok(places)
 }
 

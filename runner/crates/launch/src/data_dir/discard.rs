@@ -6,7 +6,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::claim::{Claim, claim};
-use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, seal, some, wal_dir};
+use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, seal, some, tombstone, wal_dir};
 use crate::refuse;
 use runner_core::Problem;
 use runner_core::pipeline::{Discard, Guarded, Identity};
@@ -35,6 +35,7 @@ pub(crate) fn discard(dirs: &Directories, folder: bool) -> Result<(), Problem> {
     let path = &dirs.data;
     guard(path)?;
     discard_member(path)?;
+    tombstone::lift(path)?;
     // Last, because it tells whose data it is: a removal that was interrupted can be repeated.
     dirs.wal.as_deref().map_or(Ok(()), wal_dir::discard)?;
     if !folder || look(path)?.is_none() {

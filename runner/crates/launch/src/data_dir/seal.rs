@@ -39,8 +39,11 @@ pub fn describe_seal(data_dir: &Path) -> String {
     )
 }
 
-/// Takes the seal out of etcd's way, if there is one, and keeps it for an undo.
+/// Takes the seal out of etcd's way, if there is one, and keeps it for an undo. Also removes a tombstone without data.
 pub fn lift_seal(data_dir: &Path) -> Result<(), Problem> {
+    if !data_dir.join(MEMBER).is_dir() {
+        super::tombstone::lift(data_dir)?;
+    }
     if !is_sealed(data_dir) {
         return Ok(());
     }

@@ -45,7 +45,7 @@ impl Installation {
             Self::Systemd(launcher) => read_journal(&launcher.unit()).await?,
             Self::ForeignUnit(launcher) => read_journal(&launcher.config().unit).await?,
         };
-        let is_removed = log::find_removal(&lines).is_some();
+        let is_removed = log::find_removal(&lines).is_some() || self.find_tombstone().is_some();
         lines.drain(..lines.len().saturating_sub(SHOWN_LINES));
         Some(ExitLog { lines, place, is_removed })
     }

@@ -64,7 +64,7 @@ fn take_folders(member: &mut MemberConfig, now: MemberConfig) {
 
 /// Stops the member so that neither a reboot nor a second starter starts it. A pod's manifest is moved to `folder`. Can be repeated.
 pub async fn suspend(installation: &Installation, folder: &Path) -> Result<(), Problem> {
-    hold::put(&installation.member().data_dir)?;
+    hold::put(&installation.member().directories())?;
     match installation {
         Installation::Process(launcher) => {
             while let Some(process) = launcher.process().await? {

@@ -291,6 +291,7 @@ impl Staging {
     /// Moves the old data aside, under a name with `time`, and the prepared data into its place.
     /// Returns where the old data is. Continues where an interrupted call has ended.
     pub fn exchange(&self, time: &str) -> Result<Vec<PathBuf>, Problem> {
+        data_dir::hold::replace_tombstone(&self.live.data)?;
         // Once one part has moved, what is in place is new.
         if self.is_prepared() {
             for place in data_dir::archive_at(&self.live, time)? {

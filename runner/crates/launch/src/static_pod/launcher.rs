@@ -367,6 +367,9 @@ impl Launcher for StaticPodLauncher {
             Err(_) => return Running::Unknown,
         };
         let starts = Starts::since(&kubelet.pod_logs(), since);
+        if !runs && self.was_unfenced(&starts) {
+            return Running::Unknown;
+        }
         let asked_for = self.asked_for.load(Ordering::Relaxed);
         if !runs && starts.restarts < asked_for {
             // The kubelet is about to start it again, and its log does not say why it ended.

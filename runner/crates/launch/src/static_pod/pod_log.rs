@@ -55,8 +55,13 @@ impl Starts {
 
     /// Returns the last lines of the newest log, in readable form, oldest first.
     pub(super) fn last_words(&self, lines: usize) -> Vec<String> {
+        log::last(&self.read_newest(), lines)
+    }
+
+    /// Returns the end of the newest log, as etcd wrote it.
+    pub(super) fn read_newest(&self) -> String {
         let bytes = self.newest.as_ref().and_then(|path| log::end_of(path).ok()).unwrap_or_default();
-        log::last(&plain(&String::from_utf8_lossy(&bytes)), lines)
+        plain(&String::from_utf8_lossy(&bytes))
     }
 }
 

@@ -231,7 +231,8 @@ pub(crate) async fn read_whole_log(unit: &str, since: SystemTime) -> String {
 }
 
 async fn read_journal(filter: &[&str], since: SystemTime) -> String {
-    let since = format!("@{}", since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs());
+    let since = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let since = format!("@{}.{:06}", since.as_secs(), since.subsec_micros());
     let arguments = [filter, &["--since", &since, "-n", "100", "-o", "cat", "--no-pager", "-q"]].concat();
     match run("journalctl", &arguments, ANSWER).await {
         Ok(output) if output.status.success() => String::from_utf8_lossy(&output.stdout).into_owned(),

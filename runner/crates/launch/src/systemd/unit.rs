@@ -6,8 +6,9 @@
 
 use std::path::Path;
 
+use crate::data_dir::tombstone;
 use crate::flags::{self, Flag, FlagInput};
-use crate::{EtcdVersion, SystemdConfig, mark, refuse};
+use crate::{EtcdVersion, SystemdConfig, mark, refuse, removal};
 use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
 
@@ -62,6 +63,8 @@ StartLimitIntervalSec=0
 Type=exec
 EnvironmentFile={environment}
 ExecStart={command}
+# Keeps a member stopped once a cluster has removed it.
+ExecStopPost=-+/bin/sh -c '{fence}' {tombstone}
 SyslogIdentifier={unit}
 Restart=on-failure
 RestartSec=5s
@@ -97,6 +100,8 @@ WantedBy=multi-user.target
         name = spec.name.replace('%', "%%"),
         environment = path(environment)?,
         command = command?.join(" "),
+        fence = removal::write_script().replace('%', "%%").replace('$', "$$"),
+        tombstone = argument(&tombstone::locate(&member.data_dir).display().to_string())?,
         read_only = list_read_only(&written),
         written = written.join(" "),
         unit = config.unit,
@@ -194,7 +199,7 @@ mod tests {
     #[test]
     fn a_joining_member() {
         let files = written("3.6.5", &["--quota-backend-bytes=1"], &[("GOGC", "50")]).unwrap();
-        insta::assert_snapshot!(files.unit, @r"
+        insta::assert_snapshot!(files.unit, @r#"
         # Written by runner for the etcd member n2 (member beef of cluster 7); removed when its join is undone.
         [Unit]
         Description=etcd member n2
@@ -211,6 +216,8 @@ mod tests {
         Type=exec
         EnvironmentFile=/etc/systemd/system/etcd.env
         ExecStart=/usr/local/bin/etcd --data-dir=/var/lib/etcd --quota-backend-bytes=1
+        # Keeps a member stopped once a cluster has removed it.
+        ExecStopPost=-+/bin/sh -c 'journalctl --sync; log=$$(journalctl -q -o cat -n 200 _SYSTEMD_INVOCATION_ID=$$INVOCATION_ID); printf %%s "$$log" | grep -q ".msg.:.server error.,.error.:.the member has been permanently removed from the cluster.}$$" || exit 0; id=$$(printf %%s "$$log" | grep -o ".local-member-id.:.[0-9a-f]*." | tail -n 1); set -C; (echo "This file is a tombstone by runner, version 1."; echo "A cluster has removed this member, and etcd does not start while this file is here. Keep the data, and run runner status."; echo "$$id") > "$$0"; sync -f "$$0"' /var/lib/etcd/proxy
         SyslogIdentifier=etcd
         Restart=on-failure
         RestartSec=5s
@@ -242,7 +249,7 @@ mod tests {
 
         [Install]
         WantedBy=multi-user.target
-        ");
+        "#);
         insta::assert_snapshot!(files.environment, @r#"
         # Written by runner for the etcd member n2 (member beef of cluster 7); removed when its join is undone.
         ETCD_NAME="n2"

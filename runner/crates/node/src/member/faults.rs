@@ -18,13 +18,16 @@ use super::seal::RESTART_WARNING;
 use crate::defaults::Defaults;
 use crate::urls::host;
 
-/// Returns a finding for a damaged database, for each second starter, and for each certificate that lacks the member's address.
+/// Returns a finding for a fence, for a damaged database, for each second starter, and for each certificate that lacks the member's address.
 pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Finding> {
     let (name, mut findings) = (&member.plan.name, Vec::new());
     let mut add = |severity, code: &str, message, remedy| {
         let member = member.identity.map(|identity| identity.member_id.to_string());
         findings.push(Finding { severity, code: code.to_owned(), message, remedy: Some(remedy), member });
     };
+    if let Some(fence) = member.find_fence() {
+        add(Severity::Error, Code::MemberFenced.name(), fence.message.clone(), fence.hints.join("; "));
+    }
     if let Some(installation) = member.installation() {
         if let Some(damage) = find_damage(&installation).await {
             add(Severity::Error, Code::DatabaseDamaged.name(), damage.message.clone(), damage.hints.join("; "));

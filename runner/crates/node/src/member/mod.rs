@@ -7,6 +7,7 @@ mod choice;
 pub(crate) mod elsewhere;
 pub(crate) mod evidence;
 pub mod faults;
+mod fence;
 pub mod installed;
 pub mod installer;
 pub(crate) mod lost_starter;

@@ -20,6 +20,11 @@ impl NodeMember {
         caller: Caller,
         ignored: &[String],
     ) -> Result<Vec<String>, Failure> {
+        if let Some(refusal) = self.find_fence() {
+            // The cluster that has removed the member gives better advice.
+            self.check_neighbours(launcher, ignored).await?;
+            return Err(refusal);
+        }
         if !needs_start(launcher).await {
             return Ok(Vec::new());
         }

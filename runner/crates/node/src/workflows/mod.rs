@@ -1,5 +1,6 @@
 //! The commands that work on this node's member.
 
+pub mod fence;
 pub mod history;
 pub mod init;
 pub mod join;

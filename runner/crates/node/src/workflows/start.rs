@@ -43,6 +43,8 @@ pub struct StartOrder<'a> {
     pub name: Option<String>,
     /// Whether the data is first taken as the member's.
     pub is_restored: bool,
+    /// Whether a member starts although a recovery has removed it.
+    pub unfences: bool,
     /// The folder that the operator has named as that of the member's current data.
     pub current_data: Option<PathBuf>,
     /// The image for a manifest that is lost.
@@ -71,6 +73,9 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         member.check_can(Action::Start).map_err(|failure| evidence.explain(failure))?;
         settings::update(member, &order, host).await?;
         check_data_is_here(member).await?;
+        if order.unfences {
+            member.unfence(&order.ignored_members, host).await?;
+        }
         let is_adopted = matches!(member.started_by, StartedBy::Tool(_));
         if order.is_restored {
             if !is_adopted {
@@ -155,7 +160,8 @@ async fn start(
     let is_waiting = pod.is_some() && launcher.running().await != Running::Yes;
     if let Some(pod) = pod {
         let hint = format!("the kubelet starts this member by itself: to prevent that, {}", pod.manual_stop());
-        let warnings = member.check_start(&*launcher, caller, ignored).await.map_err(|refusal| refusal.hint(hint))?;
+        let explain = |refusal: Failure| if pod.find_tombstone().is_some() { refusal } else { refusal.hint(hint) };
+        let warnings = member.check_start(&*launcher, caller, ignored).await.map_err(explain)?;
         warnings.iter().for_each(|warning| host.warn(warning));
     }
     let lost_starter = installation.as_ref().and_then(Installation::find_missing_starter);

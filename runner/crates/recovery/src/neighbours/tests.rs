@@ -58,6 +58,7 @@ fn the_words_are_pinned() {
     m0 was not started: the cluster at http://m1:2379 was recovered without this member [recovered-without-member]
     hint: if that cluster's data counts, clean this node for a new join with `runner leave --endpoints=http://m1:2379`
     hint: if this node has newer writes, `runner status` shows them, and the way back to them
+    hint: only if that recovery was a mistake, and you give up its writes: run `runner leave --give-up-recovery=''` on each node of that cluster, and then `runner start --unfence` on each old node
 
     m0 was not started: the cluster at http://m1:2379 works without this member [cluster-without-member]
     hint: if this member was removed or replaced, clean this node with `runner leave`

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use super::{KUBELET, StaticPodLauncher};
+use crate::data_dir::tombstone;
 use crate::flags::{self, CLUSTER_STATE, EXISTING, INITIAL_CLUSTER};
 use crate::installation::{OwnFile, warn_kept};
 use crate::process_table;
@@ -21,7 +22,21 @@ impl StaticPodLauncher {
         let written = self.folder().ok()?.manifest().metadata().and_then(|file| file.modified()).ok()?;
         let since = process_table::started(KUBELET).into_iter().fold(written, SystemTime::max);
         let starts = Starts::since(&self.kubelet().ok()?.pod_logs(), since);
+        if self.was_unfenced(&starts) {
+            return None;
+        }
         Some((starts.last_words(lines), starts.newest?.display().to_string()))
+    }
+
+    /// Whether the last container has exited because of a file that is gone now. The kubelet's next start will get past that.
+    pub(super) fn was_unfenced(&self, starts: &Starts) -> bool {
+        starts.read_newest().contains(tombstone::REFUSAL_OF_ETCD)
+            && !tombstone::locate(&self.config.member.data_dir).exists()
+    }
+
+    /// Returns the end of the newest container's log, if that container has written after this time.
+    pub(crate) fn read_log_since(&self, since: SystemTime) -> Option<String> {
+        Some(Starts::since(&self.kubelet().ok()?.pod_logs(), since).read_newest())
     }
 
     pub(crate) fn own_file(&self) -> Option<OwnFile> {

@@ -1,5 +1,6 @@
 //! The commonest outages. Each test pastes only what runner prints, and ends with a cluster that works.
 
+mod fence;
 mod guides;
 mod terminal;
 
