@@ -103,6 +103,13 @@ impl Entry {
             let text = format!("{path} cannot be extended: its CA {ca} expires by {}", before.not_after);
             return Err(Problem::new(text).hint(REPLACE_CA_HINT));
         };
+        let read_time = |file: &PathBuf| file.metadata().and_then(|about| about.modified()).ok();
+        if read_time(&certificate.ca) > read_time(&certificate.path) {
+            self.warnings.push(format!(
+                "{ca} is newer than its certificates, and etcd reads it only when it starts: restart each member, one at a time, \
+                 before the earlier CA expires"
+            ));
+        }
         if !request.is_dry_run {
             renewal.install()?;
         }

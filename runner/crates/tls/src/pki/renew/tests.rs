@@ -114,6 +114,18 @@ fn new_certificates_last_as_long_as_their_ca_and_are_not_due() {
 }
 
 #[test]
+fn an_extended_ca_needs_a_restart() {
+    let (_folder, pki) = create_folder();
+    let server = write_released(&pki, 100, |_| ());
+    assert_eq!(renew_if_due(&server, &[], ALL).warnings.len(), 0);
+
+    fs::File::open(&server.path).unwrap().set_modified(std::time::SystemTime::now() - DAY).unwrap();
+    set_ca_end(&pki, 5000);
+    let renewed = renew_if_due(&server, &[], ALL);
+    assert_eq!((renewed.action, renewed.warnings.len()), (Action::Renewed, 1));
+}
+
+#[test]
 fn a_link_and_the_mode_stay() {
     let (folder, pki) = create_folder();
     let server = write_released(&pki, 100, |_| ());
