@@ -2,6 +2,7 @@
 //!
 //! Only the leader compacts, and each member enforces its own limits. So a cluster loses a setting with the last member that has it.
 
+use jiff::SignedDuration;
 use runner_core::pipeline::Finding;
 
 use crate::{MemberConfig, flags, has_flag};
@@ -32,6 +33,8 @@ const GROUPS: &[&[&str]] = &[
     &["enable-v2"],
 ];
 
+const TIMINGS: [&str; 2] = ["heartbeat-interval", "election-timeout"];
+
 /// Go takes no separate word as the value of these flags.
 const BOOLEANS: [&str; 2] = ["pre-vote", "enable-v2"];
 
@@ -42,8 +45,8 @@ type Setting = (&'static str, String);
 #[derive(Debug, Default)]
 pub struct ClusterSettings {
     agreed: Vec<Setting>,
-    /// The flags that the voters set to different values, or that only some of them set.
-    disputed: Vec<&'static str>,
+    /// The voters' settings for each group in which they differ.
+    disputed: Vec<Vec<Vec<Setting>>>,
 }
 
 impl ClusterSettings {
@@ -55,14 +58,32 @@ impl ClusterSettings {
                 continue;
             }
             let mut of_voters: Vec<_> = voters.iter().map(|arguments| read_group(group, arguments)).collect();
-            of_voters.dedup();
+            of_voters.sort_by_key(|settings| normalise(settings));
+            of_voters.dedup_by_key(|settings| normalise(settings));
             match of_voters.as_slice() {
                 [] => {}
                 [agreed] => settings.agreed.extend(agreed.iter().cloned()),
-                all => settings.disputed.extend(group.iter().filter(|flag| all.concat().iter().any(|it| it.0 == **flag))),
+                _ => settings.disputed.push(of_voters),
             }
         }
+        // etcd refuses a voter's heartbeat interval beside its default election timeout.
+        let is_timing = |setting: &Setting| TIMINGS.contains(&setting.0);
+        if settings.disputed.iter().flatten().flatten().any(is_timing) {
+            settings.agreed.retain(|setting| !is_timing(setting));
+        }
         settings
+    }
+
+    /// Warns if a voter is configured by variables or by a file, and the operator has passed no setting.
+    pub fn warn_of_unseen(voters: &[Vec<String>], member: &MemberConfig) -> Option<Finding> {
+        let has_flags = |arguments: &Vec<String>| arguments.iter().any(|word| flags::name(word) == Some("data-dir"));
+        let is_own_choice = |argument: &String| flags::name(argument) != Some("quota-backend-bytes");
+        if voters.iter().all(has_flags) || member.extra_args.iter().any(is_own_choice) {
+            return None;
+        }
+        let message = "a voter gets its settings from variables or from a file, which runner cannot read from here";
+        let remedy = "if the voters set compaction, timings or limits there, pass those as --etcd-arg=--NAME=VALUE";
+        Some(Finding::warning("settings-unseen", message).with_remedy(remedy))
     }
 
     /// Whether the voters agree on a setting that the member lacks.
@@ -103,8 +124,7 @@ impl ClusterSettings {
     pub fn advise(&self) -> Vec<Finding> {
         let mut findings = Vec::from_iter(self.warn_of_disputed());
         if self.has_agreed() {
-            let flags: Vec<_> = self.agreed.iter().map(|(flag, value)| format!("--{flag}={value}")).collect();
-            let message = format!("the voters run with {}, and runner does not start this member", flags.join(" "));
+            let message = format!("the voters run with {}, and runner does not start this member", describe(&self.agreed));
             findings.push(Finding::warning("settings-of-voters", message).with_remedy("start its etcd with those flags"));
         }
         findings
@@ -114,10 +134,34 @@ impl ClusterSettings {
         if self.disputed.is_empty() {
             return None;
         }
-        let message =
-            format!("the voters disagree on --{}, so the new member gets etcd's default", self.disputed.join(", --"));
+        let describe_group = |group: &Vec<Vec<Setting>>| Vec::from_iter(group.iter().map(|it| describe(it))).join(" or ");
+        let groups: Vec<String> = self.disputed.iter().map(describe_group).collect();
+        let message = format!("the voters disagree, so the new member gets etcd's default: {}", groups.join("; "));
         Some(Finding::warning("settings-differ", message).with_remedy("pass the right value as --etcd-arg=--NAME=VALUE"))
     }
+}
+
+fn describe(settings: &[Setting]) -> String {
+    if settings.is_empty() {
+        return "no flag".to_owned();
+    }
+    Vec::from_iter(settings.iter().map(|(flag, value)| format!("--{flag}={value}"))).join(" ")
+}
+
+/// Returns the settings in one spelling, for a comparison. Compaction is periodic by default, and its plain number then means hours.
+fn normalise(settings: &[Setting]) -> Vec<Setting> {
+    let mut settings = settings.to_vec();
+    settings.retain(|(flag, value)| (*flag, value.as_str()) != ("auto-compaction-mode", "periodic"));
+    let is_periodic = settings.iter().all(|(flag, _)| *flag != "auto-compaction-mode");
+    for (flag, value) in &mut settings {
+        if *flag == "auto-compaction-retention" && is_periodic && value.parse::<u64>().is_ok() {
+            value.push('h');
+        }
+        if let Ok(duration) = value.parse::<SignedDuration>() {
+            *value = duration.to_string();
+        }
+    }
+    settings
 }
 
 fn list_spellings(flag: &str) -> [String; 2] {
@@ -167,6 +211,18 @@ mod tests {
     }
 
     #[test]
+    fn a_voter_without_flags_may_have_settings_that_nobody_sees() {
+        let warns = |voter: &str, own: &[&str]| {
+            let member =
+                MemberConfig { extra_args: own.iter().map(ToString::to_string).collect(), ..MemberConfig::default() };
+            ClusterSettings::warn_of_unseen(&[vec![voter.to_owned()]], &member).is_some()
+        };
+        assert!(warns("--config-file=/etc/etcd.yaml", &[]));
+        assert!(!warns("--config-file=/etc/etcd.yaml", &["--auto-compaction-retention=8"]));
+        assert!(!warns("--data-dir=/var/lib/etcd", &[]));
+    }
+
+    #[test]
     fn only_agreed_and_supported_settings_are_inherited() {
         let revisions = "--auto-compaction-mode=revision --auto-compaction-retention=1000";
         for (voters, own, further, minor, flags, warning) in [
@@ -174,6 +230,23 @@ mod tests {
             (&["--max-txn-ops=9", "--max-txn-ops=8"], "", "", 7, "", "settings-differ"),
             (&["--max-txn-ops=9", ""], "", "", 7, "", "settings-differ"),
             (&["--max-txn-ops=9", "--max-txn-ops=8"], "--max-txn-ops=7", "", 7, "--max-txn-ops=7", ""),
+            (
+                &["--auto-compaction-retention=1", "--auto-compaction-mode=periodic --auto-compaction-retention=60m"],
+                "",
+                "",
+                7,
+                "--auto-compaction-retention=1",
+                "",
+            ),
+            (&[revisions, "--auto-compaction-retention=1000"], "", "", 7, "", "settings-differ"),
+            (
+                &["--heartbeat-interval=250 --election-timeout=2500", "--heartbeat-interval=250 --election-timeout=3000"],
+                "",
+                "",
+                7,
+                "",
+                "settings-differ",
+            ),
             (&[revisions], "", "", 4, revisions, ""),
             (&[revisions], "--auto-compaction-retention=1h", "", 7, "--auto-compaction-retention=1h", ""),
             (&["--max-txn-ops=9"], "", "Environment=ETCD_MAX_TXN_OPS=7", 7, "", ""),

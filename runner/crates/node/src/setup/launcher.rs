@@ -152,7 +152,8 @@ impl ChosenLauncher {
             let version = blocking(move || launcher.version()).await;
             minor = version.and_then(|version| Version::parse(&version)).map(|version| version.minor);
         }
-        let findings = settings.apply(&mut member, minor);
+        let mut findings = Vec::from_iter(ClusterSettings::warn_of_unseen(voters, &member));
+        findings.extend(settings.apply(&mut member, minor));
         if let Some(own) = self.own_member_mut() {
             *own = member;
         }
