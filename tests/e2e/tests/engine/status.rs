@@ -182,7 +182,7 @@ async fn old_members_that_come_back_are_noticed_on_both_sides() {
     let refused = start(&b).await.expect_refusal(Code::RecoveredWithoutMember);
     assert!(refused.suggests(&format!("leave --endpoints={} --state-dir=", c.client_url())), "{refused:?}");
     end(&c.data_dir, Signal::TERM).await.expect("it runs");
-    start(&b).await.expect_code(0);
+    run_on(&b, "start", &["--unfence", "--start-timeout=1s"]).await.expect_code(0);
     run_on(&c, "start", &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0);
     for node in [&c, &a] {
         let shown = expect_problems(|| node.command("status"), &["second-cluster"], 5).await;

@@ -17,6 +17,14 @@ impl Installation {
         tombstone::is_in_force(&dirs).then(|| tombstone::locate(&dirs.data))
     }
 
+    /// Keeps etcd from starting on the present data, which is that of a removed member.
+    pub fn put_tombstone(&self) -> Result<(), Problem> {
+        let dirs = self.member().directories();
+        tombstone::lift_stale(&dirs)?;
+        let Some(owner) = data_dir::inspect(&dirs)?.identify() else { return Ok(()) };
+        tombstone::put(&dirs.data, owner.member_id).map(drop)
+    }
+
     /// Lets etcd start on the data again.
     pub fn lift_tombstone(&self) -> Result<(), Problem> {
         tombstone::lift(&self.member().data_dir)

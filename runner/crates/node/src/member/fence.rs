@@ -24,6 +24,18 @@ impl NodeMember {
         )))
     }
 
+    /// Writes the tombstone if a start was refused because of a recovery. The next start may find the recovered cluster down.
+    pub(crate) fn remember_recovery(&self, refusal: Failure) -> Failure {
+        let Some(installation) = self.installation() else { return refusal };
+        if refusal.code() != Some(Code::RecoveredWithoutMember) {
+            return refusal;
+        }
+        match installation.put_tombstone() {
+            Ok(()) => refusal,
+            Err(problem) => refusal.hint(format!("keep its etcd from starting yourself: {}", problem.message)),
+        }
+    }
+
     /// Whether the member's own cluster has removed it. A recovery does not reach the old members' databases.
     fn knows_its_removal(&self) -> bool {
         let stored = self.read_stored_members();

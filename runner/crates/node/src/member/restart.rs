@@ -13,7 +13,7 @@ use super::node_member::{open_database, read_members_in};
 use crate::state::ClusterSearch;
 
 impl NodeMember {
-    /// Refuses the start, or returns warnings. The members in `ignored` are not asked.
+    /// Refuses the start, or returns warnings. The members in `ignored` are not asked. Fences a member that a recovery has removed.
     pub(crate) async fn check_start(
         &self,
         launcher: &dyn Launcher,
@@ -39,7 +39,7 @@ impl NodeMember {
         }
         let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?);
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
-        warnings.extend(self.check_neighbours(launcher, ignored).await?);
+        warnings.extend(self.check_neighbours(launcher, ignored).await.map_err(|refusal| self.remember_recovery(refusal))?);
         if let Some(identity) = self.read_own_identity(launcher).await {
             warnings.extend(self.check_lost_starter(launcher, caller, identity).await?);
         }

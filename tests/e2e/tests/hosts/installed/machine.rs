@@ -179,6 +179,7 @@ impl Machine {
     pub(super) async fn reboot_with_empty_disk(&self) {
         self.power_off().await;
         fs::remove_dir_all(self.node.data_dir.join("member")).unwrap();
+        let _ = fs::remove_file(self.node.data_dir.join("proxy"));
         self.power_on();
     }
 

@@ -110,3 +110,18 @@ async fn a_fence_does_not_stop_the_next_member_of_its_node() {
     first.wait_for_successor(&killed).await;
     assert_works(&[first, second, recovered]).await;
 }
+
+#[tokio::test]
+async fn a_refused_start_is_remembered() {
+    let scratch = Scratch::new();
+    let old = Machine::found(&scratch, &newest(), Kind::Process).await;
+    let recovered = old.add(&scratch, "second", Kind::Process).await;
+    old.power_off().await;
+    recovered.await_finding("quorum-lost").await;
+    recovered.type_line("runner recover").await.expect(0);
+    let start = async || Spawned::start(old.command("start", &[])).finish(SOON).await;
+
+    start().await.expect_refusal(Code::RecoveredWithoutMember);
+    recovered.power_off().await;
+    start().await.expect_refusal(Code::MemberFenced);
+}
