@@ -140,9 +140,10 @@ pub async fn check_is_given_up(
     let recover =
         suggest_recovery_above(lineage.find_highest_start().max(revision.unwrap_or_default()), lineage.list_members());
     Ok(format!(
-        "when all nodes of this cluster have left, run {} on the old node with the highest revision; do not merely start the \
-         old members, or clients will miss writes",
-        recover.elsewhere()
+        "when all nodes of this cluster have left, run {} on the old node with the highest revision; only if no client has used \
+         this cluster, you can instead run {} on each old node",
+        recover.elsewhere(),
+        runner!("start --unfence").elsewhere()
     ))
 }
 

@@ -211,13 +211,18 @@ fn explain_lost_quorum(
             runner!("status").elsewhere()
         ),
     };
+    // An etcd that has found no quorum since its start sends no snapshot.
+    let saving = match members.iter().any(|(_, presence)| matches!(presence, Presence::Answers(_) | Presence::Serves(_))) {
+        true => format!("run {}", runner!("snapshot --without-quorum FILE")),
+        false => "stop its etcd, and copy its data directory".to_owned(),
+    };
     Cause::new(Severity::Error, "quorum-lost", message)
         .then(format!(
             "bring back {names} if the data is still there, which loses nothing: run {} on each node",
             runner!("start").elsewhere()
         ))
         .then(format!("only if they are permanently lost, and not just partitioned: run {step}"))
-        .then(format!("to save a survivor's data first, run {}", runner!("snapshot --without-quorum FILE")))
+        .then(format!("to save a survivor's data first, {saving}"))
 }
 
 fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {

@@ -35,6 +35,9 @@ impl Installation {
             let text = format!("this member's etcd runs without the requested value of --{}", names.join(", --"));
             Problem::new(text).hint(match self.own_path() {
                 Some(path) => format!("while all other voters are healthy, edit {} and restart the member", path.display()),
+                None if matches!(self, Self::Process(_)) => {
+                    "while all other voters are healthy, stop this member's etcd, and run the same command again".to_owned()
+                }
                 None => "while all other voters are healthy, restart the member with these flags".to_owned(),
             })
         })

@@ -128,7 +128,8 @@ impl SystemdLauncher {
         if words.is_empty() || matches!(exit, Some(Exit::Setup(_))) {
             let mut lines = log::last(&systemctl::read_whole_log(&self.unit(), since).await, LAST_WORDS);
             // A hint shows only the last few lines, and the cause comes before those about the restart.
-            let cause = lines.iter().rposition(|line| line.contains("Failed at step"));
+            // The shell of `ExecStopPost=` may fail in the same way.
+            let cause = lines.iter().rposition(|line| line.contains("Failed at step") && !line.contains("spawning /bin/sh"));
             lines.truncate(cause.map_or(lines.len(), |at| at + 1));
             return (lines, false);
         }
