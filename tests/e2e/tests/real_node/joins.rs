@@ -124,20 +124,23 @@ async fn by_the_three_commands_that_are_printed() {
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn judged_by_plugins_of_three_languages() {
-    let plane = begun(NEWEST, 2).await;
+    let plane = begun(NEWEST, 3).await;
     let plugins = ["python-health-check-plugin", "js-caught-up", "run-summary"];
     let list: String = plugins.iter().map(|name| format!("  - source: {}\n", guest(name).display())).collect();
     let policy = format!(
         "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata:\n  name: three-languages\nspec:\n  plugins:\n{list}"
     );
-    plane.nodes[1].write("/etc/runner/policy.yaml", &policy);
-    let run = plane.runner_join(1, &["--plugins=/etc/runner/policy.yaml", "--output=json"]).await;
-    let verdicts = run.events_of("plugin-verdict");
-    for (name, verdict) in [(plugins[0], "pass"), (plugins[1], "approve"), (plugins[2], "told")] {
-        let gave = |event: &Value| event["plugin"] == name && event["verdict"] == verdict;
-        assert!(verdicts.iter().any(gave), "{name}: {verdicts:#?}");
+    for (number, purpose) in [(1, &[][..]), (2, &["--replace=n2", "--yes"])] {
+        plane.nodes[number].write("/etc/runner/policy.yaml", &policy);
+        let run =
+            plane.runner_join(number, &[&["--plugins=/etc/runner/policy.yaml", "--output=json"], purpose].concat()).await;
+        let verdicts = run.events_of("plugin-verdict");
+        for (name, verdict) in [(plugins[0], "pass"), (plugins[1], "approve"), (plugins[2], "told")] {
+            let gave = |event: &Value| event["plugin"] == name && event["verdict"] == verdict;
+            assert!(verdicts.iter().any(gave), "{name}: {verdicts:#?}");
+        }
+        plane.assert_voters(&[0, number]).await;
     }
-    plane.assert_voters(&[0, 1]).await;
 }
 
 /// Asserts that runner joins a node of this version, and that its member begins with a copy if this version's etcd

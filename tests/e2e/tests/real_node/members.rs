@@ -13,7 +13,12 @@ use crate::{NEWEST, begun};
 async fn a_node_that_stands_by_takes_the_place_of_a_member_that_is_removed() {
     let plane = begun(NEWEST, 3).await;
     plane.runner_join(1, &[]).await;
-    let run = plane.runner_join(2, &["--standby"]).await;
+    // The tests' nodes usually have no taints.
+    let standby = &plane.nodes[2];
+    plane.write_join_config(2);
+    let config = std::fs::read_to_string(standby.path("/etc/join.yaml")).unwrap();
+    standby.write("/etc/join.yaml", &config.replace("  taints: []\n", ""));
+    let run = standby.runner(&["kubeadm-join", "--config=/etc/join.yaml", "--standby"]).await.expect_code(0);
     assert!(run.stderr.contains("the node stands by"), "{}", run.stderr);
     let of = |number: usize, learner: bool| (plane.nodes[number].peer_url(), learner);
     let mut wanted = [of(0, false), of(1, false), of(2, true)];
