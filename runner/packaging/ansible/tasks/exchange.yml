@@ -40,8 +40,10 @@
       register: pair_vip
       when: not pair_is_replaced and not pair_old_is_off
 
-    - name: Wait until another node has the address
-      ansible.builtin.command: kubectl get pod kube-vip-{{ pair_old_name | quote }} --namespace=kube-system --ignore-not-found --output=name --request-timeout=5s
+    # A handler would run only after the old member has left.
+    - name: Wait until another node has the address # noqa: no-handler
+      ansible.builtin.command: >-
+        kubectl get pod kube-vip-{{ pair_old_name | quote }} --namespace=kube-system --ignore-not-found --output=name --request-timeout=5s
       environment: "{{ pair_new_environment }}"
       register: pair_vip_pod
       delegate_to: "{{ successor }}"

@@ -130,7 +130,10 @@ impl Host {
             Starter::Systemd(systemd) => {
                 command.arg("--unit-dir").arg(&systemd.units);
             }
-            Starter::Runner | Starter::Person => {}
+            Starter::Runner => {
+                command.arg("--launcher=process");
+            }
+            Starter::Person => {}
         }
         command
     }
