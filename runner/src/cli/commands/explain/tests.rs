@@ -30,7 +30,7 @@ const SKIPPED_PATHS: [&str; 4] = ["tests", "simulat", "fixture.rs", "devkit"];
 /// A file with one of these may make findings, so each of its strings in kebab-case counts as a code.
 const SIGNS_OF_FINDINGS: [&str; 6] = ["Finding", "Cause::", "Blocker", "warn(", "warn_once(", "fn code("];
 /// The strings in those files that are no codes, such as flags and steps.
-const OTHER_WORDS: &str = "election-timeout heartbeat-interval auth-token-ttl auto-compaction-mode auto-compaction-retention bcrypt-cost \
+const OTHER_WORDS: &str = "data-dir quota-backend-bytes election-timeout heartbeat-interval auth-token-ttl auto-compaction-mode auto-compaction-retention bcrypt-cost \
     cipher-suites compaction-batch-limit compaction-sleep-interval corrupt-check-time grpc-keepalive-interval grpc-keepalive-min-time \
     grpc-keepalive-timeout max-concurrent-streams max-learners max-request-bytes max-txn-ops pre-vote snapshot-catchup-entries snapshot-count \
     tls-max-version tls-min-version watch-progress-notify-interval \
