@@ -183,7 +183,7 @@ impl Recovery {
         let (Some(last), Some(endpoint)) = (last, local.plan.client_urls.first()) else { return Ok(None) };
         if !request.is_met_by(&last.request) {
             let origins = local.cluster.read_origins(endpoint).await;
-            let lacks_origin = origins.is_ok_and(|origins| origins.iter().all(|origin| origin.run != last.plan.run));
+            let lacks_origin = origins.is_ok_and(|origins| last.is_missing_from(&origins));
             if !lacks_origin || request.snapshot.is_some() || request.has_high_bump() {
                 return Ok(None);
             }
@@ -195,6 +195,12 @@ impl Recovery {
         let first_revision = last.origin.as_ref().map(|origin| origin.bumped_revision);
         let has_its_data = local.cluster.read_revision(endpoint).await >= first_revision;
         Ok((voters == last.new_identity.as_slice() && has_its_data).then_some(last))
+    }
+
+    /// Whether the cluster has recorded neither this recovery nor a later one. The earliest releases recorded none.
+    fn is_missing_from(&self, origins: &[Origin]) -> bool {
+        let Some(own) = &self.origin else { return false };
+        origins.iter().all(|origin| origin.run != own.run && origin.bumped_revision <= own.revision)
     }
 
     /// Returns the data that the recovery began with. For the journal of an earlier release, that has only the members.

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use runner_core::refusal::Code;
+use runner_harness::SOON;
 use runner_harness::released::{releases, relocate, renew_checksum, write_private};
 use runner_recovery::Recovery;
 use serde_json::Value;
@@ -37,9 +39,8 @@ async fn assert_member_is_known(launcher: &'static str) {
 
         let started: Value = serde_json::from_str(&site.run("start", &[]).await.stdout).unwrap();
         assert_eq!(started["changed"], false);
-        // etcd lacks the last write of the recorded run, so this command completes that run.
-        let repeated: Value = serde_json::from_str(&site.run("recover", &["--yes"]).await.stdout).unwrap();
-        assert_eq!(repeated["changed"], false);
+        let repeated = site.spawn("recover", &["--yes"]).finish(SOON).await;
+        repeated.expect_refusal(Code::ClusterHasQuorum);
     }
 }
 
