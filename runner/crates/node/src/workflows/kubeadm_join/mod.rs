@@ -320,7 +320,7 @@ impl NodeJoin<'_> {
             }
             return Ok(Outcome::Accepted);
         }
-        let mut prepared = self.join.prepare(false, &self.defaults).await?;
+        let mut prepared = self.prepare(false).await?;
         self.choose_purpose(&mut prepared).await?;
         // The operator can move the endpoint after the preparation, and during a pause.
         if self.purpose.prepares_only || self.purpose.proof.pauses {
@@ -353,7 +353,7 @@ impl NodeJoin<'_> {
 
     async fn joined(&mut self, remaining_phases: Option<&CommandLine>) -> Result<Outcome, Failure> {
         self.load_cluster_settings().await?;
-        let mut prepared = self.join.prepare(true, &self.defaults).await?;
+        let mut prepared = self.prepare(true).await?;
         self.host.check_interrupt()?;
         self.undo_what_was_reset().await?;
         let mut journal = prepared.state.journal()?;
@@ -391,6 +391,15 @@ impl NodeJoin<'_> {
         }
         self.complete_proof(&mut prepared.run_config, remaining_phases);
         prepared.join(self.host).await
+    }
+
+    /// Prepares the member's join, or without `joins` its check. A resumed run takes its check of the API servers from here, too.
+    async fn prepare(&self, joins: bool) -> Result<Prepared, Failure> {
+        let mut prepared = self.join.prepare(joins, &self.defaults).await?;
+        if let Some(check) = &mut prepared.run_config.endpoint_check {
+            check.adds_api_server = true;
+        }
+        Ok(prepared)
     }
 
     /// Adds to the plan what becomes of the member, and whom it replaces.

@@ -47,9 +47,6 @@ impl NodePurpose {
         if self.ignores_api_endpoint {
             prepared.run_config.endpoint_check = None;
         }
-        if let Some(check) = &mut prepared.run_config.endpoint_check {
-            check.adds_api_server = true;
-        }
         if self.standby {
             prepared.plan = plan_standby(prepared.plan.clone());
         }
