@@ -46,7 +46,7 @@ On the new node, with the arguments of `runner join`:
 A voter that works leaves once the new one is a verified voter. Any other member leaves right before the new one is added; all \
 checks, and the copy of the database, come before that. A member that has left stays away, however the command ends.
 
-The new member never gets its data from the member that it replaces, unless that is the only voter.";
+If the old member leads, the leadership moves first, so that the new member gets the other voters' data.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);

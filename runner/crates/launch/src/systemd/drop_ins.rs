@@ -72,12 +72,12 @@ pub(crate) async fn list(unit: &str) -> Vec<PathBuf> {
     list_in(&systemctl::list_unit_folders().await.unwrap_or_default(), unit)
 }
 
-/// systemd orders drop-ins by their names. Of two with one name, it reads only that in the earlier folder.
 /// Returns the text of each drop-in that the unit with this name will have. The name lacks `.service`.
 pub async fn read_drop_ins(name: &str) -> Vec<String> {
     list(&format!("{name}.service")).await.iter().flat_map(fs::read_to_string).collect()
 }
 
+/// systemd orders drop-ins by their names. Of two with one name, it reads only that in the earlier folder.
 fn list_in(folders: &[PathBuf], unit: &str) -> Vec<PathBuf> {
     let entries = folders.iter().filter_map(|folder| fs::read_dir(folder.join(format!("{unit}.d"))).ok()).flatten();
     let is_drop_in = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "conf");

@@ -20,7 +20,7 @@ pub async fn run(folder: &StateDir, connection: Connection<'_>, host: &dyn Host)
     let mut said = Vec::new();
     loop {
         let members = Evidence::collect(folder, None, connection, host).await.members;
-        // k3s and RKE2 handle their members' removal themselves.
+        // runner never changes the data directory of k3s or RKE2.
         let mut watched: Vec<&NodeMember> = members.iter().filter(|member| member.supervisor().is_none()).collect();
         let labels: Vec<String> = watched.iter().map(|member| member.label()).collect();
         for label in labels.iter().filter(|label| !said.contains(*label)) {
