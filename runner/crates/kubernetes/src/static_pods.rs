@@ -41,6 +41,8 @@ pub struct StaticPod {
     pub flags: Flags,
     /// The client URLs of its member, if the pod is etcd's.
     pub client_urls: Vec<String>,
+    /// The paths of the node that its volumes name, and that the kubelet is not asked to create.
+    pub needed_paths: Vec<PathBuf>,
     /// Each directory or file of the node that the first container sees: its path in the container, and on the node.
     mounts: Vec<(PathBuf, PathBuf)>,
 }
@@ -79,6 +81,7 @@ impl StaticPod {
         let node = spec.node_name.unwrap_or_default();
         let full_name = pod.metadata.name.as_deref().unwrap_or_default();
         let container = spec.containers.into_iter().next().unwrap_or_default();
+        let volumes = spec.volumes.unwrap_or_default();
         let containers = status.container_statuses.unwrap_or_default();
         let urls = pod.metadata.annotations.as_ref().and_then(|all| all.get(ADVERTISE_CLIENT_URLS));
         Self {
@@ -89,9 +92,16 @@ impl StaticPod {
             runs_since: find_last_start(&containers),
             flags: parse_flags(container.command.iter().chain(&container.args).flatten()),
             client_urls: urls.iter().flat_map(|urls| urls.split(',')).map(str::to_owned).collect(),
-            mounts: list_mounts(&container, &spec.volumes.unwrap_or_default()),
+            needed_paths: list_needed_paths(&volumes),
+            mounts: list_mounts(&container, &volumes),
         }
     }
+}
+
+fn list_needed_paths(volumes: &[Volume]) -> Vec<PathBuf> {
+    let of_node = volumes.iter().filter_map(|volume| volume.host_path.as_ref());
+    let needed = of_node.filter(|source| !source.type_.as_deref().unwrap_or_default().ends_with("OrCreate"));
+    needed.map(|source| PathBuf::from(&source.path)).collect()
 }
 
 /// Reads `--name=value`, `--name value` and `--name`, which is `--name=true`.

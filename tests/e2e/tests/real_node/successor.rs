@@ -109,10 +109,12 @@ async fn replace_with_a_crashing_api_server(has_cni: bool) {
     assert_api_works(old).await;
 }
 
+/// As kube-vip's usual manifest, the pod needs a file that only the first node has.
 pub(crate) async fn start_further_static_pod(plane: &ControlPlane, node: &RealNode) {
     let pod = format!(
         "apiVersion: v1\nkind: Pod\nmetadata: {{name: kube-vip, namespace: kube-system}}\n\
-         spec: {{hostNetwork: true, containers: [{{name: vip, image: '{}', imagePullPolicy: Never}}]}}\n",
+         spec: {{hostNetwork: true, containers: [{{name: vip, image: '{}', imagePullPolicy: Never}}], \
+         volumes: [{{name: kubeconfig, hostPath: {{path: /etc/kubernetes/super-admin.conf, type: File}}}}]}}\n",
         plane.parts.pause
     );
     node.write(FURTHER_MANIFEST, &pod);
@@ -136,7 +138,7 @@ async fn replace_a_node_with_a_further_static_pod(has_cni: bool) {
 
     plane.route_endpoint(1);
     if has_cni {
-        new.write(FURTHER_MANIFEST, &old.read(FURTHER_MANIFEST));
+        new.write(FURTHER_MANIFEST, &old.read(FURTHER_MANIFEST).replace("super-admin.conf", "admin.conf"));
         plane.give_cni(1);
         replace(&plane, &[]).await.expect_code(0);
     } else {

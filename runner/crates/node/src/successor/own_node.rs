@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use runner_config::document::MAX_SIZE;
+use runner_core::pipeline::Finding;
 use runner_core::user_file;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, StaticPod};
 
@@ -74,6 +75,22 @@ impl OwnManifests {
         }
         missing
     }
+
+    /// Warns of each path that a static pod mounts and this node lacks. A copied manifest may name a file that only the first node has.
+    pub(crate) fn warn_of_missing_paths(&self) -> Vec<Finding> {
+        let mut warnings = Vec::new();
+        for pod in &self.pods {
+            for path in pod.needed_paths.iter().filter(|path| !path.exists()) {
+                let message = format!("the static pod {} mounts {}, which this node lacks", pod.name, path.display());
+                let remedy = match path.ends_with("super-admin.conf") {
+                    true => "only the first node has that file: write admin.conf in the pod's manifest",
+                    false => "copy it to this node, or correct the pod's manifest",
+                };
+                warnings.push(Finding::warning("static-pod-path-missing", message).with_remedy(remedy));
+            }
+        }
+        warnings
+    }
 }
 
 /// Says which files are missing, or returns `None` if none is.
@@ -89,6 +106,24 @@ pub(super) fn read_api_port(server: &StaticPod) -> u16 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_host_path_counts_unless_the_kubelet_creates_it() {
+        let node = tempfile::tempdir().unwrap();
+        for (source, is_missing) in [
+            ("path: NODE/super-admin.conf", true),
+            ("path: NODE/absent, type: File", true),
+            ("path: NODE/absent, type: DirectoryOrCreate", false),
+            ("path: NODE", false),
+        ] {
+            let source = source.replace("NODE", node.path().to_str().unwrap());
+            let manifest = format!(
+                "metadata: {{name: kube-vip}}\nspec: {{containers: [], volumes: [{{name: k, hostPath: {{{source}}}}}]}}"
+            );
+            std::fs::write(node.path().join("kube-vip.yaml"), manifest).unwrap();
+            assert_eq!(OwnManifests::read(node.path()).warn_of_missing_paths().len(), usize::from(is_missing), "{source}");
+        }
+    }
 
     #[test]
     fn only_missing_or_empty_inputs_count() {

@@ -173,6 +173,11 @@ async fn the_playbook_keeps_an_old_node_until_its_successor_has_its_static_pods(
     let refused = ansible::run(&scene, &[first_pair, hook]).await.expect_code(FAILED).stdout;
     assert!(refused.contains("frozen") && refused.contains("TASK [Drain") && new.has(FURTHER_MANIFEST));
     assert_eq!(*scene.balanced.borrow(), [0, 1, 2, 3].into());
+    // The old node's pod had ended before the removal was tried, and its manifest is back.
+    let (before_removal, _) = refused.split_once("TASK [Remove the old member").unwrap();
+    let (_, since_stop) = before_removal.split_once("TASK [Stop the old node's kube-vip").unwrap();
+    assert!(since_stop.contains("changed: [host-0]") && since_stop.contains("ok: [host-0 -> host-3"), "{since_stop}");
+    assert!(old.has(FURTHER_MANIFEST));
     assert_eq!(old.kubectl(&["get", "nodes", "--field-selector=spec.unschedulable=true", "-o=name"]).await, "");
 
     old.runner(&["policy", "delete", "late", "--yes"]).await.expect_code(0);

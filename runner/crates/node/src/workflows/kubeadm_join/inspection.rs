@@ -58,6 +58,8 @@ impl NodeJoin<'_> {
             findings.insert(0, Finding::warning(Code::ApiServerFileMissing.name(), message).with_remedy(COPY_HINT));
         }
 
+        findings.extend(own.warn_of_missing_paths());
+
         let is_strict = self.confirmed.as_ref().is_some_and(|replaced| !replaced.first);
         let (mut warnings, mut refusals) = (Vec::new(), Vec::new());
         for finding in findings {
