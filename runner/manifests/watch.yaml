@@ -2,14 +2,14 @@
 # `kubectl apply -f watch.yaml`.
 #
 # The pods get their node's client certificate for etcd. It allows to read and write all data, every Secret included:
-# whoever can change this Deployment or its image, or run a command in its pods, is root of the cluster.
+# whoever can change this DaemonSet or its image, or run a command in its pods, is root of the cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: runner-watch
   namespace: kube-system
 ---
-# Finding etcd by its pods. Not needed with --endpoints.
+# Finding etcd by its pods, as a command on the node does.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -48,17 +48,14 @@ subjects:
   - {kind: ServiceAccount, name: runner-watch, namespace: kube-system}
 ---
 apiVersion: apps/v1
-kind: Deployment
+kind: DaemonSet
 metadata:
   name: runner-watch
   namespace: kube-system
 spec:
-  # The node that is lost may be a watcher's. The probes' port keeps the two on different nodes, so with a single
-  # control-plane node the second stays Pending.
-  replicas: 2
-  # An update needs no further node, and does not wait for a pod on a node that is lost.
-  strategy:
-    rollingUpdate: {maxSurge: 0, maxUnavailable: 100%}
+  # An update does not wait for a pod on a node that is lost.
+  updateStrategy:
+    rollingUpdate: {maxUnavailable: 100%}
   selector:
     matchLabels: {app.kubernetes.io/name: runner-watch}
   template:
@@ -87,12 +84,6 @@ spec:
             - --voters=3
             - --policy-first
             - --health-address=127.0.0.1:2383
-          env:
-            - {name: RUNNER_STATE_DIR, value: /var/lib/runner/state}
-            - {name: RUNNER_CACHE_DIR, value: /var/lib/runner/cache}
-            # For signed policies: the node's own store, its trust file, and the key and the secrets beside that file.
-            - {name: RUNNER_PLUGIN_DIR, value: /host/plugins}
-            - {name: RUNNER_TRUST, value: /host/etc/runner/trust.toml}
           ports:
             - {name: health, containerPort: 2383}
           livenessProbe:
@@ -111,18 +102,26 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
             seccompProfile: {type: RuntimeDefault}
+          # Each path is the same as on the node. So the pod obeys the node's files, and prints commands that work there.
           volumeMounts:
+            - {name: config, mountPath: /etc/runner, readOnly: true}
             - {name: state, mountPath: /var/lib/runner}
-            - {name: plugins, mountPath: /host/plugins}
-            - {name: trust, mountPath: /host/etc/runner, readOnly: true}
+            - {name: cache, mountPath: /var/cache/runner}
+            - {name: manifests, mountPath: /etc/kubernetes/manifests, readOnly: true}
+            - {name: data, mountPath: /var/lib/etcd, readOnly: true}
             - {name: ca, mountPath: /etc/kubernetes/pki/etcd/ca.crt, readOnly: true}
             - {name: cert, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.crt, readOnly: true}
             - {name: key, mountPath: /etc/kubernetes/pki/etcd/healthcheck-client.key, readOnly: true}
       volumes:
-        - {name: state, emptyDir: {}}
-        # The store outlasts the pod, so a watcher that restarts needs no registry.
-        - {name: plugins, hostPath: {path: /var/lib/runner/plugins, type: DirectoryOrCreate}}
-        - {name: trust, hostPath: {path: /etc/runner, type: DirectoryOrCreate}}
+        # The policy, the profile, the trust file and the secrets.
+        - {name: config, hostPath: {path: /etc/runner, type: DirectoryOrCreate}}
+        # The runs' records, and the plugin store.
+        - {name: state, hostPath: {path: /var/lib/runner, type: DirectoryOrCreate}}
+        - {name: cache, hostPath: {path: /var/cache/runner, type: DirectoryOrCreate}}
+        # The node's member says where etcd is while the Kubernetes API is down. If etcd has another `dataDir`, change that path
+        # here and above.
+        - {name: manifests, hostPath: {path: /etc/kubernetes/manifests, type: Directory}}
+        - {name: data, hostPath: {path: /var/lib/etcd, type: DirectoryOrCreate}}
         # Single files, because their folder also holds the CA's key.
         - {name: ca, hostPath: {path: /etc/kubernetes/pki/etcd/ca.crt, type: File}}
         - {name: cert, hostPath: {path: /etc/kubernetes/pki/etcd/healthcheck-client.crt, type: File}}

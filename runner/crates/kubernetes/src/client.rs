@@ -117,6 +117,11 @@ pub fn only_kubeconfig(admin: &Path) -> Option<PathBuf> {
     }
 }
 
+/// Whether a command without a kubeconfig uses the service account of its pod. That leads to the cluster of the pod's node.
+pub fn uses_service_account() -> bool {
+    in_a_pod() && !kubeconfigs_named()
+}
+
 fn kubeconfigs_named() -> bool {
     env::var_os("KUBECONFIG").is_some_and(|value| !value.is_empty())
 }

@@ -1,4 +1,4 @@
-//! Tests of `runner watch` with Kubernetes: real etcd, and a stand-in API server that grants what the Deployment has.
+//! Tests of `runner watch` with Kubernetes: real etcd, and a stand-in API server that grants what the DaemonSet has.
 
 use runner_harness::{InjectedFault, KubeApi, RealMember, SOON, Spawned, Stage, Tls, newest};
 use serde_json::{Value, json};

@@ -5,7 +5,6 @@
 //! two of them if the programs are already built.
 
 mod copied_files;
-mod deployment;
 mod documents;
 mod faults;
 mod field;
@@ -19,6 +18,7 @@ mod recovery;
 mod rolling;
 mod standins;
 mod successor;
+mod watcher_pods;
 
 use runner_harness::{ControlPlane, Parts};
 

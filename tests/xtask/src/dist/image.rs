@@ -1,4 +1,4 @@
-//! The OCI image for the watcher's Deployment: the program and trust anchors, without a shell.
+//! The OCI image for the watcher's DaemonSet: the program and trust anchors, without a shell.
 
 use std::path::Path;
 

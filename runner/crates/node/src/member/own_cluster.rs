@@ -7,7 +7,7 @@ use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
 use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
-use runner_kubernetes::KubernetesSettings;
+use runner_kubernetes::{KubernetesSettings, client};
 use runner_recovery::{Recovery, read_holdings};
 
 use super::evidence::Evidence;
@@ -56,10 +56,14 @@ impl Local {
             member.identity = member.config.launcher.installation().as_ref().and_then(read_identity).or(member.identity);
         }
         // Any other kubeconfig may be that of another cluster, with members of the same names.
-        let is_local = kubernetes.map(|settings| settings.kubeconfig.clone().unwrap_or_default()).is_none_or(|path| {
-            path == host.defaults().kubeconfig
-                || members.iter().filter_map(NodeMember::supervisor).any(|it| it.kubeconfig() == path)
-        });
+        let is_local = match kubernetes.map(|settings| &settings.kubeconfig) {
+            None => true,
+            Some(None) => client::uses_service_account(),
+            Some(Some(path)) => {
+                *path == host.defaults().kubeconfig
+                    || members.iter().filter_map(NodeMember::supervisor).any(|it| it.kubeconfig() == *path)
+            }
+        };
         let has_journal = members.iter().any(|member| !member.runs.is_empty());
         let has_nothing = members.is_empty() && evidence.stranger.is_none() && !evidence.has_doubts();
         if !has_journal && (!is_local || has_nothing || kubernetes.is_some_and(|settings| settings.required)) {
