@@ -3,6 +3,7 @@
 use std::time::SystemTime;
 
 use super::Installation;
+use crate::data_dir::tombstone;
 use crate::log;
 use crate::systemd::systemctl;
 
@@ -45,7 +46,13 @@ impl Installation {
             Self::Systemd(launcher) => read_journal(&launcher.unit()).await?,
             Self::ForeignUnit(launcher) => read_journal(&launcher.config().unit).await?,
         };
-        let is_removed = log::find_removal(&lines).is_some() || self.find_tombstone().is_some();
+        let has_tombstone = self.find_tombstone().is_some();
+        let last_cause = lines.iter().rfind(|line| log::is_fatal(line));
+        // The supervisor has not tried again since the tombstone was lifted.
+        if !has_tombstone && last_cause.is_some_and(|line| line.contains(tombstone::REFUSAL_OF_ETCD)) {
+            return None;
+        }
+        let is_removed = log::find_removal(&lines).is_some() || has_tombstone;
         lines.drain(..lines.len().saturating_sub(SHOWN_LINES));
         Some(ExitLog { lines, place, is_removed })
     }

@@ -202,7 +202,10 @@ async fn a_recovery_needs_no_policy_and_names_the_one_that_it_has_restored() {
     run(require, &[]).await.expect_code(0);
     let snapshot = save_snapshot(&scratch, &node, "snapshot.db").await;
 
-    let recovered = restore(&node, &snapshot, &["--ignore-newer"]).await.expect_code(0);
+    kill(&node).await;
+    std::fs::remove_dir_all(&node.data_dir).unwrap();
+
+    let recovered = restore(&node, &snapshot, &[]).await.expect_code(0);
 
     assert!(recovered.stderr.contains("the restored data requires the policy prod"), "{}", recovered.stderr);
     assert!(recovered.stderr.contains("required another version since this snapshot"), "{}", recovered.stderr);

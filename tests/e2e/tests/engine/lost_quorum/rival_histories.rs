@@ -39,7 +39,7 @@ async fn a_bumped_snapshot_hides_no_write_and_two_recovered_clusters_are_seen() 
     restore(&b, &snapshot, &[]).await.expect_refusal(Code::SnapshotLacksWrites);
     restore(&b, &snapshot, &["--ignore-newer"]).await.expect_code(0);
     run(a.command("start"), &[]).await.expect_refusal(Code::RecoveredWithoutMember);
-    run(a.command("start"), &["--ignore-member=b"]).await.expect_code(0);
+    run(a.command("start"), &["--unfence", "--ignore-member=b"]).await.expect_code(0);
     for node in [&a, &b] {
         eventually("the second cluster", SOON, async || {
             let shown = run(node.command("status"), &["--output=json"]).await.stdout;
