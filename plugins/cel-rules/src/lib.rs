@@ -37,6 +37,8 @@ pub struct Cel {
     pub checks: Vec<Check>,
     /// What must be true before the promotion.
     pub promotion: Vec<Criterion>,
+    /// Whether a check that needs the newcomer does not apply to a removal, instead of failing.
+    pub skip_newcomer_rules: bool,
 }
 
 /// A rule about the cluster.
@@ -85,6 +87,11 @@ impl HealthCheck for Cel {
             let message = match check.rule().judge(&scope) {
                 Ok(None) => continue,
                 Ok(Some(message)) => message,
+                Err(Unjudged::NoNewcomer(_)) if self.skip_newcomer_rules => {
+                    let message = format!("this rule is about a newcomer, so it does not apply: {}", check.expression);
+                    findings.push(Finding::info("not-judged", message));
+                    continue;
+                }
                 // Whether this stops the join is the operator's choice: the plugin's failure policy.
                 Err(error) if severity == Severity::Error => {
                     unknown = unknown.or(Some(error));
@@ -95,7 +102,8 @@ impl HealthCheck for Cel {
             let code = check.code.clone().unwrap_or_else(|| "cel".to_owned());
             findings.push(Finding { severity, code, message, remedy: check.remedy.clone(), member: None });
         }
-        if !self.promotion.is_empty() && change::current().is_some_and(|change| change.operation == "remove") {
+        let is_removal = change::current().is_some_and(|change| change.operation == "remove");
+        if is_removal && !self.promotion.is_empty() && !self.skip_newcomer_rules {
             findings.push(Finding {
                 severity: Severity::Warning,
                 code: "promotion-not-asked".to_owned(),
@@ -124,7 +132,7 @@ impl Promotion for Cel {
                 // A server's next answer may fit the expression.
                 Err(error) if scope.has_fetched() => (error.to_string(), None),
                 // A member that misses one request answers the next.
-                Err(Unjudged::Unknown(text)) => return Ok(Verdict::wait(text)),
+                Err(Unjudged::Unknown(text) | Unjudged::NoNewcomer(text)) => return Ok(Verdict::wait(text)),
                 Err(error) => return Err(error.into()),
             };
             // The requests of earlier rules count, too: the next call repeats them.

@@ -35,6 +35,8 @@ pub(crate) struct Scope<'a> {
 pub(crate) enum Unjudged {
     /// It needs a fact that is not known.
     Unknown(String),
+    /// It needs the member that joins, and none does.
+    NoNewcomer(String),
     /// It needs an answer of a server, and there is none.
     Unanswered(String),
     /// The expression is wrong for these facts.
@@ -133,7 +135,10 @@ impl<'a> Scope<'a> {
             }
             Group::Responses => {
                 let response = requests[index].fetch(self, requests.len());
-                Some(response.map_err(|error| Unjudged::Unanswered(format!("the request `{name}` failed: {error}")))?)
+                Some(response.map_err(|error| match error {
+                    Unjudged::NoNewcomer(text) => Unjudged::NoNewcomer(format!("the request `{name}` failed: {text}")),
+                    other => Unjudged::Unanswered(format!("the request `{name}` failed: {other}")),
+                })?)
             }
         };
         value.map(TryInto::try_into).transpose().map_err(|error| Unjudged::Failed(format!("{name}: {error}")))
@@ -190,7 +195,7 @@ impl Indexer for LazyMap {
 impl fmt::Display for Unjudged {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown(text) | Self::Unanswered(text) | Self::Failed(text) => f.write_str(text),
+            Self::Unknown(text) | Self::NoNewcomer(text) | Self::Unanswered(text) | Self::Failed(text) => f.write_str(text),
         }
     }
 }
@@ -237,7 +242,8 @@ fn explain(expression: &str, error: &ExecutionError, refusal: Option<String>) ->
     } else if key == "json" {
         "the response is not JSON; see its `status` and `text`".to_owned()
     } else if key == "newcomer" || (key == "joining" && is_key_of("change")) {
-        "no member joins in a removal; test for that with `has(change.joining)`".to_owned()
+        let reason = "no member joins in a removal; test for that with `has(change.joining)`";
+        return Unjudged::NoNewcomer(format!("{expression}: {reason}"));
     } else if key == "leaving" && is_key_of("change") {
         "no member leaves; test for that with `has(change.leaving)`".to_owned()
     } else {

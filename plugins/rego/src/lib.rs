@@ -2,6 +2,7 @@
 #![cfg(target_family = "wasm")]
 
 use rule_facts::Facts;
+use runner_plugin::change;
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -27,6 +28,7 @@ pub struct Rego {
     package: Option<String>,
     rego_version: RegoVersion,
     data: Map<String, Value>,
+    skip_newcomer_rules: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -73,6 +75,8 @@ impl Plugin for Rego {
 
 impl HealthCheck for Rego {
     fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
+        let is_removal = change::current().is_some_and(|change| change.operation == "remove");
+        negations::skip_newcomer_rules(self.skip_newcomer_rules && is_removal);
         let mut policy = self.prepare(&Facts::for_check(cluster, newcomer))?;
         let mut findings = Vec::new();
         for (kind, severity) in

@@ -4,7 +4,7 @@
 //! result stays only where the operation lacks the fact, as a removal lacks the newcomer. The interpreter follows that absence
 //! through rules and functions, and does not ask this module about the operands that the absence makes undefined.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use regorus::Value;
 use regorus::unstable::Span;
@@ -26,6 +26,22 @@ thread_local! {
     /// The operands that were absent, in the order of the evaluation.
     static ABSENT_OPERANDS: RefCell<Vec<Span>> = RefCell::default();
     static STRICTNESS: RefCell<Strictness> = RefCell::default();
+    static SKIPS_NEWCOMER_RULES: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Sets whether a negation that reads the absent newcomer has no result, so that its rule does not apply.
+pub(crate) fn skip_newcomer_rules(skips: bool) {
+    SKIPS_NEWCOMER_RULES.set(skips);
+}
+
+pub(crate) fn skips_newcomer_rules() -> bool {
+    SKIPS_NEWCOMER_RULES.get()
+}
+
+/// Whether this condition only asks if a member joins. A rule with such a test is meant for removals, too.
+pub(crate) fn is_test_for_newcomer(condition: &Span) -> bool {
+    let last_key = condition.text().trim_end_matches(['"', ']']).rsplit(['.', '"']).next();
+    skips_newcomer_rules() && matches!(last_key, Some("newcomer" | "joining"))
 }
 
 /// Whether this key is absent from the facts because the operation has no such member.

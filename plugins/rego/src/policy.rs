@@ -17,6 +17,8 @@ const HOOKS: regorus::Hooks = regorus::Hooks {
     count_extension_arguments: functions::count_arguments,
     translate_pattern: rule_facts::patterns::translate,
     has_result_without_operand: negations::has_result_without_operand,
+    is_excused_negation_undefined: negations::skips_newcomer_rules,
+    forfeits_excuse: negations::is_test_for_newcomer,
     note_absent_key: |object, key| {
         history::note_absent_key(object, key);
         metrics::note_absent_key(object, key);

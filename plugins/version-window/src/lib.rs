@@ -56,6 +56,8 @@ impl HealthCheck for VersionWindow {
         match newcomer.version().map(|text| text.parse()) {
             Some(Ok(version)) => known.push(Known { name: newcomer.name(), version, member: None }),
             Some(Err(text)) => findings.push(unknown(&newcomer.name(), text)),
+            // No member joins in a removal.
+            None if newcomer.name().is_empty() => {}
             None => findings.push(unknown(&newcomer.name(), "nobody has said which version it will run".to_owned())),
         }
 

@@ -200,8 +200,7 @@ fn run(distribution: Distribution) -> ExitCode {
     let defaults = active_profile::defaults(&distribution, cli.profile);
     let in_force = defaults.as_ref().unwrap_or(&helpful);
     command = command.name(leak_program_name(in_force));
-    let commands =
-        PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag).keeping(in_force.find_node_policy());
+    let commands = PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag);
     let telemetry = Telemetry::new(&matches);
     let subcommand = matches.subcommand_name().unwrap_or_default().to_owned();
     let failures =

@@ -72,6 +72,9 @@ pub struct Change {
     pub leaving: Option<Participant>,
     /// Whether that member leaves because it is down.
     pub leaving_is_lost: bool,
+    /// Whether the change is a repair, only removes a learner, or is resumed. runner's checks of the policy itself then only report.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     /// The voters if the run succeeds. Empty before the run has seen the cluster.
     pub voters_after: Vec<Participant>,
     /// The labels of the members' Nodes, by member id.
@@ -129,6 +132,9 @@ pub struct Triggers {
     pub operations: Option<Vec<ChangeKind>>,
     /// When it is told, if it is a notifier.
     pub notify_on: Option<Vec<Occasion>>,
+    /// Whether it judges the removal of a working voter although it has no `operations`.
+    #[serde(skip)]
+    pub guards_working_voters: bool,
 }
 
 /// News for notifiers other than the end of a run. They get it as the last event.
@@ -226,10 +232,15 @@ pub fn find_contradiction(given: &Labels, node: &str, of_node: &Labels) -> Optio
 }
 
 impl Triggers {
-    /// Whether a health check or a promotion plugin is asked about this change. By default no
-    /// plugin judges a removal: a health check would refuse the very removal that mends a cluster.
+    /// Whether a health check or a promotion plugin is asked about every change of this kind. By default that excludes removals: a
+    /// health check would refuse the very removal that mends a cluster.
     pub fn is_asked_about(&self, change: ChangeKind) -> bool {
         self.operations.as_ref().map_or(change != ChangeKind::Remove, |chosen| chosen.contains(&change))
+    }
+
+    /// Whether the plugin is asked about this change only because a working voter is removed.
+    pub fn guards(&self, change: &Change) -> bool {
+        self.guards_working_voters && change.operation == ChangeKind::Remove && !change.is_urgent
     }
 
     /// Whether a notifier is told on this occasion of this change, or outside of any change.

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+pub use self::binding::LIFTED_OUTCOME;
 pub use self::edit::Scope;
 pub use self::entry::{EntryKind, HistoryEntry};
 pub use self::members::{ListedMember, MemberRequest, MemberRole, Members};
@@ -16,9 +17,11 @@ pub use self::report::HistoryReport;
 use crate::cluster::{Cluster, Result};
 use crate::stored_key::{self, KeyError};
 
+mod binding;
 mod edit;
 mod entry;
 pub(crate) mod first_seen;
+mod losses;
 mod members;
 mod policies;
 mod recent;
@@ -86,8 +89,13 @@ impl ClusterHistory {
 
     /// Reads as much as is needed to find the last change of the members, which is usually one small call.
     pub async fn read_recent(cluster: &dyn Cluster, endpoint: &str) -> Result<Self> {
+        Self::read_until(cluster, endpoint, |recent| recent.find_last_change().is_some()).await
+    }
+
+    /// Reads the newest entries, and the whole history unless those are enough.
+    pub(crate) async fn read_until(cluster: &dyn Cluster, endpoint: &str, is_enough: fn(&Self) -> bool) -> Result<Self> {
         let recent = cluster.read_history(endpoint, RECENT_KEYS).await?;
-        if recent.find_last_change().is_some() || recent.entries.len() + recent.unreadable.len() < RECENT_KEYS {
+        if is_enough(&recent) || recent.entries.len() + recent.unreadable.len() < RECENT_KEYS {
             return Ok(recent);
         }
         cluster.read_history(endpoint, Self::MAX_KEYS).await

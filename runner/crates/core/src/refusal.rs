@@ -106,6 +106,7 @@ codes! {
     UpgradeNeeded = "upgrade-needed",
     PolicyRequired = "policy-required",
     PolicyUnusable = "policy-unusable",
+    PolicyMissing = "policy-missing",
 
     // Refusals of `policy apply` and `policy require`
     PolicyOutdated = "policy-outdated",

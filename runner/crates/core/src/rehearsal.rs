@@ -143,6 +143,7 @@ impl Scene<'_> {
             operation: ChangeKind::Replace,
             initiator: if is_standby { InitiatorKind::Watcher } else { InitiatorKind::Operator },
             leaving_is_lost: true,
+            is_urgent: true,
             member_labels: list.members.iter().chain([self.dead]).map(|it| (it.id.to_string(), labels_of(it))).collect(),
             ..Change::default()
         };

@@ -32,6 +32,8 @@ pub struct RunSummary {
     pub policies: Vec<AppliedPolicy>,
     /// The plugins that judge other changes, but not this one.
     pub skipped_plugins: Vec<String>,
+    /// The node's standing policy, if it has one.
+    pub standing_policy: Option<StandingPolicy>,
     /// Why the operator has overridden the policy.
     pub override_reason: Option<String>,
 }
@@ -44,8 +46,24 @@ pub struct PolicySummary {
     pub policies: Vec<AppliedPolicy>,
     /// The plugins that judge other changes, but not the run's.
     pub skipped_plugins: Vec<String>,
+    /// The plugins that judge the run's removal only if the member is a working voter.
+    pub guarding_plugins: Vec<String>,
+    /// The node's standing policy, if it has one that can be read.
+    pub standing_policy: Option<StandingPolicy>,
+    /// Whether the node has no standing policy. False for a cluster of a list, to which none would apply.
+    pub lacks_standing_policy: bool,
     /// Whether a notifier needs an alert again and again for as long as it fires.
     pub repeats_alerts: bool,
+}
+
+/// The policy file that applies to every command on a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StandingPolicy {
+    /// Its path.
+    pub file: String,
+    /// Whether it has a plugin that can refuse a change. Other nodes then need a standing policy, too.
+    pub can_refuse: bool,
 }
 
 /// A plugin that could not be loaded.

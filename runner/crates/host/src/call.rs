@@ -71,7 +71,7 @@ pub(super) struct Called<T> {
 pub(super) struct Trace {
     now: Timestamp,
     subject: Subject,
-    asked: Vec<Exchange>,
+    pub(super) asked: Vec<Exchange>,
     wasi_clock: Vec<u64>,
     redactor: Redactor,
 }

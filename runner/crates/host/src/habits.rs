@@ -7,12 +7,14 @@ use serde_json::Value;
 use super::builtin::Builtin;
 use super::component_names::ComponentNames;
 use super::interface::ComponentInterface;
+use super::judgement::InRemoval;
 use super::load::PluginConfig;
 use super::role::Role;
 use super::source;
 
 const DISK_CHECK: &str = "data-dir-fsync";
 const DIRECTORY_SETTING: &str = "directory";
+const SKIP_SETTING: &str = "skipNewcomerRules";
 
 /// The default is right for any other plugin.
 #[derive(Clone, Debug, Default)]
@@ -83,6 +85,20 @@ impl PluginConfig {
         let component = self.embedded.map_or_else(|| source::read(&self.path), source::Embedded::read).ok();
         let names = component.and_then(|component| ComponentNames::of(&self.name, &component.bytes).ok());
         names.is_none_or(|names| names.imports.iter().any(|import| import.contains("clock")))
+    }
+
+    /// Lets a plugin without `operations` judge the removal of a working voter. Its author may have thought only of joins.
+    pub fn guard_removals(&mut self) {
+        self.terms.in_removal = match self.find_builtin() {
+            Some("cel-rules" | "rego") => {
+                if let Value::Object(settings) = &mut self.settings {
+                    settings.insert(SKIP_SETTING.to_owned(), true.into());
+                }
+                InRemoval::AsUsual
+            }
+            Some(_) => InRemoval::WithoutLeavingMember,
+            None => InRemoval::MayLackNewcomer,
+        };
     }
 
     /// Whether this is the built-in check of the disk.

@@ -14,6 +14,7 @@ use super::components::Components;
 use super::engine::Engine;
 use super::interface::ComponentInterface;
 use super::interface_name::Granted;
+use super::judgement::EntryTerms;
 use super::limits::Limits;
 use super::link::{self, Linked};
 use super::load_error::LoadError;
@@ -72,6 +73,8 @@ pub struct PluginConfig {
     pub mode: Mode,
     /// Accepted findings of the plugin, which do not refuse the join.
     pub waivers: Arc<[Waiver]>,
+    /// What its entry in the policy says about its answers.
+    pub terms: EntryTerms,
 }
 
 /// A loaded plugin, ready to be asked.
@@ -81,6 +84,7 @@ pub(super) struct Plugin {
     pub(super) failure_policy: Option<FailurePolicy>,
     pub(super) mode: Mode,
     pub(super) waivers: Arc<[Waiver]>,
+    pub(super) terms: EntryTerms,
 }
 
 /// A compiled component, and what is known about it.
@@ -110,6 +114,7 @@ impl PluginConfig {
             digest: None,
             mode: Mode::Enforce,
             waivers: Arc::new([]),
+            terms: EntryTerms::default(),
         }
     }
 }
@@ -221,6 +226,7 @@ pub(super) async fn link_and_instantiate(
         failure_policy: config.failure_policy,
         mode: config.mode,
         waivers: config.waivers.clone(),
+        terms: config.terms.clone(),
     };
     check_types(&plugin).await?;
     Ok((plugin, missing))

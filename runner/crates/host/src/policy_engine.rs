@@ -20,7 +20,7 @@ use super::load_error;
 use super::loading::{Failed, Loaded, Loading};
 use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
-use super::roles::{Exports, health_check_role, notifier_role, promotion_role};
+use super::roles::{Exports, notifier_role, promotion_role};
 use super::state::Subject;
 use super::told::{News, Told};
 use runner_config::capabilities::CapabilityProvider;
@@ -230,13 +230,20 @@ impl Plugins {
     }
 
     fn find_triggers(&self, plugin: &str) -> &Triggers {
-        const DEFAULT: &Triggers = &Triggers { operations: None, notify_on: None };
+        const DEFAULT: &Triggers = &Triggers { operations: None, notify_on: None, guards_working_voters: false };
         self.settings.triggers.get(plugin).unwrap_or(DEFAULT)
     }
 
     /// Whether the plugin is asked about this change. A question without one is about a join.
     fn is_judge(&self, plugin: &str, change: Option<&Change>) -> bool {
-        self.find_triggers(plugin).is_asked_about(change.map(|change| change.operation).unwrap_or_default())
+        let triggers = self.find_triggers(plugin);
+        triggers.is_asked_about(change.map(|change| change.operation).unwrap_or_default())
+            || change.is_some_and(|change| triggers.guards(change))
+    }
+
+    /// Whether the plugin's health check is asked only because the present change removes a working voter.
+    fn is_guard(&self, plugin: &str) -> bool {
+        self.lock_subject().change.as_ref().is_some_and(|change| self.find_triggers(plugin).guards(change))
     }
 
     /// Passes the events to the notifiers that want this news, and do not have it yet.
@@ -313,8 +320,10 @@ impl PolicyEngine for Plugins {
     async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
         let describe = |plugin: &Failed| {
             let is_judge = plugin.may_have(Role::HealthCheck) || plugin.may_have(Role::Promotion);
-            let is_asked = self.asked.has(plugin.mode) && self.find_triggers(&plugin.name).is_asked_about(change);
-            UnusablePlugin { problem: plugin.problem.clone(), has_say: is_judge && is_asked && plugin.mode == Mode::Enforce }
+            let is_asked = (is_judge && self.find_triggers(&plugin.name).is_asked_about(change))
+                || (plugin.may_have(Role::HealthCheck) && self.is_guard(&plugin.name));
+            let has_say = is_asked && self.asked.has(plugin.mode) && plugin.mode == Mode::Enforce;
+            UnusablePlugin { problem: plugin.problem.clone(), has_say }
         };
         self.loaded.clone().await.failed.iter().map(describe).collect()
     }
@@ -333,14 +342,7 @@ impl PolicyEngine for Plugins {
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
             let subject = self.choose_subject(&plugin, &subject);
-            let ask = async move {
-                let asked = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
-                plugin
-                    .callee
-                    .put(asked, subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed())
-                    .await
-            };
-            ask.boxed()
+            async move { plugin.check(role, subject, view, newcomer).await }.boxed()
         };
         let mut answers = self.ask(Role::HealthCheck, is_chosen, |exports| exports.health_check.clone(), question).await;
         let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::HealthCheck));
@@ -405,7 +407,7 @@ impl PolicyEngine for Plugins {
     }
 
     fn is_asked_about(&self, change: ChangeKind) -> bool {
-        self.configured.iter().any(|(name, ..)| self.find_triggers(name).is_asked_about(change))
+        self.configured.iter().any(|(name, ..)| self.find_triggers(name).is_asked_about(change) || self.is_guard(name))
     }
 
     fn is_told(&self, occasion: Occasion) -> bool {

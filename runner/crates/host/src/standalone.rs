@@ -8,13 +8,14 @@ use jiff::Timestamp;
 
 use super::engine::Engine;
 use super::interface_name::Granted;
+use super::judgement::EntryTerms;
 use super::limits::Limits;
 use super::load::{self, Compiled, PluginConfig};
 use super::load_error::LoadError;
 use super::record::{CallRecord, Question};
 use super::requests::Permission;
 use super::role::Role;
-use super::roles::{configuration_role, health_check_role, notifier_role, promotion_role};
+use super::roles::{configuration_role, notifier_role, promotion_role};
 use super::source::{PluginSource, digest_text};
 use super::state::Subject;
 use super::wasi;
@@ -30,6 +31,7 @@ pub struct StandalonePlugin {
     compiled: Arc<Compiled>,
     path: std::path::PathBuf,
     name: String,
+    terms: EntryTerms,
 }
 
 /// The context of a call outside of a run: settings, grants, limits, and the capability provider.
@@ -68,15 +70,21 @@ impl StandalonePlugin {
     pub fn load(path: &Path, name: Option<&str>, cache_dir: Option<&Path>) -> Result<Self, Problem> {
         let source = PluginSource { path: path.to_owned(), name: name.map(str::to_owned) };
         let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
-        Ok(Self { engine, compiled: Arc::new(compiled), name: source.name(), path: source.path })
+        Ok(Self {
+            engine,
+            compiled: Arc::new(compiled),
+            name: source.name(),
+            path: source.path,
+            terms: EntryTerms::default(),
+        })
     }
 
-    /// Returns the same compiled component under another name.
+    /// Returns the same compiled component as the plugin of this entry in a policy.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_name(&self, name: &str) -> Self {
+    pub fn for_entry(&self, config: &PluginConfig) -> Self {
         let (engine, compiled) = (Arc::clone(&self.engine), Arc::clone(&self.compiled));
-        Self { engine, compiled, path: self.path.clone(), name: name.to_owned() }
+        Self { engine, compiled, path: self.path.clone(), name: config.name.clone(), terms: config.terms.clone() }
     }
 
     /// Returns the plugin's name in messages.
@@ -145,6 +153,7 @@ impl StandalonePlugin {
             settings: at.settings,
             limits: at.limits,
             grants: grants.clone(),
+            terms: self.terms.clone(),
             ..PluginConfig::new(PluginSource { path: self.path.clone(), name: None })
         };
         let granted = if at.grants.is_some() { Granted::These(&grants) } else { Granted::Looking };
@@ -175,8 +184,7 @@ impl StandalonePlugin {
             },
             Question::HealthCheck { view, newcomer } => {
                 let role = exports.health_check.clone().ok_or_else(lacks)?;
-                let called =
-                    callee.call(subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await;
+                let called = plugin.check(role, subject, view, newcomer).await;
                 Ok(callee.record(&called, question))
             }
             Question::Promotion { view, candidate, window } => {

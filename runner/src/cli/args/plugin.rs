@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_node::defaults::Defaults;
-use runner_node::policy::request::PolicyRequest;
+use runner_node::policy::request::{PolicyRequest, read_policy_variable};
 
 use super::policy::PolicyArgs;
 use super::store::StoreArgs;
@@ -20,11 +20,11 @@ pub(crate) struct PluginArgs {
     #[command(flatten)]
     store: StoreArgs,
     /// A plugin's settings as a JSON object, or `@FILE` with one; NAME is the plugin's file name without `.wasm`.
-    /// Replaces all settings that a policy gives the plugin, which the run reports
+    /// Replaces all settings that a named policy gives the plugin, which the run reports
     #[arg(long, value_name = "NAME=JSON", value_parser = pair)]
     plugin_settings: Vec<(String, String)>,
     /// What to do if a plugin fails to answer: `fail` (the default for checks and promotion) or `ignore` (the default
-    /// for notifiers). Overrides the policy, which the run reports
+    /// for notifiers). Overrides a named policy, which the run reports
     #[arg(long, value_name = "NAME=POLICY", value_parser = pair)]
     plugin_failure: Vec<(String, String)>,
     #[command(flatten)]
@@ -35,7 +35,7 @@ impl PluginArgs {
     /// Returns what these arguments say, for a command without limits of its own.
     pub(crate) fn to_request(&self, defaults: &Defaults) -> Result<PolicyRequest, Failure> {
         Ok(PolicyRequest {
-            files: self.policy.policy.clone(),
+            files: self.policy.policy.iter().cloned().chain(read_policy_variable()).collect(),
             plugins: self.plugins.clone(),
             store: self.store.to_absolute(),
             plugin_settings: self.plugin_settings.clone(),

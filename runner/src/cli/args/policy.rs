@@ -21,7 +21,7 @@ const MAX_TEXT_LENGTH: usize = 512;
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Plugins")]
 pub(crate) struct PolicyArgs {
-    /// The policy file; if it is given several times, all must allow the change [default: /etc/runner/policy.yaml, if it exists]
+    /// A policy file that must allow the change, beside this node's own; may be given several times [default: /etc/runner/policy.yaml, if it exists]
     #[arg(long, value_name = "FILE", env = POLICY_VARIABLE, value_parser = OsStringValueParser::new().try_map(parse_path))]
     pub(super) policy: Vec<PathBuf>,
     /// A label of this run and of the member that joins, for the policy; may be given several times, or as a list with commas.

@@ -8,7 +8,7 @@ use runner_capabilities::OfflineProvider;
 use runner_config::grants::http::list_blocked_addresses;
 use runner_config::policy::{Gate, PassedOver, PolicyFile, schema};
 use runner_core::change::ChangeKind;
-use runner_core::event::EventKind;
+use runner_core::event::{Event, EventKind};
 use runner_core::pipeline::{Failure, Mode, PolicyEngine};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::PolicyId;
@@ -240,7 +240,8 @@ async fn check_plugins(
         }
     }
     let events = told.events();
-    let plugins = chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider)).collect();
+    let plugins =
+        chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider, &defaults.distribution)).collect();
     let mut warnings: Vec<_> =
         chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect();
     warnings.extend(chosen.iter().filter_map(|plugin| profile_rules::describe_dropped_settings(defaults, plugin)));
@@ -281,7 +282,7 @@ fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<St
     let settings = plugin.settings.to_string();
     let mentions = |words: &[&str]| words.iter().any(|word| settings.contains(word));
     let name = &plugin.name;
-    if !plugin.is_judge(program) {
+    if !plugin.is_judge(program) || plugin.is_guard(ChangeKind::Remove, program) {
         None
     } else if plugin.triggers.is_asked_about(ChangeKind::Remove) {
         let text = format!("{name} has `remove` among its `operations`, but only promotion rules, which no removal asks");
@@ -301,7 +302,7 @@ fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<St
 }
 
 impl CheckedPlugin {
-    fn of(plugin: &ChosenPlugin, events: &[runner_core::event::Event], provider: &OfflineProvider) -> Self {
+    fn of(plugin: &ChosenPlugin, events: &[Event], provider: &OfflineProvider, program: &Distribution) -> Self {
         let loaded = events.iter().find_map(|event| match &event.kind {
             EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {
                 Some((roles.clone(), digest.clone(), notes.clone()))
@@ -313,7 +314,7 @@ impl CheckedPlugin {
         let (pinned, waivers) = (plugin.digest.is_some(), plugin.waivers.len());
         let is_involved = |change: &ChangeKind| match roles == [Role::Notifier.name()] {
             true => plugin.triggers.operations.as_ref().is_none_or(|chosen| chosen.contains(change)),
-            false => plugin.triggers.is_asked_about(*change),
+            false => plugin.triggers.is_asked_about(*change) || plugin.is_guard(*change, program),
         };
         Self {
             name: plugin.name.clone(),

@@ -68,7 +68,7 @@ fn texts(d: &Defaults) -> Vec<(&'static str, String)> {
     let of_user = "/var/lib/runner, or ~/.local/state/runner if not root";
     let plugins_of_user = "/var/lib/runner/plugins, or ~/.local/share/runner/plugins if not root";
     vec![
-        ("policy", format!("{}, if it exists", named(d.node_policy.as_deref(), "none"))),
+        ("policy", format!("{}, if it exists", named(d.standing_policies.first().map(|file| &**file), "none"))),
         ("pki-dir", path(&d.pki_dir)),
         ("data-dir", path(&d.data_dir)),
         ("etcd", if d.etcd == Path::new("etcd") { "the one on the PATH".to_owned() } else { path(&d.etcd) }),
@@ -125,7 +125,7 @@ mod tests {
             peer_port: 12380,
             launcher: Some(LauncherKind::Systemd),
             unit_dir: "/run/units".into(),
-            node_policy: Some("/etc/acme/policy.yaml".into()),
+            standing_policies: vec!["/etc/acme/policy.yaml".into()],
             ..Defaults::built_in()
         };
         let command = with_defaults(Cli::command(), &defaults);

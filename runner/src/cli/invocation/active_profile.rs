@@ -15,14 +15,20 @@ use runner_node::paths::absolute;
 /// The profile that applies to the whole machine.
 pub(crate) const MACHINE_PROFILE: &str = "/etc/runner/profile.toml";
 
+/// The demo sets this for its own commands. Their cluster is not this node's, and the node's notifiers would tell real people.
+pub(crate) const DEMO_VARIABLE: &str = "RUNNER_IN_DEMO";
+
 /// Returns the built-in defaults with the active profile applied. `named` is the value of `--profile`.
 pub(crate) fn defaults(distribution: &Distribution, named: Option<PathBuf>) -> Result<Defaults, Failure> {
     let profile = in_force(distribution, named, Path::new(MACHINE_PROFILE))?;
-    let defaults = Defaults { distribution: distribution.clone(), ..Defaults::built_in() };
-    match profile {
-        Some(profile) => Ok(defaults.with_profile(Arc::new(profile))),
-        None => Ok(defaults),
+    let mut defaults = Defaults { distribution: distribution.clone(), ..Defaults::built_in() };
+    if let Some(profile) = profile {
+        defaults = defaults.with_profile(Arc::new(profile));
     }
+    if std::env::var_os(DEMO_VARIABLE).is_some() {
+        defaults.standing_policies.clear();
+    }
+    Ok(defaults)
 }
 
 /// Returns the active profile: the named one, else the program's own, else the machine's. `None` if there is no

@@ -16,7 +16,7 @@ use runner_core::text::quote_for_shell;
 use runner_core::{Problem, printed_command};
 use runner_node::member::installer::Installer;
 use runner_node::paths::absolute;
-use runner_node::policy::request::{choose_files, displaces, is_policy};
+use runner_node::policy::request::{is_policy, read_policy_variable};
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
 use serde_json::Value;
 
@@ -61,8 +61,6 @@ type Flag = (String, Option<String>);
 pub(crate) struct PrintedCommands {
     program: String,
     flags: Vec<Flag>,
-    /// The policy that a command with another one must name, too.
-    node_policy: Option<PathBuf>,
     etcdctl_flags: Vec<Flag>,
     /// The flags of each completed subcommand.
     accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
@@ -100,14 +98,16 @@ impl PrintedCommands {
                 flags.extend(own.filter(|it| !it.is_global_set()).flat_map(|argument| read_flags(argument, matches)));
             }
         }
-        let (given, plugins) = (list_paths(&flags, "policy"), list_paths(&flags, "plugins"));
-        if choose_files(&given, &plugins).len() == choose_files(&[], &plugins).len() {
-            flags.retain(|(name, _)| name != "policy");
+        // clap reads the variable only if the flag is missing.
+        if let Some(of_variable) = read_policy_variable().map(|file| flag("policy", &absolute(file).to_string_lossy()))
+            && flags.iter().any(|(name, _)| name == "policy")
+            && !flags.contains(&of_variable)
+        {
+            flags.push(of_variable);
         }
         Self {
             program: program.get_name().to_owned(),
             flags,
-            node_policy: None,
             etcdctl_flags: Vec::new(),
             accepted: Arc::new(accepted.collect()),
             installer: Arc::default(),
@@ -122,20 +122,6 @@ impl PrintedCommands {
     /// Returns what sets up the cluster's nodes, if that is known.
     pub(crate) fn get_installer(&self) -> Option<&Installer> {
         self.installer.get()
-    }
-
-    /// Returns the commands for a node with this policy, which none of them displaces.
-    pub(crate) fn keeping(self, node_policy: Option<PathBuf>) -> Self {
-        Self { node_policy, ..self }
-    }
-
-    /// Returns the flag for the node's policy if the other flags would displace it. It must come last: the first plugin of a
-    /// name keeps that name, which `--plugin-settings` may use.
-    fn find_displaced_policy(&self) -> Option<Flag> {
-        let of_node = self.node_policy.as_ref()?;
-        let files = choose_files(&list_paths(&self.flags, "policy"), &list_paths(&self.flags, "plugins"));
-        let is_displaced = displaces(&files, of_node);
-        is_displaced.then(|| flag("policy", &of_node.to_string_lossy()))
     }
 
     /// Returns the commands with these further flags, each written `--name` or `--name=value`.
@@ -174,7 +160,7 @@ impl PrintedCommands {
         ]));
         flags.extend(entry.user.iter().map(|user| flag("user", user)));
         flags.extend(entry.endpoints.iter().map(|url| flag("endpoints", url)));
-        Self { flags, node_policy: None, installer: Arc::default(), ..self.clone() }
+        Self { flags, installer: Arc::default(), ..self.clone() }
     }
 
     /// Returns the commands for a run, in which etcdctl gets the run's connection.
@@ -238,7 +224,7 @@ impl PrintedCommands {
                 let no_endpoints = flag("endpoints", "");
                 let is_replaced = |(name, _): &Flag| name == "endpoints" && !command.inherits_endpoints;
                 let flags = self.flags.iter().map(|given| if is_replaced(given) { &no_endpoints } else { given });
-                render(flags.chain(&self.find_displaced_policy()).filter(is_wanted))
+                render(flags.filter(is_wanted))
             }
             None => String::new(),
         }
@@ -307,10 +293,6 @@ impl PrintedCommands {
 
 fn flag(name: &str, value: &str) -> Flag {
     (name.to_owned(), Some(value.to_owned()))
-}
-
-fn list_paths(flags: &[Flag], name: &str) -> Vec<PathBuf> {
-    flags.iter().filter(|flag| flag.0 == name).flat_map(|(_, value)| value).map(PathBuf::from).collect()
 }
 
 fn is_policy_among_plugins((name, value): &Flag) -> bool {

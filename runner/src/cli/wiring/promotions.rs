@@ -98,7 +98,7 @@ impl PromotionArgs {
     /// Does the same for one cluster of a list. It has its own records and backups, and never this machine's kubeconfig
     /// or policy.
     pub(crate) fn prepare_entry(&self, entry: &ClusterEntry, context: &Context) -> Result<Promotions, Failure> {
-        self.prepare_cluster(Some(entry), Defaults { node_policy: None, ..context.defaults.clone() })
+        self.prepare_cluster(Some(entry), Defaults { standing_policies: Vec::new(), ..context.defaults.clone() })
     }
 
     fn prepare_cluster(&self, entry: Option<&ClusterEntry>, defaults: Defaults) -> Result<Promotions, Failure> {

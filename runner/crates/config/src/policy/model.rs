@@ -142,7 +142,7 @@ pub struct Plugin {
 impl Plugin {
     /// Returns when the plugin is asked and told.
     pub fn triggers(&self) -> Triggers {
-        Triggers { operations: self.operations.clone(), notify_on: self.notify_on.clone() }
+        Triggers { operations: self.operations.clone(), notify_on: self.notify_on.clone(), ..Triggers::default() }
     }
 
     /// Returns a key with which the plugin could never answer, and why.

@@ -165,7 +165,7 @@ impl View {
     }
 
     /// Whether a CORRUPT alarm names this member.
-    pub(crate) fn is_corrupt(&self, id: MemberId) -> bool {
+    pub fn is_corrupt(&self, id: MemberId) -> bool {
         self.alarms.contains(&Alarm { member: id, kind: AlarmKind::Corrupt })
     }
 

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_ENTRY_BYTES, MemberRequest, MemberRole, Members};
+use super::{LIFTED_OUTCOME, MAX_ENTRY_BYTES, MemberRequest, MemberRole, Members};
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
-use crate::summary::{Author, RunSummary};
+use crate::summary::{Author, RunSummary, StandingPolicy};
 use crate::terms::words;
 use crate::{clock, stored_key};
 
@@ -76,6 +76,12 @@ pub struct HistoryEntry {
     pub policies: Vec<PolicyId>,
     /// For a change of policies: those that have gone.
     pub ended_policies: Vec<PolicyId>,
+    /// The standing policy of the run's node, if it had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standing_policy: Option<StandingPolicy>,
+    /// Whether the run has removed a voter that worked, so that the cluster is meant to be smaller.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_planned: bool,
     /// Why the operator has overridden the policy.
     pub override_reason: Option<String>,
     /// How the run ended, or `None` if it still runs or was killed.
@@ -115,6 +121,7 @@ impl HistoryEntry {
             members_after: None,
             labels: summary.labels.clone(),
             policies: summary.policies.iter().map(|policy| policy.id.clone()).collect(),
+            standing_policy: summary.standing_policy.clone(),
             override_reason: summary.override_reason.clone(),
             ..Self::new(operation, list)
         }
@@ -138,6 +145,8 @@ impl HistoryEntry {
             labels: Labels::new(),
             policies: Vec::new(),
             ended_policies: Vec::new(),
+            standing_policy: None,
+            is_planned: false,
             override_reason: None,
             outcome: None,
             is_undone: false,
@@ -166,6 +175,9 @@ impl HistoryEntry {
         } else if self.operation == EntryKind::Policy {
             clauses.extend(self.policies.iter().map(|policy| format!("added {policy}")));
             clauses.extend(self.ended_policies.iter().map(|policy| format!("ended {policy}")));
+        }
+        if clauses.is_empty() && self.operation == EntryKind::Policy && self.outcome.as_deref() == Some(LIFTED_OUTCOME) {
+            return "the nodes need no policy file any more".to_owned();
         }
         clauses.extend(self.is_undone.then(|| format!("undid the join of {member}")));
         if clauses.is_empty() { format!("no change of {member}") } else { clauses.join(", ") }
@@ -235,7 +247,8 @@ impl HistoryEntry {
         let lists = self.members_after.iter_mut().chain([&mut self.members_before]);
         let names = lists.flat_map(|list| &mut list.0).flat_map(|it| it.peer_urls.iter_mut().chain([&mut it.name]));
         let author = self.author.iter_mut().flat_map(|it| [&mut it.user, &mut it.host].into_iter().chain(&mut it.sudo_user));
-        for text in names.chain(author).chain(&mut self.member).chain(&mut self.override_reason) {
+        let file = self.standing_policy.as_mut().map(|policy| &mut policy.file);
+        for text in names.chain(author).chain(file).chain(&mut self.member).chain(&mut self.override_reason) {
             *text = shorten(text);
         }
     }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterHistory, EntryKind, HistoryEntry};
+use super::{ClusterHistory, EntryKind, HistoryEntry, LIFTED_OUTCOME};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
 
 /// The outcomes of the entries about the requirement, which has no part in the stored policies.
-const REQUIREMENT_OUTCOMES: [&str; 2] = ["required", "lifted"];
+const REQUIREMENT_OUTCOMES: [&str; 2] = ["required", LIFTED_OUTCOME];
 
 impl ClusterHistory {
     /// Returns the entry that the history lacks about these stored policies. The history must be whole, and not newer than they are.

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use super::findings::{self, Counts};
 use super::plan::workflow::Role;
 use super::run::Run;
-use super::{Failure, Finding, NodeSource, recent_history};
+use super::{Failure, Finding, NodeSource, recent_history, repair};
 use crate::Problem;
 use crate::call_facts::CallFacts;
 use crate::change::{Change, Labels, Participant, find_contradiction};
@@ -127,6 +127,7 @@ fn build_change(run: &Run, view: Option<&View>) -> Change {
         operation: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),
         member_labels: members.map(|member| (member.id.to_string(), labels_of(&member.name))).collect(),
+        is_urgent: repair::is_known_urgent(run),
         labels: input.labels,
         override_reason: input.override_reason,
         ..Change::default()

@@ -6,7 +6,8 @@ use tokio::time::{sleep, timeout};
 
 use super::run::{Interrupt, Run};
 use super::workflows::Ending;
-use super::{findings, summary};
+use super::{findings, repair, summary};
+use crate::change::ChangeKind;
 use crate::clock;
 use crate::cluster::{Class, ClusterError, MemberList, Reason, Result};
 use crate::history::{ClusterHistory, HistoryEntry, MemberRequest, MemberRole, Scope};
@@ -83,6 +84,7 @@ fn describe_run(run: &Run, list: &MemberList) -> HistoryEntry {
     let mut entry = HistoryEntry::of_run(&summary::build(run, None), list);
     (entry.run, entry.member, entry.requests) =
         (Some(run.plan.run.clone()), Some(run.plan.name.clone()), list_requests(run));
+    entry.is_planned = run.workflow.change_kind() == ChangeKind::Remove && !repair::is_known_urgent(run);
     entry
 }
 

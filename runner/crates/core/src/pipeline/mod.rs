@@ -48,6 +48,7 @@ pub mod quiet;
 pub(crate) mod leave;
 pub(crate) mod plan;
 pub(crate) mod removal;
+mod repair;
 pub(crate) mod replacement;
 
 mod backoff;

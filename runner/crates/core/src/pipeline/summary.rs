@@ -6,6 +6,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::time::timeout;
 
+use super::repair;
 use super::run::Run;
 use crate::cluster::{Member, MemberList};
 use crate::summary::{Author, RunSummary};
@@ -14,6 +15,10 @@ use crate::summary::{Author, RunSummary};
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) fn build(run: &Run, members_after: Option<MemberList>) -> RunSummary {
+    let mut own = run.services.policy.summarize();
+    if repair::is_known_urgent(run) {
+        own.skipped_plugins.append(&mut own.guarding_plugins);
+    }
     RunSummary {
         change: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),
@@ -24,7 +29,8 @@ pub(super) fn build(run: &Run, members_after: Option<MemberList>) -> RunSummary 
         leaving: run.workflow.leaving_member().map(Member::label),
         author: Author::current(),
         policies: run.judges().flat_map(|engine| engine.summarize().policies).collect(),
-        skipped_plugins: run.services.policy.summarize().skipped_plugins,
+        skipped_plugins: own.skipped_plugins,
+        standing_policy: own.standing_policy,
         override_reason: run.services.policy.input().override_reason,
     }
 }

@@ -142,7 +142,7 @@ impl Trial<'_> {
         let mut answers = Vec::new();
         for PolicyPlugin { component, config, triggers, is_mandatory, metrics } in self.plugins {
             let has_role = question.role().is_some_and(|role| component.roles().contains(&role));
-            if !has_role || !triggers.is_asked_about(change.operation) {
+            if !has_role || !(triggers.is_asked_about(change.operation) || triggers.guards(change)) {
                 continue;
             }
             let name = &config.name;

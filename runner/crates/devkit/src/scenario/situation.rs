@@ -210,6 +210,15 @@ impl<'a> Builder<'a> {
         }
     }
 
+    /// Whether a run would take the departure of this member for a repair, or for the removal of a learner.
+    fn is_urgent(&self, leaving: &Member, is_lost: bool) -> bool {
+        if leaving.learner {
+            return self.change.operation == ChangeKind::Remove;
+        }
+        let has_alarm = |seen: &MemberView| seen.status.iter().flat_map(|it| &it.errors).any(|it| it.contains("CORRUPT"));
+        is_lost || self.view.is_corrupt(leaving.id) || self.view.get(leaving.id).is_some_and(has_alarm)
+    }
+
     fn describe_change(&self, listed: Option<MemberId>, is_lost: bool) -> Result<Change, Mistake> {
         let members = self.view.members.iter().zip(&self.cluster.members);
         let mut change = Change {
@@ -218,6 +227,7 @@ impl<'a> Builder<'a> {
             initiator: self.change.initiator,
             labels: self.change.labels.clone(),
             leaving_is_lost: is_lost,
+            is_urgent: self.leaving.as_ref().is_some_and(|member| self.is_urgent(member, is_lost)),
             member_labels: members.map(|(seen, facts)| (seen.member.id.to_string(), facts.labels.clone())).collect(),
             override_reason: self.change.override_reason.clone(),
             ..Change::default()

@@ -3,7 +3,7 @@
 //! They apply where the command line says nothing. The layers, from the weakest to the strongest, are the built-in
 //! values, the profile and a kubeadm document. A policy and the command line override them where the values are used.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -65,8 +65,8 @@ pub struct Defaults {
     pub cache_dir: Option<PathBuf>,
     /// The kubeconfig that is used if it exists and `KUBECONFIG` names no other.
     pub kubeconfig: PathBuf,
-    /// The policy that applies if it exists and no other is given. `None` for a cluster that is not this node's.
-    pub node_policy: Option<PathBuf>,
+    /// The policies that apply to every command if they exist, with the profile's first. None for a cluster that is not this node's.
+    pub standing_policies: Vec<PathBuf>,
     /// When the built-in gate opens.
     pub gate: Gate,
     /// The time limits of a run.
@@ -91,12 +91,6 @@ pub struct Defaults {
     pub distribution: Distribution,
     /// The active profile. The values above already include it.
     pub profile: Option<Arc<ProfileFile>>,
-}
-
-/// Returns the policy at this path, or the one that ends in `.yml`, unless there certainly is none.
-pub(crate) fn find_policy(path: &Path) -> Option<PathBuf> {
-    let is_absent = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
-    [path.to_owned(), path.with_extension("yml")].into_iter().find(|path| !is_absent(path))
 }
 
 impl Defaults {
@@ -131,7 +125,7 @@ impl Defaults {
             plugin_store: None,
             cache_dir: None,
             kubeconfig: PathBuf::from(client::ADMIN),
-            node_policy: Some(PathBuf::from("/etc/runner/policy.yaml")),
+            standing_policies: vec![PathBuf::from("/etc/runner/policy.yaml")],
             gate: Gate::default(),
             timeouts: Timeouts::default(),
             start_elsewhere: Duration::from_secs(30 * 60),
@@ -156,11 +150,6 @@ impl Defaults {
     pub fn get_program_name(&self) -> &str {
         let of_profile = self.profile.as_ref().and_then(|profile| profile.additions.program_name.as_deref());
         of_profile.unwrap_or(self.distribution.name())
-    }
-
-    /// Returns this node's policy, unless it certainly has none: one that cannot be read must not be passed over.
-    pub fn find_node_policy(&self) -> Option<PathBuf> {
-        find_policy(self.node_policy.as_ref()?)
     }
 
     /// Returns the state folder.

@@ -71,8 +71,10 @@ impl Defaults {
         let root = file.profile.root.as_ref().map_or(Path::new("/"), |root| &root.0);
         let below_root = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
         let additions = &file.additions;
-        if let Some(policy) = &additions.policy {
-            self.node_policy = Some(below_root(policy));
+        if let Some(policy) = additions.policy.as_deref().map(below_root)
+            && !self.standing_policies.contains(&policy)
+        {
+            self.standing_policies.insert(0, policy);
         }
         self.backup = additions.backup.clone().map(|backup| policy::Backup { folder: below_root(&backup.folder), ..backup });
         self.watch = additions.watch.clone();

@@ -40,7 +40,7 @@ impl Defaults {
             ("paths.manifests", self.manifests_dir.as_deref().map_or_else(kubelet, path)),
             ("paths.kubeconfig", path(&self.kubeconfig)),
             ("paths.etcd", path(&self.etcd)),
-            ("paths.policy", self.node_policy.as_deref().map_or_else(none, path)),
+            ("paths.policy", self.standing_policies.first().map_or_else(none, |file| path(file))),
             ("ports.peer", self.peer_port.to_string()),
             ("ports.client", self.client_port.to_string()),
             ("ports.metrics", self.metrics_url.clone()),

@@ -8,6 +8,7 @@ use runner_config::policy::{self, Backup, PolicyFile, Watch};
 use runner_core::change::Labels;
 use runner_core::pipeline::{Failure, FailurePolicy};
 use runner_core::requirement::AppliedPolicy;
+use runner_core::summary::StandingPolicy;
 use runner_core::terms::Word as _;
 use runner_core::{invisible, user_file};
 use runner_host::Told;
@@ -19,6 +20,7 @@ use super::policy_source::PolicySource;
 use super::profile_rules::Mandatory;
 use super::request::{PolicyRequest, is_policy};
 use super::resolver;
+use super::standing::Standing;
 use crate::defaults::Defaults;
 use crate::paths::is_same_file;
 use crate::setup::planned::RunLimits;
@@ -39,6 +41,7 @@ pub struct NodePolicy {
     pub watch: Watch,
     pub backups: Vec<Backup>,
     pub source: PolicySource,
+    pub standing: Option<StandingPolicy>,
     /// A sentence for each value of the command line that overrides the policy.
     pub overrides: Vec<String>,
     pub input: PluginInput,
@@ -67,26 +70,19 @@ impl PolicySource {
     /// Reads the files as they are now, without any flag.
     pub fn read(&self, defaults: &Defaults) -> Result<NodePolicy, Failure> {
         let request = PolicyRequest { store: self.store.clone(), ..PolicyRequest::default() };
-        request.read_files(&self.list_files(), self.clone(), Vec::new(), defaults)
+        request.read_files(&self.list_files(), self.clone(), defaults)
     }
 }
 
 impl PolicyRequest {
     /// Reads the profile's plugins, the policies and the further plugins, and applies the flags. Loads no component.
     pub fn read(&self, defaults: &Defaults) -> Result<NodePolicy, Failure> {
-        let mut overrides = Vec::new();
-        let source = self.choose_source(defaults, &mut overrides);
-        let files = if source.files.is_empty() { source.list_files() } else { source.files.clone() };
-        self.read_files(&files, source, overrides, defaults)
+        let source = self.choose_source(defaults);
+        self.read_files(&source.add_standing(source.files.clone()), source, defaults)
     }
 
-    fn read_files(
-        &self,
-        files: &[PathBuf],
-        source: PolicySource,
-        mut overrides: Vec<String>,
-        defaults: &Defaults,
-    ) -> Result<NodePolicy, Failure> {
+    fn read_files(&self, files: &[PathBuf], source: PolicySource, defaults: &Defaults) -> Result<NodePolicy, Failure> {
+        let mut overrides = Vec::new();
         let paths: Vec<_> = self.plugins.iter().filter(|path| !is_policy(path)).cloned().collect();
         let mut leave_out = |what: &str, failure: Failure| match self.override_reason.is_some() {
             // A mistake in a policy must not stand in the way in an emergency.
@@ -114,10 +110,13 @@ impl PolicyRequest {
         };
         let mut mandatory = Mandatory::of(defaults, store.as_ref())?;
         let (mut of_policies, mut applied, mut demanded) = (Vec::new(), Vec::new(), Vec::new());
+        let mut standing = Standing::default();
         for file in &policies {
             let read = mandatory.apply_policy(file, store.as_ref())?;
             read.unread.into_iter().try_for_each(|failure| leave_out("a plugin is left out", failure))?;
-            demanded.push([add_plugins(&mut of_policies, read.added, &read.id.name), read.mandatory].concat());
+            let added = add_plugins(&mut of_policies, read.added, &read.id.name);
+            standing.add(file, &added, &source, &defaults.distribution);
+            demanded.push([if standing.has(file) { Vec::new() } else { added }, read.mandatory].concat());
             applied.push(AppliedPolicy::new(read.id, file.path.clone()));
         }
         let mut plugins = mandatory.plugins.clone();
@@ -134,16 +133,26 @@ impl PolicyRequest {
         refuse_twins(&plugins)?;
         let without_policy = plugins.iter().skip(ruled).map(|plugin| plugin.name.clone()).collect();
         self.apply(&mut plugins, ruled, &mandatory, &mut overrides)?;
+        let is_overridden = self.override_reason.is_some();
+        if is_overridden {
+            plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        } else {
+            standing.restore_plugins(&mut plugins, &mut overrides);
+        }
         plugins.sort_by_key(|plugin| plugin.order);
 
-        if self.override_reason.is_some() {
-            plugins.iter_mut().for_each(ChosenPlugin::apply_override);
+        // Without a named policy, the first standing one has that role.
+        let further = policies.iter().skip(1).filter(|file| source.files.contains(&file.path));
+        let first = policies.first().map(|file| file.policy.spec.clone()).unwrap_or_default();
+        let mut spec = further.fold(first, |all, file| all.combine(&file.policy.spec, defaults.gate));
+        standing.fill_gaps(&mut spec);
+        let mut flags = self.clone();
+        if !is_overridden {
+            standing.tighten(&mut spec.gate, &mut overrides);
+            standing.tighten(&mut flags.spec.gate, &mut overrides);
         }
-
-        let mut specs = policies.iter().map(|file| &file.policy.spec);
-        let first = specs.next().cloned().unwrap_or_default();
-        let spec = specs.fold(first, |all, spec| all.combine(spec, defaults.gate));
-        let (limits, watch) = self.apply_flags(&spec, &policies, defaults, &mut overrides)?;
+        let (limits, mut watch) = flags.apply_flags(&spec, &policies, defaults, &mut overrides)?;
+        standing.add_exceptions(&mut watch);
         let mut backups: Vec<Backup> = Vec::new();
         for ((file, demanded), applied) in policies.iter().zip(&demanded).zip(&mut applied) {
             let own_spec = &file.policy.spec;
@@ -176,6 +185,7 @@ impl PolicyRequest {
             watch,
             backups,
             source,
+            standing: standing.describe(),
             overrides,
             input,
         })

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_config::grants::Grants;
-use runner_core::change::Triggers;
+use runner_core::change::{ChangeKind, Triggers};
 use runner_core::metrics::MetricQueries;
 use runner_core::pipeline::{Failure, FailurePolicy, Mode, Waiver};
-use runner_host::{Builtin, Embedded, Limits, PluginConfig, PluginSource, Role};
+use runner_host::{Builtin, Embedded, EntryTerms, Limits, PluginConfig, PluginSource, Role};
 use runner_supply::Resolved;
 use serde::{Deserialize, Serialize};
 
@@ -97,7 +97,7 @@ impl ChosenPlugin {
             None => None,
             Some(name) => Some(self.inside(name, program)?),
         };
-        Ok(PluginConfig {
+        let mut config = PluginConfig {
             path: self.path.clone(),
             embedded,
             name: self.name.clone(),
@@ -108,7 +108,26 @@ impl ChosenPlugin {
             digest: self.digest.clone(),
             mode: self.mode,
             waivers: Arc::from(self.waivers.as_slice()),
-        })
+            terms: EntryTerms::default(),
+        };
+        if self.resolve_triggers().guards_working_voters {
+            config.guard_removals();
+        }
+        Ok(config)
+    }
+
+    /// Returns when the plugin is asked and told. A profile's plugin judges a removal only if its `operations` say so.
+    pub fn resolve_triggers(&self) -> Triggers {
+        let is_about_newcomer = Builtin::find(&self.path).is_some_and(Builtin::is_about_newcomer);
+        let guards_working_voters = self.triggers.operations.is_none() && self.mandatory.is_none() && !is_about_newcomer;
+        Triggers { guards_working_voters, ..self.triggers.clone() }
+    }
+
+    /// Whether the plugin judges a change of this kind only if that removes a working voter.
+    pub fn is_guard(&self, change: ChangeKind, program: &Distribution) -> bool {
+        change == ChangeKind::Remove
+            && self.resolve_triggers().guards_working_voters
+            && self.has_role(Role::HealthCheck, program)
     }
 
     /// Returns the digest to which the plugin is pinned. The digest of an earlier release stands for the built-in plugin of the

@@ -19,5 +19,6 @@ pub mod resolver;
 pub mod rule_files;
 pub mod set;
 pub mod signed;
+mod standing;
 pub mod store;
 pub mod stored_set;

@@ -10,16 +10,15 @@ use serde::{Deserialize, Serialize};
 
 use super::chosen_plugin::ChosenPlugin;
 use super::store::StoreFolder;
-use crate::defaults::find_policy;
 use crate::paths::is_same_file;
 
-/// The files that a run was given, or else the place of the node's policy. The journal keeps it.
+/// The files that a run was given, and the places of the node's standing policies. The journal keeps it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PolicySource {
     pub files: Vec<PathBuf>,
-    /// Where the node's policy is or would be, unless other files take its place.
-    pub node_policy: Option<PathBuf>,
+    /// Where the node's standing policies are or would be.
+    pub standing: Vec<PathBuf>,
     pub store: StoreFolder,
     /// The name of a cluster of a list, whose backups have a folder of their own.
     #[serde(skip)]
@@ -49,10 +48,26 @@ impl PolicySource {
             Err(error) => error.kind() == std::io::ErrorKind::NotFound,
         };
         let given = self.files.iter().filter(|path| !path.starts_with("/dev") || path.starts_with("/dev/shm"));
-        let mut files: Vec<_> = given.filter(|path| !is_gone(path)).cloned().collect();
-        let of_node = self.node_policy.as_deref().and_then(find_policy);
-        files.extend(of_node.filter(|of_node| !self.files.iter().any(|file| is_same_file(file, of_node))));
+        self.add_standing(given.filter(|path| !is_gone(path)).cloned().collect())
+    }
+
+    /// Returns these files, and after them the standing ones that are not among them.
+    pub(super) fn add_standing(&self, mut files: Vec<PathBuf>) -> Vec<PathBuf> {
+        for standing in self.list_standing() {
+            if !files.iter().any(|file| is_same_file(file, &standing)) {
+                files.push(standing);
+            }
+        }
         files
+    }
+
+    /// Returns the standing files, also with the ending `.yml`, unless they certainly do not exist. One that cannot be read must not
+    /// be passed over.
+    pub fn list_standing(&self) -> Vec<PathBuf> {
+        let is_absent =
+            |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+        let places = self.standing.iter().flat_map(|path| [path.clone(), path.with_extension("yml")]);
+        places.filter(|path| !is_absent(path)).collect()
     }
 
     pub fn take_stamp(&self) -> Stamp {

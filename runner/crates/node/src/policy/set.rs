@@ -69,9 +69,9 @@ impl Sources {
 
     fn replace_own(&mut self, mut today: NodePolicy) -> Result<(), Failure> {
         // An editor or a deployment may have moved the file away for a moment.
-        if let (Some(gone), []) = (self.own.policies.first(), &today.policies[..]) {
+        if let Some(gone) = self.own.policies.iter().find(|old| today.policies.iter().all(|new| new.file != old.file)) {
             return Err(Failure::bad_input(format!("{} is gone", gone.file.display()))
-                .hint("put it back; or restart the watcher, which then runs without a policy"));
+                .hint("put it back; or restart the watcher, which then runs without that policy"));
         }
         today.input.told = self.own.input.told.clone();
         self.stamp.clone_from(&today.source.stamp);

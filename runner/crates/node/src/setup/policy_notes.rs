@@ -45,7 +45,7 @@ impl RunConfig {
     /// Returns the plugins that judge other changes, but not this one.
     pub(crate) fn list_skipped(&self, change: ChangeKind, program: &Distribution) -> Vec<&ChosenPlugin> {
         let is_skipped = |plugin: &&ChosenPlugin| match (plugin.triggers.is_asked_about(change), change) {
-            (false, _) => plugin.is_judge(program),
+            (false, _) => plugin.is_judge(program) && !plugin.is_guard(change, program),
             // A removal asks only the health checks.
             (true, ChangeKind::Remove) => plugin.is_judge(program) && !plugin.has_role(Role::HealthCheck, program),
             (true, _) => false,
@@ -93,7 +93,10 @@ fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
     let (severity, why) = match &plugin.triggers.operations {
         Some(operations) if !operations.contains(&change) => (Severity::Info, format!("its `operations` lack `{change}`")),
         Some(_) => (Severity::Warning, "it judges only a promotion".to_owned()),
-        None => (Severity::Warning, format!("a plugin judges a removal only if its `operations` have `{change}`")),
+        None if plugin.mandatory.is_some() => {
+            (Severity::Info, format!("the profile gives it no `operations` with `{change}`"))
+        }
+        None => (Severity::Info, "it judges only a member that joins".to_owned()),
     };
     Finding::new(severity, "not-judged", format!("{name} is not asked about this change: {why}"))
 }

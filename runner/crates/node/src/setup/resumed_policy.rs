@@ -28,8 +28,7 @@ pub fn apply(given: GivenPolicy, config: &mut RunConfig, state: &JournalState, d
             source.files.push(file);
         }
     }
-    // runner prints `runner resume`, and no printed command displaces the node's policy.
-    source.node_policy.clone_from(&defaults.node_policy);
+    source.standing.clone_from(&defaults.standing_policies);
     if note_components(&mut config.plugins) {
         config.policies.clear();
     }

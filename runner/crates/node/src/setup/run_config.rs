@@ -12,6 +12,7 @@ use runner_core::pipeline::{
 };
 use runner_core::requirement::AppliedPolicy;
 use runner_core::runner;
+use runner_core::summary::StandingPolicy;
 use runner_core::workflow::{Workflow, chain_backups};
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_host::Recorder;
@@ -68,6 +69,9 @@ pub struct RunConfig {
     /// Where the policies are read again. Earlier releases did not keep it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub policy_source: Option<PolicySource>,
+    /// The node's standing policy, for the cluster's history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standing_policy: Option<StandingPolicy>,
     /// A sentence for each value of the command line that overrides the policy, for reports.
     #[serde(default)]
     pub overrides: Vec<String>,
@@ -134,6 +138,7 @@ impl RunConfig {
             policy: None,
             policies: Vec::new(),
             policy_source: None,
+            standing_policy: None,
             overrides: Vec::new(),
             kubeconfig: None,
             profile: None,
@@ -252,6 +257,8 @@ impl RunConfig {
         let mut settings = self.make_settings();
         let skipped = self.list_skipped(change, &defaults.distribution);
         settings.summary.skipped_plugins = skipped.into_iter().map(|plugin| plugin.name.clone()).collect();
+        let guards = self.plugins.iter().filter(|plugin| plugin.is_guard(change, &defaults.distribution));
+        settings.summary.guarding_plugins = guards.map(|plugin| plugin.name.clone()).collect();
         let plugins = self.load_plugins(place.clone(), &defaults.distribution)?.with_settings(settings);
         let (policy, monitors) = split_by_mode(&plugins);
         let policy_feed = Arc::new(RunPolicies::new(self.clone(), plan, change, place, defaults.clone()));
@@ -361,6 +368,7 @@ pub fn run_config(
         policy: name_policies(&chosen.policies),
         policies: chosen.policies,
         policy_source: Some(chosen.source),
+        standing_policy: chosen.standing,
         overrides: chosen.overrides,
         kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
         endpoint_check: Some(EndpointCheck::new(kubernetes.as_ref())),

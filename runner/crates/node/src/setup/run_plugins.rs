@@ -71,13 +71,16 @@ impl RunConfig {
         let given = &self.plugin_input;
         let read_nodes = || Arc::new(NodeReader::new(self.kubeconfig.clone())) as Arc<dyn NodeSource>;
         settings.summary.policies.clone_from(&self.policies);
+        settings.summary.standing_policy.clone_from(&self.standing_policy);
+        settings.summary.lacks_standing_policy =
+            self.policy_source.as_ref().is_some_and(|it| !it.standing.is_empty() && it.list_standing().is_empty());
         settings.input = PolicyInput {
             labels: given.labels.clone(),
             override_reason: given.override_reason.clone(),
             nodes: given.reads_nodes.then(read_nodes),
             own_node: self.kubernetes.as_ref().map(|kubernetes| kubernetes.node.clone()),
         };
-        settings.triggers = self.plugins.iter().map(|plugin| (plugin.name.clone(), plugin.triggers.clone())).collect();
+        settings.triggers = self.plugins.iter().map(|plugin| (plugin.name.clone(), plugin.resolve_triggers())).collect();
         let measuring = self.plugins.iter().filter(|plugin| !plugin.metrics.is_empty());
         settings.metrics = measuring.map(|plugin| (plugin.name.clone(), plugin.metrics.clone())).collect();
         settings.told = Arc::clone(&given.told);

@@ -46,6 +46,7 @@ impl RunPolicies {
             watch: Default::default(),
             backups: config.backup.iter().chain(&config.more_backups).cloned().collect(),
             source: config.policy_source.clone().unwrap_or_default(),
+            standing: config.standing_policy.clone(),
             overrides: Vec::new(),
             input: config.plugin_input.clone(),
         };

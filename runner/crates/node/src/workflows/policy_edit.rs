@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use runner_core::cluster::{Cluster as _, ClusterError, MemberList, Reason, View};
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite, LIFTED_OUTCOME};
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Outcome, observe_led};
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
@@ -41,7 +41,7 @@ impl PolicyChange {
         let (outcome, (old, new)) = match stored.0 != stored.1 {
             true => (if stored.1.len() < stored.0.len() { "deleted" } else { "stored" }, stored),
             false if required.0 == required.1 => return None,
-            false => (if required.1.is_empty() { "lifted" } else { "required" }, required),
+            false => (if required.1.is_empty() { LIFTED_OUTCOME } else { "required" }, required),
         };
         let subtract =
             |all: &[PolicyId], others: &[PolicyId]| all.iter().filter(|it| !others.contains(it)).cloned().collect();
@@ -110,8 +110,32 @@ impl PolicyEditor {
         .await
     }
 
+    /// Ends the requirement, and the need for a standing policy.
     pub async fn lift(&mut self) -> Result<(), Failure> {
-        self.commit(Some(Requirement::KEY.as_bytes()), PolicyKeys::without_required).await
+        self.commit(Some(Requirement::KEY.as_bytes()), PolicyKeys::without_required).await?;
+        if self.change.is_some() {
+            return Ok(());
+        }
+        let explain = |error| Failure::cluster("cannot change the cluster's history", &error);
+        for _ in 0..MAX_ATTEMPTS {
+            let before = self.client.read_history(&self.endpoint, ClusterHistory::MAX_KEYS).await.map_err(explain)?;
+            let change = PolicyChange { outcome: LIFTED_OUTCOME, added: Vec::new(), ended: Vec::new() };
+            let mut after = before.clone();
+            if before.find_binding().is_some() {
+                after.append(change.to_entry(&self.view.list()));
+            }
+            let Some(write) = before.plan_write(&after) else { return Ok(()) };
+            if self.client.write_history(&self.endpoint, &write).await.map_err(explain)?.is_some() {
+                self.change = Some(change);
+                return Ok(());
+            }
+        }
+        Err(Failure::new(Outcome::Overtaken, "others keep changing the cluster's history").hint("run the command again"))
+    }
+
+    /// Whether this editor has changed anything.
+    pub fn has_changed(&self) -> bool {
+        self.change.is_some()
     }
 
     /// Returns the change as a run for notifiers, with the policies that have come, or else with those that have gone.

@@ -10,6 +10,7 @@ use runner_report::{ColorChoice, Printer};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 
+use crate::cli::invocation::active_profile::DEMO_VARIABLE;
 use crate::cli::invocation::context::{Context, Output};
 
 /// Whether the user sees a command's messages.
@@ -70,7 +71,7 @@ impl Children {
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(foreign)) {
             command.env_remove(name);
         }
-        command.env("RUNNER_CACHE_DIR", &self.cache);
+        command.env("RUNNER_CACHE_DIR", &self.cache).env(DEMO_VARIABLE, "1");
         let mut child = command.spawn().map_err(cannot)?;
         let pid = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
         let tell = || {

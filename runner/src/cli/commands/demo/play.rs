@@ -164,14 +164,6 @@ impl<'a> Play<'a> {
         args.extend(["--endpoints".into(), others.map(Node::client_url).collect::<Vec<_>>().join(",").into()]);
         // The demo must not use this machine's own Kubernetes.
         args.extend(["--kubernetes".into(), "off".into()]);
-        // Nor this node's policy, whose notifiers would tell real people.
-        if self.context.defaults.find_node_policy().is_some() {
-            let path = self.stage.folder().join("policy.yaml");
-            let empty = "apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {name: demo}\nspec: {}\n";
-            std::fs::write(&path, empty)
-                .map_err(|error| Failure::new(Outcome::RolledBack, format!("cannot write {}: {error}", path.display())))?;
-            args.extend(["--policy".into(), path.into()]);
-        }
         args.extend(self.list_plugin_arguments(plot));
         // Discards what was counted before this join.
         self.writer.as_ref().map(Writer::stretch);

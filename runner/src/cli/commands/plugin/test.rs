@@ -170,7 +170,9 @@ fn explain_unasked(entry: &policy::Plugin, scenario: &Scenario, plugin: &Standal
     let operation = scenario.change.as_ref().map(|change| change.operation).unwrap_or_default();
     let is_judge = plugin.roles().iter().any(|role| *role != Role::Notifier);
     let is_question = scenario.expect.problems.is_none() && scenario.events.is_none();
-    (is_judge && is_question && !entry.triggers().is_asked_about(operation)).then(|| {
+    let is_lost = scenario.change.as_ref().is_some_and(|change| change.leaving_is_lost == Some(true));
+    let is_asked = entry.triggers().is_asked_about(operation) || (entry.operations.is_none() && !is_lost);
+    (is_judge && is_question && !is_asked).then(|| {
         format!("a real run would not ask it about this change: add `{operation}` to its `operations` in the policy")
     })
 }

@@ -24,7 +24,7 @@ pub(in crate::cli) struct Args {
     /// Accept these policies beside those that are accepted already, also if the cluster has had them before
     #[arg(long, requires = "files")]
     add: bool,
-    /// Require no policy any more
+    /// Require no policy any more, also not the policy file under which earlier changes ran
     #[arg(long, conflicts_with = "files")]
     lift: bool,
     /// Do not ask before a policy takes the place of the accepted ones
@@ -87,7 +87,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let status = OwnPolicy::read(&args.store, defaults).judge(&editor.keys)?;
     let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
-    show(context, &text, &json!({ "requirement": status, "changed": before != after }));
+    show(context, &text, &json!({ "requirement": status, "changed": before != after || editor.has_changed() }));
     notify(inquiry, &editor, &editor.keys, context).await;
     Ok(ExitStatus::Success)
 }

@@ -83,10 +83,10 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
         let mut components: BTreeMap<PathBuf, StandalonePlugin> = BTreeMap::new();
         let load = |(plugin, config): (ChosenPlugin, PluginConfig)| {
             let component = match components.entry(config.path.clone()) {
-                Entry::Occupied(loaded) => loaded.get().with_name(&config.name),
-                Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?).with_name(&config.name),
+                Entry::Occupied(loaded) => loaded.get().for_entry(&config),
+                Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?).for_entry(&config),
             };
-            Ok(PolicyPlugin::new(component, config, plugin.triggers, plugin.mandatory.is_some())
+            Ok(PolicyPlugin::new(component, config, plugin.resolve_triggers(), plugin.mandatory.is_some())
                 .with_metrics(plugin.metrics))
         };
         chosen.into_iter().zip(configs).map(load).collect()

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, eventually};
 
+mod adding_up;
 mod facts;
 mod freshness;
 mod history;

@@ -7,6 +7,7 @@ use super::{FREEZE, SUMMARY, assert_says, make_command, run, show, write_policy}
 const KEEP_VOTERS: &str = r#"
   - name: keep
     source: builtin:cel-rules
+    operations: [join, replace, promote]
     settings: {checks: [{code: stay, expression: 'change.operation != "remove"'}]}"#;
 
 async fn run_offline(line: &[&str]) -> Finished {

@@ -7,7 +7,7 @@ use runner_harness::{SOON, Scratch, Stage, Tls, newest, processes_of, spawn_runn
 
 use super::{FREEZE, run, show, start, write_policy};
 
-fn write_profile(scratch: &Scratch, rest: &str) -> PathBuf {
+pub(super) fn write_profile(scratch: &Scratch, rest: &str) -> PathBuf {
     let path = scratch.write("profile.toml", format!("apiVersion = 'runner.dev/v1alpha1'\nname = 'acme'\n{rest}"));
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
     path

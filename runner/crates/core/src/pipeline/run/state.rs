@@ -29,6 +29,10 @@ pub(in crate::pipeline) struct CheckState {
     pub is_redundant: bool,
     /// Whether they are for a worker, which brings no member.
     pub is_for_worker: bool,
+    /// Whether the cluster shows the change to be a repair, or `None` if nothing has needed to know that.
+    pub is_urgent: Option<bool>,
+    /// Whether the run has looked for the standing policy of earlier changes.
+    pub has_sought_standing_policy: bool,
     /// The labels of the Nodes that were asked for, by name.
     pub node_labels: BTreeMap<String, Labels>,
     /// When the policy's health checks last answered, or `None` if one has yet to be asked.

@@ -33,6 +33,7 @@ mod prove_node;
 mod remove;
 mod replace;
 mod seeded;
+mod standing_policy;
 mod start_member;
 mod stored_policies;
 mod sync;

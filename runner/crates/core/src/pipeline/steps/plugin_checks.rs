@@ -31,16 +31,16 @@ pub(super) struct Answers {
 pub(super) fn ask(run: &mut Run, view: &View) -> impl Future<Output = Answers> + use<> {
     let kind = run.workflow.change_kind();
     let is_needed = run.is_judged(view);
-    let is_urgent = policy::is_overridden(run) || is_repair(run, view);
+    let can_wait = !policy::is_overridden(run) && !may_be_needed(run, view);
     let (view, newcomer) = describe_question(run, view);
     let is_asked = |engine: &&Arc<dyn PolicyEngine>| is_needed && engine.is_asked_about(kind);
     let monitors = run.monitors().filter(is_asked).map(Arc::clone).collect();
     run.reports.monitored.ask_checks(monitors, &view, &newcomer);
 
     // A plugin without a say stops only a change that can wait, and only if the run began with that plugin.
-    let mut engines = vec![(Arc::clone(&run.services.policy), !is_urgent)];
+    let mut engines = vec![(Arc::clone(&run.services.policy), can_wait)];
     engines.extend(run.rules.judges.iter().map(|engine| (Arc::clone(engine), false)));
-    engines.extend(run.monitors().map(|engine| (Arc::clone(engine), !is_urgent)));
+    engines.extend(run.monitors().map(|engine| (Arc::clone(engine), can_wait)));
     let judges: Vec<_> = run.judges().filter(is_asked).map(Arc::clone).collect();
     async move {
         let (mut stopping, mut left_out): (Vec<Problem>, Vec<Problem>) = (Vec::new(), Vec::new());
@@ -61,7 +61,7 @@ pub(super) fn ask(run: &mut Run, view: &View) -> impl Future<Output = Answers> +
 }
 
 /// Whether the cluster may need this change. Only a join into a cluster that lacks no voter can always wait.
-fn is_repair(run: &Run, view: &View) -> bool {
+fn may_be_needed(run: &Run, view: &View) -> bool {
     let voters = view.voters().count();
     run.workflow.change_kind() != ChangeKind::Join || voters < MIN_TOLERANT_VOTERS || voters.is_multiple_of(2)
 }

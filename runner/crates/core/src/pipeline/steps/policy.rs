@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::{Sync, check, plugin_checks, stored_policies};
+use super::{Sync, check, plugin_checks, standing_policy, stored_policies};
 use crate::Problem;
 use crate::change::InitiatorKind;
 use crate::cluster::{MemberId, View};
@@ -19,7 +19,7 @@ use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
 use crate::pipeline::step::Action as _;
-use crate::pipeline::{Failure, Refreshed, backup, history, recent_history};
+use crate::pipeline::{Failure, Refreshed, backup, history, recent_history, repair};
 use crate::refusal::Code;
 
 /// How long the health checks' answers count as fresh.
@@ -101,6 +101,9 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     for refusal in refusals {
         refuse(run, refusal)?;
     }
+    if is_judged && let Some(refusal) = standing_policy::find_objection(run, view).await? {
+        refuse_unless_urgent(run, view, refusal).await?;
+    }
     Ok(has_changed)
 }
 
@@ -163,6 +166,15 @@ fn refuse(run: &mut Run, refusal: Failure) -> Result<(), Failure> {
         return Ok(());
     }
     Err(failure)
+}
+
+/// Does the same, but lets a repair go on with a warning.
+pub(super) async fn refuse_unless_urgent(run: &mut Run, view: &View, refusal: Failure) -> Result<(), Failure> {
+    if repair::is_urgent(run, view).await {
+        warn_once(run, refusal.name_code(), &format!("{}; a repair or a resumed run goes on all the same", refusal.message));
+        return Ok(());
+    }
+    refuse(run, refusal)
 }
 
 pub(super) fn offer_override(run: &Run, failure: Failure) -> Failure {

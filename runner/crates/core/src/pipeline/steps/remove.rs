@@ -6,18 +6,18 @@ use super::{plugin_checks, policy};
 use crate::change::Notice;
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
-use crate::pipeline::describe::describe_change;
+use crate::pipeline::describe::{describe_change, publish};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::RemovalCondition;
 use crate::pipeline::removal::{Removal, While, check_removal, locked};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Interrupt, Services, backup, departure, notices};
+use crate::pipeline::{Failure, Interrupt, Services, backup, departure, notices, repair};
 use crate::runner;
 use crate::terms::{Outcome, Step};
 
-/// Checks that this member can leave, and asks the health checks that a policy names for removals.
+/// Checks that this member can leave, and asks the health checks that judge its removal.
 pub(in crate::pipeline) struct CheckRemoval<'a>(pub(in crate::pipeline) &'a Member);
 
 /// Takes the join lock, and removes the member.
@@ -54,6 +54,9 @@ impl Action for CheckRemoval<'_> {
         }
         backup::preflight(run, &view).await?;
 
+        // Which plugins are asked depends on this.
+        let is_urgent = repair::is_urgent(run, &view).await;
+        publish(run, Some(&view));
         policy::admit(run, &view).await?;
         describe_change(run, &view).await?;
         let asked = plugin_checks::ask(run, &view);
@@ -67,6 +70,9 @@ impl Action for CheckRemoval<'_> {
                 runner!("status").mentioned(),
                 runner!("replace {}", member.id).elsewhere()
             )),
+            Outcome::PluginFailed if !is_urgent => {
+                failure.hint("if that plugin is not meant for removals, give it `operations: [join, replace, promote]`")
+            }
             _ => failure,
         })?;
         notices::send(run, Notice::ChangeStarted);

@@ -1,0 +1,105 @@
+//! Asks a plugin to judge a change, on the terms of its entry in the policy. Runs and tests of a policy share this.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use runner_config::capabilities::HostResponse;
+use runner_core::change::{Change, ChangeKind};
+use runner_core::cluster::{MemberId, View};
+use runner_core::pipeline::{FaultKind, Finding, Newcomer};
+
+use super::bindings::exports::runner::plugin::health_check;
+use super::call::Called;
+use super::load::Plugin;
+use super::record::{Exchange, Question};
+use super::roles::health_check_role;
+use super::state::Subject;
+
+/// What a policy's entry says about its plugin's answers.
+#[derive(Clone, Debug, Default)]
+pub struct EntryTerms {
+    pub(crate) in_removal: InRemoval,
+}
+
+/// How a health check is asked about a removal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum InRemoval {
+    #[default]
+    AsUsual,
+    /// What is wrong with the member that leaves is no reason to keep it.
+    WithoutLeavingMember,
+    /// The plugin is skipped if it fails only because no member joins.
+    MayLackNewcomer,
+}
+
+impl Plugin {
+    /// Asks the health check.
+    pub(super) async fn check(
+        &self,
+        role: health_check::GuestIndices,
+        subject: Subject,
+        mut view: Arc<View>,
+        newcomer: Arc<Newcomer>,
+    ) -> Called<Vec<Finding>> {
+        let removal = subject.change.clone().filter(|change| change.operation == ChangeKind::Remove);
+        let leaving = removal.as_ref().and_then(|change| change.leaving.as_ref()?.id);
+        if let (InRemoval::WithoutLeavingMember, Some(id)) = (self.terms.in_removal, leaving) {
+            view = Arc::new(leave_out(&view, id));
+        }
+        let mut called = self.call_check(role.clone(), subject.clone(), view.clone(), newcomer).await;
+
+        // The plugin itself shows what it lacks: it is asked once more, with the member that leaves as the newcomer.
+        if let (InRemoval::MayLackNewcomer, Some(change), Err(fault)) = (self.terms.in_removal, removal, &called.result)
+            && matches!(fault.kind, FaultKind::Error | FaultKind::Trap)
+            && !called.trace.asked.iter().any(may_pass_next_time)
+            && let Some(newcomer) = leaving.and_then(|id| describe_as_newcomer(&view, id))
+        {
+            let change = Change { joining: change.leaving.clone(), ..Change::clone(&change) };
+            let subject = Subject { change: Some(Arc::new(change)), ..subject };
+            if self.call_check(role, subject, view, Arc::new(newcomer)).await.result.is_ok() {
+                let message = format!("it needs a newcomer, so it does not judge this removal: {}", fault.message);
+                let remedy = "give it `operations: [join, replace, promote]`, or make it work without a newcomer";
+                called.result = Ok(vec![Finding::warning("not-judged", message).with_remedy(remedy)]);
+            }
+        }
+        called
+    }
+
+    async fn call_check(
+        &self,
+        role: health_check::GuestIndices,
+        subject: Subject,
+        view: Arc<View>,
+        newcomer: Arc<Newcomer>,
+    ) -> Called<Vec<Finding>> {
+        let question = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
+        self.callee.put(question, subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await
+    }
+}
+
+/// Returns the cluster as it will be. A leader hands over before it leaves.
+fn leave_out(view: &View, id: MemberId) -> View {
+    let mut view = view.clone();
+    view.members.retain(|seen| seen.member.id != id);
+    if view.leader == Some(id) {
+        let successor = view.voters().find(|seen| seen.healthy()).map(|seen| seen.member.id);
+        view.leader = successor;
+    }
+    view
+}
+
+fn describe_as_newcomer(view: &View, id: MemberId) -> Option<Newcomer> {
+    let seen = view.get(id)?;
+    let version = seen.status.as_ref().ok().map(|status| status.version.clone());
+    let member = seen.member.clone();
+    Some(Newcomer { name: member.name, peer_urls: member.peer_urls, client_urls: member.client_urls, version })
+}
+
+/// Whether a request has failed for a passing reason, so that a second call proves nothing.
+fn may_pass_next_time(exchange: &Exchange) -> bool {
+    match &exchange.answer {
+        Ok(HostResponse::Http(response)) => response.status == 429 || response.status >= 500,
+        Ok(_) => false,
+        Err(error) => error.kind != "invalid",
+    }
+}
