@@ -112,17 +112,14 @@ impl HealthCheck for Cel {
                 member: None,
             });
         }
-        // A rule that is certainly broken counts, whatever another one needs to know.
-        match unknown {
-            Some(error) if findings.iter().all(|finding| finding.severity != Severity::Error) => Err(error.into()),
-            _ => Ok(findings),
-        }
+        rule_facts::conclude_check(findings, unknown.map(|error| error.to_string()))
     }
 }
 
 impl Promotion for Cel {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
         let scope = Scope::new(self, &Facts::for_promotion(cluster, candidate, window))?;
+        let mut failure = None;
         for criterion in &self.promotion {
             let (reason, least_ms) = match criterion.rule().judge(&scope) {
                 Ok(None) => continue,
@@ -133,13 +130,17 @@ impl Promotion for Cel {
                 Err(error) if scope.has_fetched() => (error.to_string(), None),
                 // A member that misses one request answers the next.
                 Err(Unjudged::Unknown(text) | Unjudged::NoNewcomer(text)) => return Ok(Verdict::wait(text)),
-                Err(error) => return Err(error.into()),
+                // A policy can ignore a failure, so that must not hide what a later rule says.
+                Err(error) => {
+                    failure = failure.or(Some(error));
+                    continue;
+                }
             };
             // The requests of earlier rules count, too: the next call repeats them.
             let least_ms = least_ms.or(scope.has_fetched().then_some(MIN_POLL_INTERVAL_MS));
             return Ok(Verdict::Wait { reason, retry_after_ms: criterion.retry_after_ms.max(least_ms) });
         }
-        Ok(Verdict::Approve)
+        failure.map_or(Ok(Verdict::Approve), |error| Err(error.into()))
     }
 }
 

@@ -16,11 +16,28 @@ pub mod units;
 /// stay quick with that.
 const MAX_SAMPLES: u32 = 200;
 
-/// How the message of a problem begins with which a run still loads the plugin. The host looks for it.
+/// How the message of a problem begins with which a repair still uses the plugin. The host looks for it.
 pub const MISTAKE_PREFIX: &str = "a mistake: ";
+
+/// The same for a rule that may be right after all. A run and a check only warn of it.
+pub const DOUBT_PREFIX: &str = "a doubt: ";
 
 /// The most mistakes that a plugin reports. The host does not load a plugin that returns more problems than its limit.
 pub const MAX_MISTAKES: usize = 20;
+
+/// Returns a check's findings, or the failure of one of its rules. A policy can ignore a failure, so that must not hide a refusal.
+///
+/// # Errors
+///
+/// Returns the failure unless a finding refuses.
+pub fn conclude_check(mut findings: Vec<Finding>, failure: Option<String>) -> Result<Vec<Finding>> {
+    match failure {
+        Some(why) if findings.iter().all(|finding| finding.severity != Severity::Error) => return Err(Error::new(why)),
+        Some(why) => findings.push(Finding::warning("rule-failed", why)),
+        None => {}
+    }
+    Ok(findings)
+}
 
 /// Everything that a rule can name, apart from the [`history`]. [`schema`] declares it.
 #[derive(Debug, Serialize)]

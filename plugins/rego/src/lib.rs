@@ -1,6 +1,8 @@
 #![doc = include_str!("../README.md")]
 #![cfg(target_family = "wasm")]
 
+use std::ops::Range;
+
 use rule_facts::Facts;
 use runner_plugin::change;
 use runner_plugin::prelude::*;
@@ -21,7 +23,7 @@ mod rules;
 mod syntax;
 
 /// The rules.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Rego {
     modules: Vec<Module>,
@@ -31,7 +33,7 @@ pub struct Rego {
     skip_newcomer_rules: bool,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(untagged, expecting = "the text of a module")]
 enum Module {
     Text(String),
@@ -55,10 +57,17 @@ impl Module {
         let (Self::Text(text) | Self::File { text, .. }) = self;
         text
     }
+
+    /// Overwrites these bytes with spaces, so that everything else keeps its place.
+    fn blank(&mut self, place: Range<usize>) {
+        let (Self::Text(text) | Self::File { text, .. }) = self;
+        let spaces: String = text[place.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect();
+        text.replace_range(place, &spaces);
+    }
 }
 
 /// The syntax of the modules.
-#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 enum RegoVersion {
     V0,
@@ -77,40 +86,49 @@ impl HealthCheck for Rego {
     fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
         let is_removal = change::current().is_some_and(|change| change.operation == "remove");
         negations::skip_newcomer_rules(self.skip_newcomer_rules && is_removal);
-        let mut policy = self.prepare(&Facts::for_check(cluster, newcomer))?;
-        let mut findings = Vec::new();
+        let facts = Facts::for_check(cluster, newcomer);
+        let mut policy = self.prepare(&facts)?;
+        let (mut findings, mut failure) = (Vec::new(), None);
         for (kind, severity) in
             [(RuleKind::Deny, Severity::Error), (RuleKind::Violation, Severity::Error), (RuleKind::Warn, Severity::Warning)]
         {
-            let objections = policy.evaluate(kind);
-            match metrics::take_unknown() {
-                Some(why) if kind == RuleKind::Warn => log::warn(why),
-                Some(why) => return Err(Error::new(why)),
-                None => findings.extend(objections?.into_iter().map(|objection| objection.into_finding(severity))),
-            }
+            let objections = match (policy.evaluate(kind).map_err(|error| error.to_string()), metrics::take_unknown()) {
+                (_, Some(why)) if kind == RuleKind::Warn => {
+                    log::warn(why);
+                    Vec::new()
+                }
+                (_, Some(why)) | (Err(why), None) => {
+                    failure = failure.or(Some(why));
+                    policy.salvage(kind, &facts)
+                }
+                (Ok(objections), None) => objections,
+            };
+            findings.extend(objections.into_iter().map(|objection| objection.into_finding(severity)));
         }
-        Ok(findings)
+        rule_facts::conclude_check(findings, failure)
     }
 }
 
 impl Promotion for Rego {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
-        let mut policy = self.prepare(&Facts::for_promotion(cluster, candidate, window))?;
-        // The next reading may have the metric, so the learner waits, whatever the rules have made of its absence.
-        let rejections = policy.evaluate(RuleKind::Reject);
-        if let Some(why) = metrics::take_unknown() {
-            return Ok(Verdict::wait(why));
+        let facts = Facts::for_promotion(cluster, candidate, window);
+        let mut policy = self.prepare(&facts)?;
+        let mut failure = None;
+        for kind in [RuleKind::Reject, RuleKind::Wait] {
+            let objections = match (policy.evaluate(kind), metrics::take_unknown()) {
+                // The next reading may have the metric, so the learner waits, whatever the rules have made of its absence.
+                (_, Some(why)) => return Ok(Verdict::wait(why)),
+                (Ok(objections), None) => objections,
+                (Err(error), None) => {
+                    failure = failure.or(Some(error));
+                    policy.salvage(kind, &facts)
+                }
+            };
+            let Some(reason) = objection::join_messages(&objections) else { continue };
+            let retry_after_ms = objections.iter().filter_map(|objection| objection.retry_after_ms).max();
+            return Ok(if kind == RuleKind::Reject { Verdict::reject(reason) } else { Verdict::Wait { reason, retry_after_ms } });
         }
-        if let Some(reason) = objection::join_messages(&rejections?) {
-            return Ok(Verdict::reject(reason));
-        }
-        let waits = policy.evaluate(RuleKind::Wait);
-        if let Some(why) = metrics::take_unknown() {
-            return Ok(Verdict::wait(why));
-        }
-        let waits = waits?;
-        let retry_after_ms = waits.iter().filter_map(|objection| objection.retry_after_ms).max();
-        Ok(objection::join_messages(&waits).map_or(Verdict::Approve, |reason| Verdict::Wait { reason, retry_after_ms }))
+        failure.map_or(Ok(Verdict::Approve), Err)
     }
 }
 

@@ -1,10 +1,12 @@
 //! The modules in the interpreter, and the rules of their package that runner asks for.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use jiff::Timestamp;
 use regorus::Engine;
-use rule_facts::{Facts, MISTAKE_PREFIX};
+use regorus::unstable::{Ref, Rule};
+use rule_facts::Facts;
 use runner_plugin::prelude::*;
 use serde_json::Value;
 
@@ -124,10 +126,10 @@ impl<'a> Policy<'a> {
 
     /// Finds the rules that are valid, and cannot do what their author means.
     pub(crate) fn find_mistakes(&mut self) -> Vec<Problem> {
-        let mark = |Problem { path, message }| Problem::new(path, format!("{MISTAKE_PREFIX}{message}"));
+        let mark = |prefix, Problem { path, message }| Problem::new(path, format!("{prefix}{message}"));
         let asked = self.rules.iter().map(|rule| rule[0].as_str()).collect();
         let findings = check::examine(self.engine.get_modules(), &self.package, &asked, &self.settings.data);
-        findings.describe().iter().map(|mistake| mark(locate("modules", mistake))).collect()
+        findings.describe().iter().map(|(prefix, found)| mark(prefix, locate("modules", found))).collect()
     }
 
     pub(crate) fn set_input(&mut self, facts: &Facts) -> Result<()> {
@@ -141,6 +143,42 @@ impl<'a> Policy<'a> {
         }
         self.engine.set_input(input.into());
         Ok(())
+    }
+
+    /// Returns the results of each definition of this kind that works by itself. One error ends the evaluation of all of them, and
+    /// a policy can ignore that failure.
+    pub(crate) fn salvage(&self, kind: RuleKind, facts: &Facts) -> Vec<Objection> {
+        let mut objections = Vec::new();
+        for rule in self.rules.iter().filter(|parts| RuleKind::of(&parts[0]) == Some(kind)) {
+            let definitions = self.list_definitions(rule);
+            for kept in &definitions {
+                let mut settings = self.settings.clone();
+                for (module, place) in definitions.iter().filter(|other| *other != kept) {
+                    settings.modules[*module].blank(place.clone());
+                }
+                let Ok(mut alone) = settings.prepare(facts) else { continue };
+                alone.rules.retain(|other| other == rule);
+                let found = alone.evaluate(kind);
+                if metrics::take_unknown().is_none() {
+                    objections.extend(found.unwrap_or_default());
+                }
+            }
+        }
+        objections
+    }
+
+    /// Lists the modules and the bytes of a rule's definitions, apart from its default.
+    fn list_definitions(&self, rule: &[String]) -> Vec<(usize, Range<usize>)> {
+        let mut definitions = Vec::new();
+        for (index, module) in self.engine.get_modules().iter().enumerate() {
+            if syntax::read_path(&module.package.refr).join(".") != self.package {
+                continue;
+            }
+            let is_own = |it: &&Ref<Rule>| matches!(it.as_ref(), Rule::Spec { .. }) && syntax::read_head(it).0[0] == rule[0];
+            let spans = module.policy.iter().filter(is_own).map(|it| it.span());
+            definitions.extend(spans.map(|span| (index, span.start as usize..span.end as usize)));
+        }
+        definitions
     }
 
     /// Evaluates the rules of one kind.

@@ -38,7 +38,8 @@ impl Walk<'_, '_> {
             (op::LESS | op::LESS_EQUALS | op::GREATER_EQUALS, [value, limit], [shape, _])
                 if let Some(message) = describe_idle_limit(value, shape, name, limit) =>
             {
-                Some(message)
+                self.report(call.id, Severity::Doubt, message);
+                None
             }
             ("timestamp", [number], [shape]) => match shape.list_values()[..] {
                 [Value::Number(Unit::Instant(scale))] if scale != SECONDS => {

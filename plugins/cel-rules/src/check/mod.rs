@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cel::Context;
 use rule_facts::schema::{self, Record};
-use rule_facts::{MAX_MISTAKES, MISTAKE_PREFIX};
+use rule_facts::{DOUBT_PREFIX, MAX_MISTAKES, MISTAKE_PREFIX};
 use runner_plugin::prelude::*;
 
 use crate::definition::{Definition, Group};
@@ -70,10 +70,11 @@ pub(crate) fn find_problems(settings: &Cel) -> Result<Vec<Problem>> {
         problems = checker.problems;
     }
     // Only one problem is kept for a path, so a refusal must come before a warning.
-    problems.sort_by_key(|problem| problem.message.starts_with(MISTAKE_PREFIX));
+    let rank = |problem: &Problem| [MISTAKE_PREFIX, DOUBT_PREFIX].iter().position(|it| problem.message.starts_with(it));
+    problems.sort_by_key(rank);
     let mut paths = BTreeSet::new();
     problems.retain(|problem| paths.insert(problem.path.clone()));
-    let refusals = problems.partition_point(|problem| !problem.message.starts_with(MISTAKE_PREFIX));
+    let refusals = problems.partition_point(|problem| rank(problem).is_none());
     problems.truncate(refusals + MAX_MISTAKES);
     Ok(problems)
 }
@@ -103,7 +104,11 @@ impl<'a> Checker<'a> {
         if let Some(Mistake { part, message, severity }) = mistakes.into_iter().min_by_key(|mistake| mistake.severity) {
             let before = part.and_then(|part| expression.get(..parsed.places.offset_for(part)?.0 as usize));
             let place = before.map(|text| format!("at character {}: ", text.chars().count() + 1)).unwrap_or_default();
-            let prefix = if severity == Severity::Warning { MISTAKE_PREFIX } else { "" };
+            let prefix = match severity {
+                Severity::Refusal => "",
+                Severity::Warning => MISTAKE_PREFIX,
+                Severity::Doubt => DOUBT_PREFIX,
+            };
             self.problems.push(Problem::new(path, format!("{prefix}{place}{message}")));
         }
         known

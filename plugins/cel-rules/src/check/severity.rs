@@ -1,7 +1,7 @@
 //! Whether a mistake keeps a run from loading the plugin.
 //!
-//! A stored policy must go on loading after an upgrade. So only the mistakes that every release refuses are refusals: those
-//! with the facts, literals and the basic operations. Any other mistake is a warning in a run, and fails a check or a test.
+//! A repair must be able to use a stored policy after an upgrade. So only the mistakes that every release refuses are refusals:
+//! those with the facts, literals and the basic operations. The host decides what any other mistake means for a change.
 
 use cel::common::ast::operators as op;
 
@@ -48,6 +48,8 @@ const STRICT_RESULTS: [&str; 12] = [
 pub(super) enum Severity {
     Refusal,
     Warning,
+    /// The rule may be right after all.
+    Doubt,
 }
 
 /// What is wrong, and the id of the part of the expression where it is.

@@ -116,8 +116,6 @@ fn what_a_fact_stands_for_is_followed_one_step_and_more() {
         ("candidate.dbSize / 8589934592 < 0.8", "drops its fraction"),
         ("candidate.dbSize / (8 * 1024 * 1024 * 1024) * 100 < 80", "drops its fraction"),
         ("!(candidate.version in ['3.4.1', '3.5'])", "is never \"3.5\""),
-        ("time.getMonth() < 12", "is always from 0 to 11, so this is always true"),
-        ("cluster.faultTolerance >= 0", "is always at least 0, so this is always true"),
         ("cel.bind(it, {'operation': 'removal', 'label': 'a'}, change.operation != it.operation)", "is never \"removal\""),
         ("time.getMonth() != 12", "is always from 0 to 11"),
         ("!(time.getDayOfWeek('Europe/Berlin') in [6, 7])", "is always from 0 to 6"),
@@ -210,4 +208,11 @@ fn the_documented_differences_from_cel_go_hold() {
         assert_eq!(judge(expression), Some(true), "{expression}");
     }
     assert_eq!(judge("cel.bind(unused, 1 / 0, true)"), None);
+}
+
+#[test]
+fn a_limit_that_always_holds_is_only_a_doubt() {
+    for expression in ["time.getMonth() < 12", "cluster.faultTolerance >= 0"] {
+        assert!(wrong(expression).starts_with(rule_facts::DOUBT_PREFIX), "{expression}");
+    }
 }

@@ -36,6 +36,8 @@ pub(super) struct Reading {
     pub(super) is_direct: bool,
     /// Whether OPA would evaluate it before a negation around it.
     pub(super) is_operand: bool,
+    /// Whether it is absent merely because nobody has set it, as a label is.
+    pub(super) is_label: bool,
 }
 
 /// Whether an expression may be undefined.
@@ -103,15 +105,28 @@ impl From<Reading> for Absence {
 impl Walk<'_> {
     /// Notes that the body fails if this is absent.
     pub(super) fn require(&mut self, absence: &Absence) {
-        for Reading { id, span, owner, key, is_direct, .. } in &absence.readings {
+        for reading @ Reading { id, span, owner, key, is_direct, .. } in &absence.readings {
             if *is_direct && self.frame.body.absent.contains(&(owner.clone(), id.1.clone())) {
                 let message = format!("`{owner}` has no {key} where the rule comes to this, so the rule never has a result");
                 self.findings.report(span, message);
             }
             self.present.insert(id.clone());
-            if self.frame.purpose.effect == Effect::Allows {
-                self.note_test(id.clone());
+            // After a negation of an absent value, runner gives the rule a result all the same.
+            let is_negated = self.frame.body.negations.iter().any(|(_, negated)| negated.id == *id);
+            match self.frame.purpose.effect {
+                Effect::Allows => self.note_test(id.clone()),
+                Effect::Refuses if reading.is_label && !is_negated => {
+                    self.report_absence(span, reading, "this rule has no result, and so allows the change");
+                }
+                _ => {}
             }
+        }
+    }
+
+    /// Notes that a statement only asks whether these labels are there. Its author has then thought of their absence.
+    pub(super) fn note_presence_test(&mut self, absence: &Absence) {
+        for reading in absence.readings.iter().filter(|reading| reading.is_label && !reading.is_operand) {
+            self.note_test(reading.id.clone());
         }
     }
 
@@ -138,7 +153,7 @@ impl Walk<'_> {
 
     /// Reports a test for an empty value, which is undefined for an absent one.
     pub(super) fn check_test_for_empty(&mut self, span: &Span, absence: &Absence) {
-        if let ([reading], Effect::Refuses) = (&absence.readings[..], self.frame.purpose.effect) {
+        if let ([reading @ Reading { is_label: false, .. }], Effect::Refuses) = (&absence.readings[..], self.frame.purpose.effect) {
             self.report_absence(span, reading, "this is undefined");
         }
     }
@@ -146,13 +161,20 @@ impl Walk<'_> {
     pub(super) fn finish_body(&mut self) {
         for (span, reading) in std::mem::take(&mut self.frame.body).negations {
             if !reading.id.is_among(&self.present) {
-                self.report_absence(&span, &reading, "this negation is undefined in OPA");
+                // runner refuses then, so the rule allows nothing by accident.
+                let (excuse, message) = self.describe_absence(&reading, "this negation is undefined in OPA");
+                self.findings.doubt_unless(excuse, &span, message);
             }
         }
     }
 
+    fn report_absence(&mut self, span: &Span, reading: &Reading, consequence: &str) {
+        let (excuse, message) = self.describe_absence(reading, consequence);
+        self.findings.report_unless(excuse, span, message);
+    }
+
     /// A further rule with `not` is no advice for a label: `not input.newcomer.labels.zone` also refuses every removal.
-    fn report_absence(&mut self, span: &Span, Reading { id, owner, key, .. }: &Reading, consequence: &str) {
+    fn describe_absence(&self, Reading { id, owner, key, .. }: &Reading, consequence: &str) -> (Excuse, String) {
         let advice = match (id.0, &*id.1) {
             (LIST, _) => format!("add a rule about `count({owner})`"),
             (_, ANSWER) => format!("say with `{owner}.reachable` what holds for a member that does not answer"),
@@ -161,6 +183,6 @@ impl Walk<'_> {
             ),
         };
         let message = format!("if `{owner}` has no {key}, {consequence}; {advice}");
-        self.findings.report_unless(Excuse::Test(self.frame.purpose.facts.name, id.clone()), span, message);
+        (Excuse::Test(self.frame.purpose.facts.name, id.clone()), message)
     }
 }

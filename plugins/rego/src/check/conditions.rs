@@ -36,6 +36,10 @@ impl<'a> Walk<'a> {
                     self.check_test_for_empty(span, &known.absence);
                 }
             }
+            (Expr::BoolExpr { op: BoolOp::Ne, .. }, [left, right]) if is_reference(left) && is_blank(right) => {
+                self.note_presence_test(&known.absence.clone().into_result());
+            }
+            _ if is_reference(expression) => self.note_presence_test(&known.absence),
             _ => {}
         }
         self.check_word(expression, known, &FALSE_WORDS);
@@ -164,8 +168,6 @@ impl<'a> Walk<'a> {
                 return;
             }
         }
-        // Such a comparison is true for any value, so it tests whether there is one.
-        let is_blank = |side: &Expr| matches!(spell(side).as_str(), "null" | "false" | "\"\"");
         if operator == "!=" && (is_blank(left.0) || is_blank(right.0)) {
             return;
         }
@@ -203,6 +205,11 @@ impl<'a> Walk<'a> {
         };
         Some(Conflict::new(message, comparison.suggest_conversion()))
     }
+}
+
+/// Whether `!=` with this side only tests if there is a value.
+fn is_blank(side: &Expr) -> bool {
+    matches!(spell(side).as_str(), "null" | "false" | "\"\"")
 }
 
 /// Returns two types that cannot be compared. For an order, one fact of the wrong type is enough: it has a result, but no meaning.

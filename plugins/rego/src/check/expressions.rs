@@ -10,7 +10,7 @@ use rule_facts::units;
 use super::absence::Absence;
 use super::shape::{Known, Shape};
 use super::walk::{Effect, Purpose, Walk};
-use crate::syntax::{is_reference, list_parts, spell_arithmetic};
+use crate::syntax::{is_reference, list_parts, spell, spell_arithmetic};
 
 impl<'a> Walk<'a> {
     pub(super) fn visit(&mut self, expression: &'a Expr) -> Known<'a> {
@@ -64,6 +64,9 @@ impl<'a> Walk<'a> {
 
     fn assign(&mut self, pattern: &'a Expr, value: &'a Expr) -> Known<'a> {
         let known = self.visit(value);
+        if spell(pattern) == "_" {
+            self.note_presence_test(&known.absence);
+        }
         self.frame.body.assigned = mem::take(&mut self.frame.body.assigned).and(known.absence.clone());
         self.bind(pattern, known);
         Shape::BOOL.into()

@@ -122,7 +122,8 @@ impl<'a> Walk<'a> {
                     _ => ANY_KEY.into(),
                 };
                 let readings = key.shapes.iter().map(|it| read(FactId(kind, name(it)), source, spell(index), index.span()));
-                values.with(readings.fold(Absence::POSSIBLE, |all, it| all.and(Reading { is_direct: false, ..it }.into())))
+                let is_label = matches!(owner.shapes[..], [Shape::Labels(_)]);
+                values.with(readings.fold(Absence::POSSIBLE, |all, it| all.and(Reading { is_direct: false, is_label, ..it }.into())))
             }
         }
     }
@@ -206,10 +207,10 @@ impl<'a> Walk<'a> {
                     (_, Type::Record(_)) => Absence::POSSIBLE,
                     (Presence::IfAnswering, _) => read(record.name, ANSWER).into(),
                     _ if record.find(ANSWER).is_some() => Reading { is_direct: false, ..read(record.name, ANSWER) }.into(),
-                    _ => read(record.name, name).into(),
+                    _ => Reading { is_label: name == "sudoUser", ..read(record.name, name) }.into(),
                 })
             }
-            Shape::Labels(kind) => Known::from(Shape::text(Form::Label)).with(read(kind, name).into()),
+            Shape::Labels(kind) => Known::from(Shape::text(Form::Label)).with(Reading { is_label: true, ..read(kind, name) }.into()),
             Shape::Object(fields) => fields.get(name)?.clone(),
             Shape::Map(entry) => entry.1.clone().with(Absence::POSSIBLE),
             Shape::Set(element) => (**element).clone().with(Absence::POSSIBLE),
@@ -255,5 +256,6 @@ impl<'a> Walk<'a> {
 }
 
 fn read(id: FactId, owner: &Expr, key: String, span: &Span) -> Reading {
-    Reading { id, span: span.clone(), owner: spell(owner).into(), key: key.into(), is_direct: true, is_operand: false }
+    let (span, owner) = (span.clone(), spell(owner).into());
+    Reading { id, span, owner, key: key.into(), is_direct: true, is_operand: false, is_label: false }
 }

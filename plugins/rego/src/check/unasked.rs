@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::findings::Excuse;
 use super::walk::{Purpose, Walk};
 use crate::rules::{Path, RuleKind, has_promotion_prefix, is_test};
 use crate::syntax::{has_conditions, read_head};
@@ -51,7 +52,12 @@ pub(super) fn report_all<'a>(walk: &mut Walk<'a>, package: &[&str], asked: &BTre
             let names = RuleKind::ALL.map(RuleKind::name).join(", ");
             format!("nothing asks or reads the rule `{name}`; runner asks {names}, also with a suffix as in deny_zones")
         };
-        walk.findings.report(first.rule.span(), message);
+        // Any other rule may be a helper that is left over.
+        if is_function || own_package != package || looks_like_verdict(name) {
+            walk.findings.report(first.rule.span(), message);
+        } else {
+            walk.findings.doubt_unless(Excuse::None, first.rule.span(), message);
+        }
     }
 }
 

@@ -9,8 +9,11 @@ use jiff::Timestamp;
 
 use crate::cluster::MemberList;
 use crate::event::{EventKind, Usage};
-use crate::pipeline::{Answer, Failure, Finding, PluginFault, Verdict, Waiver};
+use crate::pipeline::{Answer, Failure, FaultKind, Finding, PluginFault, Verdict, Waiver};
 use crate::terms::{FailurePolicy, Mode, Outcome, Severity, VerdictKind};
+
+/// The code of the finding that one rule has failed while another one refuses. If waivers lift that refusal, the failure counts.
+const FAILED_RULE_CODE: &str = "rule-failed";
 
 /// One plugin's answer, with its waivers, its failure policy and its mode applied.
 #[derive(Clone, Debug)]
@@ -61,7 +64,17 @@ impl Ruling {
     pub fn of_check(answer: Answer<Vec<Finding>>, mode: Mode, list: &MemberList, now: Timestamp) -> Self {
         let ruling = Self::new(&answer, mode);
         match answer.result {
-            Ok(findings) => ruling.with_findings(findings, &answer.waivers, list, now),
+            Ok(findings) => {
+                let failed_rule = findings.iter().find(|finding| finding.code == FAILED_RULE_CODE).cloned();
+                let ruling = ruling.with_findings(findings, &answer.waivers, list, now);
+                match failed_rule.filter(|_| ruling.verdict == VerdictKind::Pass) {
+                    Some(Finding { message, .. }) => {
+                        let fault = PluginFault { kind: FaultKind::Error, message, log: Vec::new() };
+                        ruling.with_fault(fault, answer.failure_policy)
+                    }
+                    None => ruling,
+                }
+            }
             Err(fault) => ruling.with_fault(fault, answer.failure_policy),
         }
     }

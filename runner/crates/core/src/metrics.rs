@@ -36,6 +36,9 @@ pub struct MetricQuery {
     pub window: Duration,
     /// The quantile of a histogram, between 0 and 1.
     pub quantile: Option<f64>,
+    /// Whether the entry sets the window or the quantile, so that an approval must wait for them.
+    #[serde(default)]
+    pub is_awaited: bool,
 }
 
 /// One member's metric, as plugins see it. Its numbers are finite.

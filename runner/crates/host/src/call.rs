@@ -24,6 +24,7 @@ use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::clock;
 use runner_core::event::{EventSink, Usage};
+use runner_core::metrics::Measurement;
 use runner_core::pipeline::{FaultKind, PluginFault};
 
 /// What is needed to call a plugin in any role.
@@ -72,6 +73,7 @@ pub(super) struct Trace {
     now: Timestamp,
     subject: Subject,
     pub(super) asked: Vec<Exchange>,
+    pub(super) metrics: Vec<(String, Measurement)>,
     wasi_clock: Vec<u64>,
     redactor: Redactor,
 }
@@ -140,7 +142,7 @@ impl Callee {
             }
             Err((kind, message)) => Err(PluginFault { kind, message: redactor.line(&message, MAX_TEXT), log: log.tail() }),
         };
-        Called { result, usage, trace: Trace { now, subject, asked, wasi_clock, redactor } }
+        Called { result, usage, trace: Trace { now, subject, asked, metrics: ctx.read_metrics.clone(), wasi_clock, redactor } }
     }
 
     /// Calls the plugin like [`Self::call`], and passes a record of the call to the recorder, if any.

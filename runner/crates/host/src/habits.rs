@@ -130,7 +130,7 @@ impl PluginConfig {
         self.digest.as_deref().filter(|pinned| builtin.is_earlier_digest(pinned))
     }
 
-    fn find_builtin(&self) -> Option<&'static str> {
+    pub(crate) fn find_builtin(&self) -> Option<&'static str> {
         Builtin::find(&self.path).filter(|_| self.embedded.is_none()).map(|builtin| builtin.name)
     }
 }

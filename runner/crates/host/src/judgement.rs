@@ -1,24 +1,52 @@
 //! Asks a plugin to judge a change, on the terms of its entry in the policy. Runs and tests of a policy share this.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::FutureExt;
 use runner_config::capabilities::HostResponse;
 use runner_core::change::{Change, ChangeKind};
 use runner_core::cluster::{MemberId, View};
-use runner_core::pipeline::{FaultKind, Finding, Newcomer};
+use runner_core::event::Event;
+use runner_core::metrics::{Measurement, MetricQueries};
+use runner_core::pipeline::{FaultKind, Finding, Newcomer, Sample, Verdict};
 
-use super::bindings::exports::runner::plugin::health_check;
+use super::bindings::exports::runner::plugin::{health_check, promotion};
 use super::call::Called;
 use super::load::Plugin;
 use super::record::{Exchange, Question};
-use super::roles::health_check_role;
+use super::roles::{health_check_role, promotion_role};
 use super::state::Subject;
+
+/// runner reads the metrics this often.
+const METRIC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a policy's entry says about its plugin's answers.
 #[derive(Clone, Debug, Default)]
 pub struct EntryTerms {
     pub(crate) in_removal: InRemoval,
+    /// The metrics that the entry names.
+    pub metrics: MetricQueries,
+}
+
+impl EntryTerms {
+    /// Returns the terms of an entry that names these metrics.
+    pub fn new(metrics: MetricQueries) -> Self {
+        Self { metrics, ..Self::default() }
+    }
+
+    /// Says what these readings lack of the numbers that the entry asks for.
+    fn find_gap(&self, read: &[(String, Measurement)]) -> Option<String> {
+        read.iter().find_map(|(name, measured)| {
+            let query = self.metrics.get(name).filter(|query| query.is_awaited)?;
+            let window = query.window.as_secs_f64();
+            match (measured.rate, query.quantile, measured.quantile) {
+                (_, Some(_), None) => Some(format!("the metric `{name}` has no quantile over {window} s yet")),
+                (None, None, _) => Some(format!("the metric `{name}` has no rate over {window} s yet")),
+                _ => None,
+            }
+        })
+    }
 }
 
 /// How a health check is asked about a removal.
@@ -61,6 +89,34 @@ impl Plugin {
                 let remedy = "give it `operations: [join, replace, promote]`, or make it work without a newcomer";
                 called.result = Ok(vec![Finding::warning("not-judged", message).with_remedy(remedy)]);
             }
+        }
+        called
+    }
+
+    /// Asks the promotion rules. In most languages a comparison with a missing number is false, so such an approval proves nothing.
+    pub(super) async fn evaluate(
+        &self,
+        role: promotion::GuestIndices,
+        subject: Subject,
+        view: Arc<View>,
+        candidate: MemberId,
+        window: Arc<[Sample]>,
+    ) -> Called<Verdict> {
+        let is_urgent = subject.change.as_ref().is_some_and(|change| change.is_urgent);
+        let question = Question::Promotion { view: view.clone(), candidate, window: window.clone() };
+        let mut called = self
+            .callee
+            .put(question, subject, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
+            .await;
+
+        let gap = self.terms.find_gap(&called.trace.metrics).filter(|_| called.result == Ok(Verdict::Approve));
+        match gap {
+            Some(gap) if is_urgent => {
+                let message = format!("{} approves although {gap}; a repair does not wait for that", self.callee.name);
+                self.callee.sink.emit(Event::now(Finding::warning("metric-incomplete", message).to_event()));
+            }
+            Some(reason) => called.result = Ok(Verdict::Wait { reason, retry_after: Some(METRIC_INTERVAL) }),
+            None => {}
         }
         called
     }

@@ -36,14 +36,8 @@ use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, Waiver};
 use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
+use super::{metric_uses, mistakes};
 use runner_core::pipeline::Finding;
-
-/// How the message of a problem begins that is only a warning in a run.
-const MISTAKE_PREFIX: &str = "a mistake: ";
-
-/// The code of that warning.
-#[doc(hidden)]
-pub const MISTAKE_CODE: &str = "rule-mistake";
 
 /// The code of the warning that a built-in plugin is pinned to an earlier release.
 #[doc(hidden)]
@@ -85,6 +79,8 @@ pub(super) struct Plugin {
     pub(super) mode: Mode,
     pub(super) waivers: Arc<[Waiver]>,
     pub(super) terms: EntryTerms,
+    /// What is wrong with its rules, although it has loaded.
+    pub(super) mistake: Option<Problem>,
 }
 
 /// A compiled component, and what is known about it.
@@ -227,6 +223,7 @@ pub(super) async fn link_and_instantiate(
         mode: config.mode,
         waivers: config.waivers.clone(),
         terms: config.terms.clone(),
+        mistake: None,
     };
     check_types(&plugin).await?;
     Ok((plugin, missing))
@@ -268,11 +265,15 @@ pub(super) async fn load(
     for (name, secret) in prepare().await? {
         plugin.callee.redactor.learn(&name, &secret);
     }
-    if let Some(configuration) = plugin.exports.configuration.clone() {
-        for mistake in check_settings(&plugin.callee, configuration).await.map_err(refuse)? {
-            sink.emit(Event::now(describe_mistake(&config.name, &mistake)));
-        }
+    let mut problems = match plugin.exports.configuration.clone() {
+        Some(configuration) => check_settings(&plugin.callee, configuration).await.map_err(refuse)?,
+        None => Vec::new(),
+    };
+    problems.extend(metric_uses::list_problems(&config));
+    for doubt in problems.iter().filter(|problem| problem.is_doubt()) {
+        sink.emit(Event::now(doubt.describe_doubt(&config.name).to_event()));
     }
+    plugin.mistake = mistakes::describe_mistakes(&config.name, &problems);
     if let Some(pinned) = earlier_pin {
         sink.emit(Event::now(describe_earlier_pin(&config.name, pinned)));
     }
@@ -330,11 +331,6 @@ async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     })
 }
 
-fn describe_mistake(plugin: &str, mistake: &SettingProblem) -> EventKind {
-    let message = format!("a rule of {plugin} may never apply: {}: {}", mistake.path, mistake.message);
-    Finding::warning(MISTAKE_CODE, message).with_remedy("correct the rule").to_event()
-}
-
 fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind {
     let message =
         format!("{plugin} is pinned to {pinned}, which an earlier runner had built in; this runner uses its own version");
@@ -342,13 +338,13 @@ fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind {
     Finding::warning(EARLIER_PIN_CODE, message).with_remedy(remedy).to_event()
 }
 
-/// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a removal.
+/// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a repair.
 async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -> Result<Vec<SettingProblem>, LoadError> {
     let called = callee
         .put(Question::Settings, Subject::default(), |guest| Box::pin(configuration_role::validate(guest, indices)))
         .await;
     match called.result {
-        Ok(problems) if problems.iter().all(|problem| problem.message.starts_with(MISTAKE_PREFIX)) => Ok(problems),
+        Ok(problems) if problems.iter().all(SettingProblem::lets_plugin_load) => Ok(problems),
         Ok(problems) => Err(LoadError::BadSettings(problems)),
         Err(fault) => Err(LoadError::SettingsNotChecked(fault)),
     }

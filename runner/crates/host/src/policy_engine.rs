@@ -20,7 +20,7 @@ use super::load_error;
 use super::loading::{Failed, Loaded, Loading};
 use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
-use super::roles::{Exports, notifier_role, promotion_role};
+use super::roles::{Exports, notifier_role};
 use super::state::Subject;
 use super::told::{News, Told};
 use runner_config::capabilities::CapabilityProvider;
@@ -246,6 +246,14 @@ impl Plugins {
         self.lock_subject().change.as_ref().is_some_and(|change| self.find_triggers(plugin).guards(change))
     }
 
+    /// Whether the plugin can refuse a change of this kind.
+    fn has_say(&self, plugin: &str, mode: Mode, change: ChangeKind, may_have: impl Fn(Role) -> bool) -> bool {
+        let is_judge = may_have(Role::HealthCheck) || may_have(Role::Promotion);
+        let is_asked = (is_judge && self.find_triggers(plugin).is_asked_about(change))
+            || (may_have(Role::HealthCheck) && self.is_guard(plugin));
+        is_asked && self.asked.has(mode) && mode == Mode::Enforce
+    }
+
     /// Passes the events to the notifiers that want this news, and do not have it yet.
     async fn tell(&self, events: Arc<[ToldEvent]>, news: News, subject: Subject) -> Vec<Answer<()>> {
         let events = notifier_role::add_author(&events, &subject.context);
@@ -319,13 +327,19 @@ impl PolicyEngine for Plugins {
 
     async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
         let describe = |plugin: &Failed| {
-            let is_judge = plugin.may_have(Role::HealthCheck) || plugin.may_have(Role::Promotion);
-            let is_asked = (is_judge && self.find_triggers(&plugin.name).is_asked_about(change))
-                || (plugin.may_have(Role::HealthCheck) && self.is_guard(&plugin.name));
-            let has_say = is_asked && self.asked.has(plugin.mode) && plugin.mode == Mode::Enforce;
+            let has_say = self.has_say(&plugin.name, plugin.mode, change, |role| plugin.may_have(role));
             UnusablePlugin { problem: plugin.problem.clone(), has_say }
         };
         self.loaded.clone().await.failed.iter().map(describe).collect()
+    }
+
+    async fn list_mistakes(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
+        let describe = |plugin: &Arc<Plugin>| {
+            let name = &plugin.callee.name;
+            let has_rules = |role| !self.has_habit(name, |habits| habits.idle_roles.contains(&role));
+            Some(UnusablePlugin { problem: plugin.mistake.clone()?, has_say: self.has_say(name, plugin.mode, change, has_rules) })
+        };
+        self.loaded.clone().await.usable.iter().filter(|plugin| self.asked.has(plugin.mode)).filter_map(describe).collect()
     }
 
     async fn is_partly_ready(&self) -> bool {
@@ -359,14 +373,7 @@ impl PolicyEngine for Plugins {
         let question = |plugin: Arc<Plugin>, role| {
             let (view, window) = (view.clone(), window.clone());
             let subject = self.choose_subject(&plugin, &subject);
-            let ask = async move {
-                let asked = Question::Promotion { view: view.clone(), candidate, window: window.clone() };
-                plugin
-                    .callee
-                    .put(asked, subject, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
-                    .await
-            };
-            ask.boxed()
+            async move { plugin.evaluate(role, subject, view, candidate, window).await }.boxed()
         };
         let mut answers = self.ask(Role::Promotion, is_chosen, |exports| exports.promotion.clone(), question).await;
         slow_down_for_servers(&mut answers, &self.loaded.clone().await.usable);

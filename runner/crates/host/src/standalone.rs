@@ -15,7 +15,7 @@ use super::load_error::LoadError;
 use super::record::{CallRecord, Question};
 use super::requests::Permission;
 use super::role::Role;
-use super::roles::{configuration_role, notifier_role, promotion_role};
+use super::roles::{configuration_role, notifier_role};
 use super::source::{PluginSource, digest_text};
 use super::state::Subject;
 use super::wasi;
@@ -189,9 +189,7 @@ impl StandalonePlugin {
             }
             Question::Promotion { view, candidate, window } => {
                 let role = exports.promotion.clone().ok_or_else(lacks)?;
-                let called = callee
-                    .call(subject, move |guest| promotion_role::evaluate(guest, role, view, candidate, window).boxed())
-                    .await;
+                let called = plugin.evaluate(role, subject, view, candidate, window).await;
                 Ok(callee.record(&called, question))
             }
             Question::Notifier { events } => {

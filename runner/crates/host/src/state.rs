@@ -15,6 +15,7 @@ use super::wasi_http::OpenRequests;
 use super::wasi_random::Randomness;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_core::change::{Change, ChangeContext};
+use runner_core::metrics::Measurement;
 
 /// The state of one call.
 pub(super) struct Ctx {
@@ -32,6 +33,8 @@ pub(super) struct Ctx {
     pub(super) now: Timestamp,
     /// What the call is about, which is the same throughout the call.
     pub(super) subject: Subject,
+    /// The measurements that the plugin has read, each with its name.
+    pub(super) read_metrics: Vec<(String, Measurement)>,
     /// The empty WASI world, or `None` for a guest that does not import WASI and so cannot reach it.
     wasi: Option<WasiCtx>,
     /// Whether the component was instantiated and its role is being called.
@@ -88,6 +91,7 @@ impl Ctx {
             redactor,
             now,
             subject,
+            read_metrics: Vec::new(),
             wasi,
             entered: false,
         }

@@ -598,6 +598,10 @@ impl PolicyEngine for Verdicts {
         Vec::new()
     }
 
+    async fn list_mistakes(&self, _change: ChangeKind) -> Vec<UnusablePlugin> {
+        Vec::new()
+    }
+
     async fn is_partly_ready(&self) -> bool {
         true
     }

@@ -7,6 +7,7 @@ use clap::Subcommand;
 use runner_capabilities::OfflineProvider;
 use runner_config::grants::http::list_blocked_addresses;
 use runner_config::policy::{Gate, PassedOver, PolicyFile, schema};
+use runner_core::Problem;
 use runner_core::change::ChangeKind;
 use runner_core::event::{Event, EventKind};
 use runner_core::pipeline::{Failure, Mode, PolicyEngine};
@@ -15,12 +16,11 @@ use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
-use runner_host::{EARLIER_PIN_CODE, MISTAKE_CODE, Plugins, Role};
+use runner_host::{DOUBT_CODE, EARLIER_PIN_CODE, Plugins, Role};
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_node::policy::metric_uses;
 use runner_node::policy::profile_rules;
 use runner_node::policy::profile_rules::{Mandatory, ReadPolicy};
 use runner_node::policy::signed::Obtained;
@@ -199,7 +199,9 @@ async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Resu
     let (file, chosen, id) = read_policy(path, store.as_ref(), defaults)?;
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     let passed_over = file.passed_over.iter().map(other).collect();
-    Ok(Checked { passed_over, ..check_plugins(id, file.path, &chosen, defaults).await? })
+    let mut checked = check_plugins(id, file.path.clone(), &chosen, defaults).await?;
+    checked.warnings.extend(find_short_timeout(&file, &chosen));
+    Ok(Checked { passed_over, ..checked })
 }
 
 /// Compiles the plugins of a signed policy that this node has obtained, and warns of what the node still lacks.
@@ -233,12 +235,7 @@ async fn check_plugins(
     let provider = Arc::new(OfflineProvider::default());
     let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
     loaded.ready().await.map_err(Failure::bad_input)?;
-    refuse_mistakes(&told)?;
-    for plugin in chosen {
-        if let Some(mistake) = metric_uses::find_mistake(plugin) {
-            return Err(Failure::bad_input(format!("a rule of {} {mistake}", plugin.name)));
-        }
-    }
+    refuse_mistakes(&loaded).await?;
     let events = told.events();
     let plugins =
         chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider, &defaults.distribution)).collect();
@@ -247,10 +244,10 @@ async fn check_plugins(
     warnings.extend(chosen.iter().filter_map(|plugin| profile_rules::describe_dropped_settings(defaults, plugin)));
     warnings.extend(list_blocked_grants(chosen));
     for event in &events {
-        if let EventKind::Finding { code, message, remedy: Some(remedy), .. } = &event.kind
-            && code == EARLIER_PIN_CODE
+        if let EventKind::Finding { code, message, remedy, .. } = &event.kind
+            && [EARLIER_PIN_CODE, DOUBT_CODE].contains(&code.as_str())
         {
-            warnings.push(format!("{message}; {remedy}"));
+            warnings.push(remedy.as_ref().map_or(message.clone(), |remedy| format!("{message}; {remedy}")));
         }
     }
     Ok(Checked { policy: id.name, digest: id.digest, warnings, plugins, passed_over: Vec::new(), file })
@@ -267,14 +264,17 @@ fn list_blocked_grants(chosen: &[ChosenPlugin]) -> Vec<String> {
     blocked
 }
 
-/// Fails if the plugins have reported a mistake in a rule while they were loaded.
-fn refuse_mistakes(told: &Buffer) -> Result<(), Failure> {
-    let mut mistakes = told.events().into_iter().filter_map(|event| match event.kind {
-        EventKind::Finding { code, message, .. } if code == MISTAKE_CODE => Some(message),
-        _ => None,
-    });
-    let Some(first) = mistakes.next() else { return Ok(()) };
-    Err(mistakes.fold(Failure::bad_input(first), |failure, other| failure.hint(format!("also, {other}"))))
+/// Fails if a plugin has a mistake in a rule.
+async fn refuse_mistakes(loaded: &Plugins) -> Result<(), Failure> {
+    let mistakes = loaded.list_mistakes(ChangeKind::Join).await.into_iter().map(|plugin| plugin.problem);
+    mistakes.reduce(Problem::and).map_or(Ok(()), |problem| Err(Failure::bad_input(problem)))
+}
+
+/// Returns a warning if no learner can pass, because the approval's timeout ends before a metric's window.
+fn find_short_timeout(file: &PolicyFile, chosen: &[ChosenPlugin]) -> Option<String> {
+    let timeout = file.policy.spec.timeouts.approval?;
+    let (name, _) = chosen.iter().flat_map(|plugin| &plugin.metrics).find(|(_, it)| it.is_awaited && it.window >= timeout.0)?;
+    Some(format!("`timeouts.approval` is {timeout}, so a join ends before the window of the metric `{name}` is full"))
 }
 
 /// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.

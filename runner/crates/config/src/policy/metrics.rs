@@ -96,6 +96,7 @@ impl Metric {
 
     fn into_query(self) -> MetricQuery {
         let series = Series { name: self.series, labels: self.labels };
-        MetricQuery { series, window: self.window.unwrap_or(DEFAULT_WINDOW).0, quantile: self.quantile }
+        let is_awaited = self.window.is_some() || self.quantile.is_some();
+        MetricQuery { series, window: self.window.unwrap_or(DEFAULT_WINDOW).0, quantile: self.quantile, is_awaited }
     }
 }

@@ -117,6 +117,13 @@ connect_traits! {
             }
         }
 
+        async fn list_mistakes(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
+            match self.0.as_builtin() {
+                Some(engine) => engine.list_mistakes(change).await,
+                None => Vec::new(),
+            }
+        }
+
         async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin> {
             if let Some(engine) = self.0.as_builtin() {
                 return engine.list_unusable(change).await;

@@ -1,6 +1,6 @@
 //! Reads the members' metrics, and keeps the readings for as long as a query needs them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -16,6 +16,12 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a member may take to send its metrics.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The series that shows a restart. No other series need fall then.
+const START_TIME: &str = "process_start_time_seconds";
+
+/// The kernel derives that time from the boot time, which it rounds to seconds and moves with the clock.
+const START_TIME_JITTER: f64 = 1.5;
+
 /// The recent readings of all members.
 #[derive(Debug, Default)]
 pub struct MetricsWindow {
@@ -30,6 +36,8 @@ struct MemberReadings {
     label: String,
     /// Why the last read has failed. The earlier readings stay, because they are the start of a later window.
     failure: Option<String>,
+    /// When the member's etcd has started, in seconds since 1970.
+    started_at: Option<f64>,
     /// Oldest first, and never empty.
     series: BTreeMap<Series, VecDeque<(Instant, Reading)>>,
 }
@@ -49,7 +57,7 @@ impl MetricsWindow {
             return;
         }
 
-        let series: Vec<Series> = wanted.keys().cloned().collect();
+        let series = Vec::from_iter(BTreeSet::from_iter(wanted.keys().cloned().chain([name_start_time()])));
         let now = Instant::now();
         let scrapes =
             join_all(members.iter().map(|(member, endpoint)| scrape(cluster, member.id, *endpoint, &series))).await;
@@ -74,6 +82,11 @@ impl MetricsWindow {
 impl MemberReadings {
     fn add(&mut self, scrape: Scrape, now: Instant, windows: &BTreeMap<Series, Duration>) {
         let mut earlier = std::mem::take(&mut self.series);
+        let started_at = scrape.readings.get(&name_start_time()).map(|reading| reading.value);
+        if self.started_at.zip(started_at).is_some_and(|(known, told)| (known - told).abs() > START_TIME_JITTER) {
+            earlier.clear();
+        }
+        self.started_at = started_at;
         for (series, reading) in scrape.readings {
             let mut readings = earlier.remove(&series).unwrap_or_default();
             let has_restarted = readings.back().is_some_and(|(_, last)| reading.is_cumulative && reading.value < last.value);
@@ -115,6 +128,10 @@ impl MemberReadings {
     }
 }
 
+fn name_start_time() -> Series {
+    Series { name: START_TIME.to_owned(), labels: BTreeMap::new() }
+}
+
 async fn scrape(cluster: &dyn Cluster, id: MemberId, endpoint: Option<&str>, series: &[Series]) -> Result<Scrape, String> {
     let endpoint = endpoint.ok_or("the member does not answer")?;
     let answer = timeout(READ_TIMEOUT, cluster.read_series(endpoint, series)).await;
@@ -134,7 +151,8 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn query(seconds: u32, quantile: Option<f64>) -> MetricQuery {
-        MetricQuery { series: Series { name: "m".to_owned(), labels: BTreeMap::new() }, window: seconds * SECOND, quantile }
+        let series = Series { name: "m".to_owned(), labels: BTreeMap::new() };
+        MetricQuery { series, window: seconds * SECOND, quantile, is_awaited: true }
     }
 
     /// Takes one reading a second, for a longest window of 3 s.
@@ -161,6 +179,19 @@ mod tests {
             let measured = read(values, is_cumulative).measure(&query(seconds, None)).unwrap();
             assert_eq!((Some(&measured.value), measured.rate), (values.last(), rate), "{values:?}");
         }
+    }
+
+    #[test]
+    fn a_window_starts_again_with_etcd() {
+        let (mut readings, start, series) = (MemberReadings::default(), Instant::now(), query(2, None).series);
+        let mut has_rate = Vec::new();
+        for (second, started_at) in (0..).zip([100.0, 100.0, 101.0, 103.0, 103.0, 103.0]) {
+            let gauge = |value| Reading { value, ..Reading::default() };
+            let page = [(series.clone(), gauge(0.0)), (name_start_time(), gauge(started_at))].into();
+            readings.add(Scrape { member: None, readings: page }, start + second * SECOND, &[(series.clone(), 2 * SECOND)].into());
+            has_rate.push(readings.measure(&query(2, None)).unwrap().rate.is_some());
+        }
+        assert_eq!(has_rate, [false, false, true, false, false, true]);
     }
 
     #[test]

@@ -58,6 +58,10 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
     }
     recent_history::refresh(run, view).await?;
     read_metrics(run, view).await;
+    // A repair does not wait for a metric's window.
+    if run.engines().any(|engine| engine.list_metrics().iter().any(|query| query.is_awaited)) {
+        repair::is_urgent(run, view).await;
+    }
     publish(run, Some(view));
     Ok(())
 }

@@ -23,7 +23,6 @@ pub struct PolicyPlugin {
     config: PluginConfig,
     triggers: Triggers,
     is_mandatory: bool,
-    metrics: MetricQueries,
 }
 
 /// One run of a scenario.
@@ -71,14 +70,7 @@ pub async fn play_policy(scenario: &Scenario, file: &str, plugins: &[PolicyPlugi
 impl PolicyPlugin {
     /// Combines a component with what the policy says about it. An override does not apply to a mandatory plugin.
     pub fn new(component: StandalonePlugin, config: PluginConfig, triggers: Triggers, is_mandatory: bool) -> Self {
-        Self { component, config, triggers, is_mandatory, metrics: MetricQueries::new() }
-    }
-
-    /// Lets the plugin see these metrics of a scenario.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_metrics(self, metrics: MetricQueries) -> Self {
-        Self { metrics, ..self }
+        Self { component, config, triggers, is_mandatory }
     }
 }
 
@@ -100,7 +92,7 @@ impl Trial<'_> {
     /// Asks the health checks, and then the promotion plugins if a run would get that far.
     async fn decide(&mut self) -> Result<Decision, String> {
         let situation = Situation::new(self.scenario, Role::HealthCheck).map_err(Mistake::describe)?;
-        let is_named = |name: &&String| self.plugins.iter().any(|plugin| plugin.metrics.contains_key(*name));
+        let is_named = |name: &&String| self.plugins.iter().any(|plugin| plugin.config.terms.metrics.contains_key(*name));
         if let Some(name) = situation.context.metrics.keys().find(|name| !is_named(name)) {
             return Err(format!("change.metrics: no entry of the policy has the metric `{name}`"));
         }

@@ -136,7 +136,7 @@ impl Play<'_> {
             Ok(call) => call,
             Err(refused) => return self.refused(&refused).map(|()| false),
         };
-        if matches!(&call.result, Ok(Answered::Problems(problems)) if problems.is_empty()) {
+        if matches!(&call.result, Ok(Answered::Problems(problems)) if problems.iter().all(|it| it.is_doubt())) {
             return Ok(true);
         }
         let got = compare::lines(&call.result);

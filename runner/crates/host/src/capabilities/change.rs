@@ -134,7 +134,13 @@ impl wit::Host for Ctx {
         self.host_call()?;
         self.meter.take(id.len() + name.len())?;
         match find_measurement(&self.subject.context.metrics, &id, &name) {
-            Ok(Measurement { value, rate, quantile }) => Ok(Ok(wit::Measurement { value, rate, quantile })),
+            Ok(measured @ Measurement { value, rate, quantile }) => {
+                let read = (name, measured);
+                if !self.read_metrics.contains(&read) {
+                    self.read_metrics.push(read);
+                }
+                Ok(Ok(wit::Measurement { value, rate, quantile }))
+            }
             Err(why) => self.text(why).map(Err),
         }
     }

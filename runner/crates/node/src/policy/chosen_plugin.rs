@@ -108,7 +108,7 @@ impl ChosenPlugin {
             digest: self.digest.clone(),
             mode: self.mode,
             waivers: Arc::from(self.waivers.as_slice()),
-            terms: EntryTerms::default(),
+            terms: EntryTerms::new(self.metrics.clone()),
         };
         if self.resolve_triggers().guards_working_voters {
             config.guard_removals();

@@ -10,7 +10,6 @@ pub mod chosen_plugin;
 pub mod cluster_policies;
 pub mod effective;
 pub mod large_settings;
-pub mod metric_uses;
 pub mod plugin_entries;
 pub mod policy_source;
 pub mod profile_rules;

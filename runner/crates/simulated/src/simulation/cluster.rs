@@ -231,7 +231,8 @@ impl Cluster for SimulatedCluster {
     async fn read_series(&self, endpoint: &str, series: &[Series]) -> Result<Scrape> {
         let answer = |s: &mut State, node: usize| {
             let reading = Reading { value: s.nodes[node].applied, is_cumulative: true, buckets: Vec::new() };
-            let readings = series.iter().map(|series| (series.clone(), reading.clone())).collect();
+            let of_etcd = series.iter().filter(|series| !series.name.starts_with("process_"));
+            let readings = of_etcd.map(|series| (series.clone(), reading.clone())).collect();
             Attempt::Done(Ok(Scrape { member: s.nodes[node].id(), readings }))
         };
         self.caller.call(Op::ReadSeries, endpoint, None, answer).await

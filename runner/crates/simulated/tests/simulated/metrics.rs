@@ -18,7 +18,7 @@ fn join(names_series: bool) -> World {
     world.verdicts().promotion.lock().unwrap().push(wait);
     if names_series {
         let series = Series { name: "applied".to_owned(), labels: BTreeMap::new() };
-        let query = MetricQuery { series, window: Duration::from_secs(10), quantile: None };
+        let query = MetricQuery { series, window: Duration::from_secs(10), quantile: None, is_awaited: true };
         world.verdicts().metrics.lock().unwrap().insert("applied".to_owned(), query);
     }
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);

@@ -11,7 +11,7 @@ use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
 use runner_host::{PluginConfig, Plugins, StandalonePlugin};
 use runner_node::defaults::Defaults;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_report::Buffer;
+use runner_core::event::NullSink;
 
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::args::store::StoreArgs;
@@ -73,10 +73,9 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
         chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     // What a run refuses at load is refused here in the same words: digests, grants, settings. The nodes' secrets and
     // certificates need not exist on this machine.
-    let told = Arc::new(Buffer::default());
-    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), told.clone());
+    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), Arc::new(NullSink));
     loaded.ready().await.map_err(Failure::bad_input)?;
-    super::refuse_mistakes(&told)?;
+    super::refuse_mistakes(&loaded).await?;
     drop(loaded);
 
     let loading = tokio::task::spawn_blocking(move || {
@@ -86,8 +85,7 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
                 Entry::Occupied(loaded) => loaded.get().for_entry(&config),
                 Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?).for_entry(&config),
             };
-            Ok(PolicyPlugin::new(component, config, plugin.resolve_triggers(), plugin.mandatory.is_some())
-                .with_metrics(plugin.metrics))
+            Ok(PolicyPlugin::new(component, config, plugin.resolve_triggers(), plugin.mandatory.is_some()))
         };
         chosen.into_iter().zip(configs).map(load).collect()
     });

@@ -15,6 +15,7 @@ mod requirement;
 mod skipping;
 mod stored;
 mod true_answers;
+mod undecided;
 mod vendor;
 mod watcher;
 

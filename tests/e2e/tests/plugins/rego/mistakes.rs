@@ -24,7 +24,8 @@ async fn compare(plugin: &StandalonePlugin, rules: &str, problems: Value) -> Vec
 }
 
 fn expect_mistake(part: &str) -> Value {
-    json!({ "message": format!("a mistake: line *{part}*") })
+    let (kind, part) = part.strip_prefix("doubt: ").map_or(("mistake", part), |part| ("doubt", part));
+    json!({ "message": format!("a {kind}: line *{part}*") })
 }
 
 #[tokio::test]

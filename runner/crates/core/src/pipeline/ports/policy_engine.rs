@@ -191,6 +191,9 @@ pub trait PolicyEngine: Send + Sync {
     /// Waits until the plugins are loaded, and returns those that cannot be used.
     async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
 
+    /// Waits until the plugins are loaded, and returns those that have loaded with a mistake in a rule.
+    async fn list_mistakes(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
+
     /// Waits until the plugins are loaded, and returns whether any of them can be called.
     async fn is_partly_ready(&self) -> bool;
 }

@@ -10,6 +10,7 @@ use super::add_learner::removed_by_other;
 use super::policy;
 use crate::change::{InitiatorKind, Notice};
 use crate::cluster::{MemberId, View};
+use crate::pipeline::Timeouts;
 use crate::decision::{Round, Ruling, conclude_round};
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
@@ -79,7 +80,7 @@ impl Approval {
     /// Returns how long the run still waits for the approval. Fails if that time is over.
     fn require_time_left(&self, run: &Run) -> Result<Duration, Failure> {
         let waited = self.opened.map(|opened| opened.elapsed()).unwrap_or_default();
-        let left = run.plan.timeouts.approval.saturating_sub(waited);
+        let left = choose_timeout(run).saturating_sub(waited);
         if left.is_zero() { Err(not_approved(run, &self.reasons)) } else { Ok(left) }
     }
 }
@@ -102,8 +103,19 @@ pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> 
     Ok(conclude_round(&rulings))
 }
 
+/// Returns how long the plugins may take. A timeout that runner itself has chosen outlasts every metric's window.
+fn choose_timeout(run: &Run) -> Duration {
+    /// The plugins' time once the window is full.
+    const MARGIN: Duration = Duration::from_secs(30);
+
+    let planned = run.plan.timeouts.approval;
+    let is_own = run.workflow.initiator_kind() == InitiatorKind::Watcher || planned == Timeouts::default().approval;
+    let windows = run.judges().flat_map(|judge| judge.list_metrics()).map(|query| query.window + MARGIN);
+    windows.filter(|_| is_own).fold(planned, Duration::max)
+}
+
 fn not_approved(run: &Run, reasons: &[String]) -> Failure {
-    let limit = humantime::format_duration(run.plan.timeouts.approval);
+    let limit = humantime::format_duration(choose_timeout(run));
     let text = format!("not approved within {limit}: {}", reasons.join("; "));
     match run.plan.on_approval_timeout {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),

@@ -13,6 +13,8 @@ use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor};
+use crate::refusal::Code;
+use crate::runner;
 use crate::summary::UnusablePlugin;
 use crate::terms::{Mode, Outcome, VerdictKind};
 
@@ -68,6 +70,7 @@ fn may_be_needed(run: &Run, view: &View) -> bool {
 
 /// Asks the enforced plugins again. Unless the policies or the history have changed, it reports only the ones that no longer pass.
 pub(super) async fn repeat(run: &mut Run, view: &View) -> Result<(), Failure> {
+    refuse_mistakes(run, view).await?;
     let (view, newcomer) = describe_question(run, view);
     let kind = run.workflow.change_kind();
     let judges: Vec<_> = run.judges().filter(|judge| judge.is_asked_about(kind)).map(Arc::clone).collect();
@@ -113,6 +116,22 @@ pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answ
     Ok(answers.answers)
 }
 
+/// Fails if a rule that has a say in the change has a mistake, because it may allow what it was meant to refuse.
+async fn refuse_mistakes(run: &mut Run, view: &View) -> Result<(), Failure> {
+    if !run.is_judged(view) {
+        return Ok(());
+    }
+    let kind = run.workflow.change_kind();
+    let mistakes = join_all(run.engines().map(|engine| engine.list_mistakes(kind))).await.into_iter().flatten();
+    let (stopping, others): (Vec<_>, Vec<_>) = mistakes.partition(|plugin| plugin.has_say);
+    for plugin in others {
+        policy::warn_once(run, Code::PolicyUnusable.name(), &plugin.problem.message);
+    }
+    let Some(problem) = stopping.into_iter().map(|plugin| plugin.problem).reduce(Problem::and) else { return Ok(()) };
+    let hint = format!("correct the policy, and test it with {}", runner!("policy check FILE"));
+    policy::refuse_unless_urgent(run, view, Failure::refusal(Code::PolicyUnusable, problem).hint(hint)).await
+}
+
 /// Reports the answers. Returns the first plugin's failure, or else the first refusal, of which
 /// `refused` is runner's own.
 pub(super) async fn conclude(
@@ -123,6 +142,7 @@ pub(super) async fn conclude(
     counts: &mut Counts,
 ) -> Result<(), Failure> {
     run.checks.answered_at = Some(Moment::present());
+    refuse_mistakes(run, view).await?;
     let rulings: Vec<_> =
         answers.into_iter().map(|answer| findings::take(run, view, answer, Mode::Enforce, counts)).collect();
     findings::tell_monitored(run, monitor::GRACE).await;

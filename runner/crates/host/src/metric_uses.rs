@@ -4,10 +4,11 @@
 //! examined. A mistake that stays hidden here still makes the rule wait or fail in a run.
 
 use runner_core::metrics::MetricQueries;
-use runner_host::Builtin;
 use serde_json::Value;
 
-use super::chosen_plugin::ChosenPlugin;
+use super::load::PluginConfig;
+use super::mistakes::{DOUBT_PREFIX, MISTAKE_PREFIX};
+use super::setting_problem::SettingProblem;
 
 /// No disk or network of a working cluster is this slow, so such a limit was meant in milliseconds.
 const MIN_SUSPICIOUS_SECONDS: f64 = 5.0;
@@ -20,18 +21,22 @@ struct Use<'a> {
     is_in_check: bool,
 }
 
-/// Returns the first mistake, as a sentence that follows the plugin's name.
-pub fn find_mistake(plugin: &ChosenPlugin) -> Option<String> {
-    let opening = match Builtin::find(&plugin.path)?.name {
-        "cel-rules" => ".metric(",
-        "rego" => "runner.metric(",
-        _ => return None,
+/// Returns the mistakes and the doubts.
+pub(crate) fn list_problems(plugin: &PluginConfig) -> Vec<SettingProblem> {
+    let opening = match plugin.find_builtin() {
+        Some("cel-rules") => ".metric(",
+        Some("rego") => "runner.metric(",
+        _ => return Vec::new(),
     };
-    let mut uses = Vec::new();
-    for (key, value) in plugin.settings.as_object()? {
+    let mut problems = Vec::new();
+    for (key, value) in plugin.settings.as_object().into_iter().flatten() {
+        let mut uses = Vec::new();
         list_uses(value, opening, key == "checks", &mut uses);
+        let messages = uses.iter().filter_map(|found| found.find_problem(&plugin.terms.metrics));
+        problems.extend(messages.map(|message| SettingProblem { path: key.clone(), message }));
     }
-    uses.iter().find_map(|found| found.find_mistake(&plugin.metrics))
+    problems.dedup();
+    problems
 }
 
 fn list_uses<'a>(value: &'a Value, opening: &str, is_in_check: bool, uses: &mut Vec<Use<'a>>) {
@@ -56,27 +61,27 @@ impl<'a> Use<'a> {
         (!name.contains(['"', '\''])).then_some(Self { name, rest, is_in_check })
     }
 
-    fn find_mistake(&self, queries: &MetricQueries) -> Option<String> {
+    fn find_problem(&self, queries: &MetricQueries) -> Option<String> {
         let name = self.name;
         let Some(query) = queries.get(name) else {
-            return Some(format!("reads the metric `{name}`, which its entry does not have under `metrics`"));
+            return Some(format!("{MISTAKE_PREFIX}a rule reads the metric `{name}`, which its entry does not have under `metrics`"));
         };
         let after_quantile = self.rest.strip_prefix(".quantile");
         if self.is_in_check && (after_quantile.is_some() || self.rest.starts_with(".rate")) {
             return Some(format!(
-                "needs a window of `{name}` under `checks`, which never wait; move that rule to `promotion`"
+                "{MISTAKE_PREFIX}a rule needs a window of `{name}` under `checks`, which never wait; move that rule to `promotion`"
             ));
         }
         let comparison = after_quantile?;
         if query.quantile.is_none() {
-            return Some(format!("reads the quantile of `{name}`, but that metric has no `quantile` in the entry"));
+            return Some(format!("{MISTAKE_PREFIX}a rule reads the quantile of `{name}`, but that metric has no `quantile` in the entry"));
         }
         let operand = comparison.trim_start().strip_prefix(['<', '>'])?.trim_start_matches(['=', ' ']);
         let limit: f64 = operand.split(|it: char| !it.is_ascii_digit() && it != '.').next()?.parse().ok()?;
         let is_computed =
             operand.trim_start_matches(|it: char| it.is_ascii_digit() || ". ".contains(it)).starts_with(['/', '*', 'e']);
         if query.series.name.ends_with("_seconds") && limit >= MIN_SUSPICIOUS_SECONDS && !is_computed {
-            return Some(format!("compares `{name}` with {limit} seconds; for {limit} ms, write {}", limit / 1000.0));
+            return Some(format!("{DOUBT_PREFIX}a rule compares `{name}` with {limit} seconds; for {limit} ms, write {}", limit / 1000.0));
         }
         None
     }
@@ -90,11 +95,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::PluginSource;
 
     #[test]
     fn what_can_never_work_is_a_mistake() {
         let series = Series { name: "fsync_seconds".to_owned(), labels: [].into() };
-        let query = |quantile| MetricQuery { series: series.clone(), window: Duration::from_secs(10), quantile };
+        let query = |quantile| MetricQuery { series: series.clone(), window: Duration::from_secs(10), quantile, is_awaited: true };
         for (key, rule, is_mistake) in [
             ("promotion", "candidate.metric('p99').quantile < 0.016", false),
             ("promotion", "candidate.metric('p99').quantile < 16.0 / 1000.0", false),
@@ -113,10 +119,13 @@ mod tests {
             ("checks", "cluster.members.all(m, m.metric('p99').quantile < 0.5)", true),
             ("modules", "wait if runner.metric(input.candidate, \"p9\").value > 1", true),
         ] {
-            let mut plugin = ChosenPlugin::new(if key == "modules" { "builtin:rego" } else { "builtin:cel-rules" }.into());
+            let path = if key == "modules" { "builtin:rego" } else { "builtin:cel-rules" }.into();
+            let mut plugin = PluginConfig::new(PluginSource { path, name: None });
             plugin.settings = json!({ key: [rule] });
-            plugin.metrics = [("p99".to_owned(), query(Some(0.99))), ("plain".to_owned(), query(None))].into();
-            assert_eq!(find_mistake(&plugin).is_some(), is_mistake, "{rule}");
+            plugin.terms.metrics = [("p99".to_owned(), query(Some(0.99))), ("plain".to_owned(), query(None))].into();
+            let problems = list_problems(&plugin);
+            assert_eq!(problems.len(), usize::from(is_mistake), "{rule}");
+            assert_eq!(problems.iter().any(SettingProblem::is_doubt), rule.ends_with("<= 16"), "{rule}");
         }
     }
 }
