@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-/* The adapter that takes WASI's place has no memory of its own. It needs 1040 bytes, and collects a line in the rest. */
-enum { LENT_BYTES = 1040 + 4096 };
+/* The adapter that takes WASI's place has no memory of its own. It needs 8 bytes, and collects a line in the rest. */
+enum { LENT_BYTES = 8 + 4096 };
 
 __attribute__((import_module("wasi_snapshot_preview1"), import_name("runner_lend"))) void runner_lend(void *memory, size_t size);
 

@@ -30,11 +30,11 @@
 // # What there is, and what not
 //
 // A plugin sees facts and says what it makes of them. Beyond the facts it has what the operator grants it, each in a package of
-// its own: random, http, kubernetes, probes, etcd, secrets. There are no files, no sockets, no environment and no arguments.
+// its own: http, kubernetes, probes, etcd, secrets. There are no files, no sockets, no environment and no arguments.
 // What is printed, to standard output or error, becomes lines of the plugin's log.
 //
 // Go's own clock is a virtual one: it starts at the time of the call, and jumps over sleeps, timeouts and tickers at once.
-// `crypto/rand` ends the plugin unless the package random is imported; then its bytes come from the host.
+// `crypto/rand` and `math/rand` get fresh bytes from the host in each call.
 //
 // Goroutines work, and end with the call: each call runs in a fresh instance.
 //

@@ -169,7 +169,6 @@ declare var AbortController: typeof globalThis extends { onmessage: unknown; Abo
 /** Needs the capability `http`. */
 declare function fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
 
-/** Needs the capability `random`. */
 interface Crypto extends RunnerWeb.Own<RunnerWeb.Crypto> {}
 declare var crypto: Crypto;
 

@@ -1,6 +1,5 @@
-// Package random has random bytes of the host's: recorded with the run, so not for keys. It is the capability `random`.
-//
-// Importing it, if only by its name, also feeds crypto/rand, and with it everything that asks crypto/rand.
+// Package random has random bytes of the host's: recorded with the run, so not for keys. crypto/rand
+// has the same source.
 package random
 
 // Bytes are n random bytes.

@@ -8,6 +8,7 @@ import { TextDecoder, TextEncoder } from './encoding.js';
 import { Headers, Request, Response } from './messages.js';
 import { QueuedPromise } from './promise.js';
 import { clearTimer, enterCall, isCalled, queueMicrotask, readElapsedMs, setInterval, setTimeout } from './queue.js';
+import { getRandomValues, random, randomUUID } from './random.js';
 import { URLSearchParams } from './search-params.js';
 import './stack.js';
 import { URL } from './url.js';
@@ -55,12 +56,15 @@ const CallDate = new Proxy(Date, {
 Date.now = now;
 Date.prototype.constructor = CallDate;
 
-/** @type {(name: string, capability: string) => Error} */
-const describeUndeclared = (name, capability) =>
-  new Error(`to use ${name}, add "${capability}" to the capabilities in runner-plugin.toml`);
+Math.random = random;
 
-function refuseRandom() {
-  throw describeUndeclared('crypto', 'random');
+// QuickJS has no time zones, and would ignore this option.
+for (const name of /** @type {const} */ (['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString'])) {
+  const format = Date.prototype[name];
+  Date.prototype[name] = function (/** @type {unknown} */ _locales, /** @type {{ timeZone?: string }} */ options = {}) {
+    if ((options.timeZone ?? 'UTC') !== 'UTC') throw new RangeError(`${name} knows no time zones: use a package with its own data`);
+    return format.call(this);
+  };
 }
 
 const globals = {
@@ -82,9 +86,9 @@ const globals = {
   setInterval,
   clearTimeout: clearTimer,
   clearInterval: clearTimer,
-  // The modules in `bind/` replace these two.
-  fetch: () => Promise.reject(describeUndeclared('fetch', 'http')),
-  crypto: { getRandomValues: refuseRandom, randomUUID: refuseRandom },
+  // `bind/fetch.js` replaces this.
+  fetch: () => Promise.reject(new Error('to use fetch, add "http" to the capabilities in runner-plugin.toml')),
+  crypto: { getRandomValues, randomUUID },
   AbortController,
   AbortSignal,
   Headers,

@@ -53,7 +53,7 @@
 //!
 //! # Capabilities
 //!
-//! Beyond the facts, a plugin may use what the operator grants it: [`http`], [`random`], [`kubernetes`], [`probes`],
+//! Beyond the facts, a plugin may use what the operator grants it: [`http`], [`kubernetes`], [`probes`],
 //! [`etcd`] and [`secrets`]. A component imports only the capabilities whose functions it calls, and runner refuses to
 //! load it if one of them is neither granted nor [`optional!`]. A capability that refuses or fails returns a
 //! [`Failure`], which `?` converts into the plugin's [`Error`]. [`fake`] has a stand-in of the same name for each
@@ -78,7 +78,7 @@
 //!
 //! # Limits
 //!
-//! A plugin has no randomness, no files and no network except what the contract offers. [`clock::now`] is the time of
+//! A plugin has no files, and no network except what the contract offers. [`random`] needs no grant. [`clock::now`] is the time of
 //! the call. `SystemTime::now()` starts at the same time on `wasm32-wasip2`, and panics on `wasm32-unknown-unknown`.
 
 pub use error::{Error, Result};

@@ -9,12 +9,13 @@ import urllib.request
 import uuid
 import zoneinfo
 
+import dateutil.tz
 import requests
 from runner_plugin import finding
 
 SETTINGS = {"code": {"default": ""}}
 
-MODULES = [datetime, http, importlib, requests, socket, time, urllib, uuid, zoneinfo]
+MODULES = [datetime, dateutil, http, importlib, requests, socket, time, urllib, uuid, zoneinfo]
 
 
 def get_with_retries():

@@ -11,8 +11,18 @@ settings: {code: "importlib.import_module('sqlite3')"}
 expect: {error: ModuleNotFoundError*}
 ---
 name: a time zone
-settings: {code: "zoneinfo.ZoneInfo('Europe/Zurich')"}
-expect: {error: "*NotFoundError*"}
+now: 2031-07-01T16:30:00Z
+settings: {code: "datetime.datetime.now(zoneinfo.ZoneInfo('Europe/Zurich')).hour"}
+expect: {findings: [{message: "18"}]}
+---
+name: a time zone of dateutil
+now: 2031-07-01T16:30:00Z
+settings: {code: "datetime.datetime.now(dateutil.tz.gettz('Europe/Berlin')).hour"}
+expect: {findings: [{message: "18"}]}
+---
+name: the time zones cannot be changed
+settings: {code: "open('/usr/share/zoneinfo/UTC', 'w')"}
+expect: {error: PermissionError*}
 ---
 name: ssl
 settings: {code: "importlib.import_module('ssl')"}
@@ -41,9 +51,8 @@ settings: {code: "requests.get('https://a.example')"}
 hostCalls: [{ask: http, refused: {kind: timeout, message: no answer}}]
 expect: {error: ReadTimeout*}
 ---
-name: a UUID with the grant
+name: a UUID
 settings: {code: "uuid.uuid4()"}
-grants: {random: true, http: [{hosts: [a.example]}]}
 expect: {findings: [{}]}
 ---
 name: requests retries, and runner waits in between

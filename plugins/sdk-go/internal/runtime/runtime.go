@@ -57,20 +57,13 @@ var shared struct {
 	// the plugin, because it may be writing the arguments of the next.
 	closed uint32
 	_      [4]byte
-	// The address and the length of randomHint, until the adapter uses the place for random bytes.
-	list [2]uint32
-	_    [1024]byte
-	line [4096]byte
+	line   [4096]byte
 }
 
 //go:wasmimport wasi_snapshot_preview1 runner_lend
 func lend(memory unsafe.Pointer, size uint32)
 
-// randomHint is what the adapter logs when it refuses random bytes.
-const randomHint = `crypto/rand and UUIDs need "random" among the capabilities in runner-plugin.toml`
-
 func init() {
-	shared.list = [2]uint32{uint32(uintptr(unsafe.Pointer(unsafe.StringData(randomHint)))), uint32(len(randomHint))}
 	lend(unsafe.Pointer(&shared), uint32(unsafe.Sizeof(shared)))
 }
 

@@ -21,6 +21,7 @@ use super::requests::Permission;
 use super::state::{Ctx, Given, Subject};
 use super::text::MAX_TEXT;
 use super::wasi;
+use super::zones::Zones;
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::clock;
 use runner_core::event::{EventSink, Usage};
@@ -41,8 +42,7 @@ pub(super) struct Callee {
     pub(super) redactor: Redactor,
     /// The random bytes that WASI gives the plugin, or `None` if it does not import WASI. See [`wasi::random`].
     pub(super) wasi_random: Option<Vec<u8>>,
-    /// Whether WASI's secure random bytes are fresh in each call. See [`super::wasi_random`].
-    pub(super) has_fresh_randomness: bool,
+    pub(super) zones: Option<Arc<Zones>>,
     /// The plugin's identity, for the record.
     pub(super) identity: Arc<Identity>,
     /// Records the plugin's calls, if set.
@@ -95,7 +95,7 @@ impl Callee {
         let log = GuestLog::new(&self.name, limits, self.sink.clone(), redactor.clone());
         let (world, outputs) = match &self.wasi_random {
             Some(random) => {
-                let (world, outputs) = wasi::empty_world(random, now, &self.tape, limits, &log);
+                let (world, outputs) = wasi::empty_world(random, self.zones.as_deref(), now, &self.tape, limits, &log);
                 (Some(world), Some(outputs))
             }
             None => (None, None),
@@ -181,7 +181,6 @@ impl Callee {
             log: log.clone(),
             settings: self.settings.clone(),
             permission: self.permission.clone(),
-            has_fresh_randomness: self.has_fresh_randomness,
             provider: self.provider.clone(),
             redactor: redactor.clone(),
             subject,

@@ -72,7 +72,7 @@ impl ComponentInterface {
         let mut capabilities = Vec::new();
         for capability in self.imports.iter().filter_map(|import| InterfaceName::parse(import)?.capability()) {
             // Two interfaces provide HTTP.
-            if !capabilities.contains(&capability) {
+            if Capability::GRANTABLE.contains(&capability) && !capabilities.contains(&capability) {
                 capabilities.push(capability);
             }
         }

@@ -68,3 +68,4 @@ mod told;
 mod wasi;
 mod wasi_http;
 mod wasi_random;
+mod zones;

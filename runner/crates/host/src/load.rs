@@ -27,7 +27,8 @@ use super::roles::{Exports, configuration_role};
 use super::source::{self, Bytes, Embedded, PluginSource};
 use super::state::Subject;
 use super::text::MAX_TEXT;
-use super::{wasi, wasi_random};
+use super::wasi;
+use super::zones::{self, Zones};
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
@@ -89,6 +90,8 @@ pub(super) struct Compiled {
     pub(super) interface: ComponentInterface,
     pub(super) digest: [u8; 32],
     pub(super) size: usize,
+    /// The time zone database, if the component can open files.
+    pub(super) zones: Option<Arc<Zones>>,
     /// Why its compiled code was not cached, if that failed.
     pub(super) not_kept: Option<String>,
     /// Why its cached code was not used, if it was not trusted.
@@ -160,8 +163,12 @@ pub(super) fn compile(
             engine.load(&code).map_err(|e| LoadError::Internal(chain(&e)))?
         }
     };
+    let interface = ComponentInterface::of(&component, bytes);
+    let zones = interface.imports_interface(zones::INTERFACE).then(|| Zones::provide(cache.map(Cache::path))).transpose();
+    let zones = zones.map_err(|error| LoadError::Internal(format!("cannot write the time zone database: {error}")))?;
     Ok(Some(Compiled {
-        interface: ComponentInterface::of(&component, bytes),
+        interface,
+        zones: zones.map(Arc::new),
         component,
         digest: *digest,
         size: bytes.len(),
@@ -205,7 +212,7 @@ pub(super) async fn link_and_instantiate(
             sink: sink.clone(),
             redactor: Redactor::default(),
             wasi_random: compiled.interface.wasi.then(|| wasi::random(&compiled.digest)),
-            has_fresh_randomness: config.grants.random,
+            zones: compiled.zones.clone(),
             identity: Arc::new(Identity {
                 name: config.name.clone(),
                 path: config.path.clone(),
@@ -299,11 +306,8 @@ fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kep
     if !interface.configuration && config.settings.as_object().is_some_and(|s| !s.is_empty()) {
         notes.push("has settings and does not check them".to_owned());
     }
-    let mut usable = interface.list_capabilities();
-    if interface.imports_interface(wasi_random::INTERFACE) {
-        usable.push(Capability::Random);
-    }
-    for capability in Capability::ALL.into_iter().filter(|c| config.grants.has(*c) && !usable.contains(c)) {
+    let usable = interface.list_capabilities();
+    for capability in Capability::GRANTABLE.into_iter().filter(|c| config.grants.has(*c) && !usable.contains(c)) {
         notes.push(format!("is granted `{}` and does not ask for it", capability.name()));
     }
     if let Some(why) = &compiled.mistrusted {

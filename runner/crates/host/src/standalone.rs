@@ -51,8 +51,7 @@ pub struct CallContext {
     /// The first readings of WASI's clocks, in nanoseconds since the call began. After that the clocks run by
     /// themselves.
     pub wasi_clock: Vec<u64>,
-    /// The seed of WASI's repeating randomness, or `None` for the component's digest, as in a run. `provider` is asked for
-    /// fresh bytes if `grants` has `random`, or if both this seed and `grants` are `None`.
+    /// The seed of WASI's randomness if `provider` gives no random bytes, or `None` for the component's digest.
     pub wasi_seed: Option<[u8; 32]>,
     /// Answers what the plugin asks of the world.
     pub provider: Arc<dyn CapabilityProvider>,
@@ -164,9 +163,6 @@ impl StandalonePlugin {
         callee.tape = at.wasi_clock;
         if at.grants.is_none() || at.answered_already {
             callee.permission = Permission::Everything;
-        }
-        if at.grants.is_none() {
-            callee.has_fresh_randomness = at.wasi_seed.is_none();
         }
         if let (Some(seed), true) = (at.wasi_seed, self.wasi()) {
             callee.wasi_random = Some(wasi::random(&seed));

@@ -54,7 +54,6 @@ pub(super) struct Given {
     pub(super) log: GuestLog,
     pub(super) settings: Arc<str>,
     pub(super) permission: Permission,
-    pub(super) has_fresh_randomness: bool,
     pub(super) provider: Arc<dyn CapabilityProvider>,
     pub(super) redactor: Redactor,
     pub(super) subject: Subject,
@@ -67,7 +66,7 @@ pub(super) fn millis(at: Timestamp) -> u64 {
 
 impl Ctx {
     pub(super) fn new(limits: &Limits, given: Given, now: Timestamp, wasi: Option<WasiCtx>) -> Self {
-        let Given { plugin, log, settings, permission, has_fresh_randomness, provider, redactor, subject } = given;
+        let Given { plugin, log, settings, permission, provider, redactor, subject } = given;
         let mut table = ResourceTable::new();
         table.set_max_capacity(limits.handles);
         let meter = Arc::new(Meter::new(limits));
@@ -87,7 +86,7 @@ impl Ctx {
             settings,
             requests: Arc::new(requests),
             open_requests: OpenRequests::default(),
-            randomness: Randomness::new(has_fresh_randomness),
+            randomness: Randomness::Undrawn,
             redactor,
             now,
             subject,

@@ -1,4 +1,5 @@
-//! The empty world for guests that import WASI 0.2 out of habit: no files, no sockets, no arguments, no environment.
+//! The empty world for guests that import WASI 0.2 out of habit: no sockets, no arguments, no environment, and no files but the
+//! time zone database.
 //! Clocks and randomness come from the host, and what the guest writes to stdout and stderr goes into the plugin's log.
 
 use std::collections::VecDeque;
@@ -18,10 +19,11 @@ use tokio::time::Instant;
 use wasmtime_wasi::cli::{IsTerminal, StdoutStream};
 use wasmtime_wasi::p2::{OutputStream, Pollable, StreamError, StreamResult};
 use wasmtime_wasi::random::Deterministic;
-use wasmtime_wasi::{HostMonotonicClock, HostWallClock, WasiCtx};
+use wasmtime_wasi::{FsPerms, HostMonotonicClock, HostWallClock, WasiCtx};
 
 use super::limits::{Hit, Limits};
 use super::log::GuestLog;
+use super::zones::{self, Zones};
 use runner_core::terms::LogLevel;
 
 /// Most bytes that one write to stdout or stderr may contain, as in wasmtime's own streams.
@@ -78,6 +80,7 @@ struct Output {
 /// in nanoseconds since the call began.
 pub(super) fn empty_world(
     random: &[u8],
+    zones: Option<&Zones>,
     now: Timestamp,
     shown: &[u64],
     limits: &Limits,
@@ -101,6 +104,11 @@ pub(super) fn empty_world(
         .allow_tcp(false)
         .allow_udp(false)
         .allow_ip_name_lookup(false);
+    if let Some(zones) = zones
+        && let Err(error) = builder.preopened_dir(zones.path(), zones::GUEST_PATH, FsPerms::ReadOnly)
+    {
+        log.say(LogLevel::Warn, &format!("the time zone database is gone: {error}"));
+    }
     (builder.build(), outputs)
 }
 

@@ -16,6 +16,7 @@ mod javascript;
 mod manual;
 mod outputs;
 mod python;
+mod python_packages;
 mod typescript;
 
 /// A folder for one test's projects.
@@ -258,14 +259,14 @@ fn a_component_must_keep_the_project_files_promises() {
 
     // This capability is used but not declared.
     let source = place.path("guard/src/promotion.js");
-    edit(&source, "import {", "import { bytes } from 'runner:plugin/random@0.1.1';\nimport {");
-    edit(&source, "return approve();", "return bytes(1).length === 1 ? approve() : reject('no dice');");
+    edit(&source, "import {", "import { memory } from 'runner:plugin/probes@0.1.1';\nimport {");
+    edit(&source, "return approve();", "return memory() ? approve() : reject('no memory');");
     let words = refused(&place.build("guard"));
-    assert!(words.contains("guard imports random, which guard/runner-plugin.toml does not declare"), "{words}");
-    assert!(words.contains("set `capabilities = [\"random\"]` in that file"), "{words}");
+    assert!(words.contains("guard imports probes, which guard/runner-plugin.toml does not declare"), "{words}");
+    assert!(words.contains("set `capabilities = [\"probes\"]` in that file"), "{words}");
     assert_eq!(fs::read(place.path("guard/build/guard.wasm")).unwrap(), before, "the good component stays");
-    edit(&file, "capabilities = []", "capabilities = [\"random\"]");
-    assert!(done(&place.build("guard")).contains("random"));
+    edit(&file, "capabilities = []", "capabilities = [\"probes\"]");
+    assert!(done(&place.build("guard")).contains("probes"));
 
     // This key is not known.
     edit(&file, "capabilities", "capabilites");

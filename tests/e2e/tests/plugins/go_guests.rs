@@ -65,7 +65,7 @@ fn load(name: &str, settings: Value, grants: Value, limits: Limits) -> (Plugins,
 }
 
 fn stress(settings: Value, limits: Limits) -> (Plugins, Arc<Seen>) {
-    load("go-stress", settings, json!({ "random": true }), limits)
+    load("go-stress", settings, json!({}), limits)
 }
 
 async fn check(plugins: &Plugins, members: u64) -> Answer<Vec<Finding>> {
@@ -97,7 +97,7 @@ async fn fault(mode: &str, limits: Limits) -> (PluginFault, Vec<String>) {
 async fn a_component_imports_the_contract_and_nothing_else() {
     for (name, imports) in [
         ("go-stress", &["facts", "logging", "clock", "settings", "random"] as &[&str]),
-        ("go-caught-up", &["facts", "logging", "clock", "settings"]),
+        ("go-caught-up", &["facts", "logging", "clock", "settings", "random"]),
     ] {
         let described = inspect_cached(guest(name), compiled_plugins().as_deref()).unwrap();
         let mut found = described.imports;
@@ -167,9 +167,6 @@ async fn there_is_nothing_outside() {
 async fn random_bytes_are_the_hosts() {
     let (first, second) = (said(json!({ "mode": "random" }), 3).await.0, said(json!({ "mode": "random" }), 3).await.0);
     assert!(first != second && first != "0000 0000", "{first}, {second}");
-    let (plugins, _) = load("go-stress", json!({}), json!({}), limits());
-    let refused = plugins.ready().await.unwrap_err();
-    assert!(refused.message.contains("random"), "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -269,8 +266,8 @@ fn code_and_project_file_must_agree() {
         "the code calls plugin.Promotion, but runner-plugin.toml does not name the role promotion"
     );
     assert_eq!(
-        refusal("\"runner.dev/plugin\"", "\"runner.dev/plugin\"\n\t_ \"runner.dev/plugin/random\""),
-        "the code uses runner.dev/plugin/random, but runner-plugin.toml does not name the capability random"
+        refusal("\"runner.dev/plugin\"", "\"runner.dev/plugin\"\n\t_ \"runner.dev/plugin/probes\""),
+        "the code uses runner.dev/plugin/probes, but runner-plugin.toml does not name the capability probes"
     );
     let broken = refusal("func main() {}", "func main() { nothing }");
     assert!(broken.starts_with("go failed ("), "{broken}");

@@ -150,26 +150,11 @@ async fn a_guest_can_do_other_things_while_it_waits() {
 }
 
 #[tokio::test]
-async fn identifiers_are_fresh_with_the_grant_and_repeat_with_a_warning_without_it() {
-    let draw = async |has_grant: bool| {
-        let mut grants = grant_loopback(1);
-        grants["random"] = has_grant.into();
-        call(configure(grants, json!(["identifier", "identifier"]))).await
-    };
-    let (first, second) = (draw(true).await, draw(true).await);
+async fn identifiers_are_fresh_without_a_grant() {
+    let draw = async || call(configure(grant_loopback(1), json!(["identifier", "identifier"]))).await;
+    let (first, second) = (draw().await, draw().await);
     let identifiers = first.said.unwrap();
     assert!(identifiers[0] != identifiers[1] && identifiers != second.said.unwrap(), "{identifiers:?}");
     assert_eq!(first.log, Vec::<String>::new());
-    assert_replays(&guest(GUEST), &first.recording).await;
-
-    let (mut first, second) = (draw(false).await, draw(false).await);
-    assert_eq!(first.said, second.said);
-    assert!(first.log.len() == 1 && first.log[0].contains("`random: true`"), "{:?}", first.log);
-
-    assert_eq!(call(configure(grant_loopback(1), json!(["numbers"]))).await.log, first.log);
-
-    // An earlier release gave the repeating bytes in spite of the grant, and recorded no seed.
-    first.recording.calls.drain(..first.recording.calls.len() - 1);
-    Arc::get_mut(&mut first.recording.calls[0].plugin).unwrap().grants.random = true;
     assert_replays(&guest(GUEST), &first.recording).await;
 }

@@ -36,7 +36,7 @@ mod target;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Grants {
-    /// Whether the plugin may get random bytes.
+    /// Has no effect: every plugin gets random bytes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub random: bool,
     /// Outgoing HTTP requests. A request is allowed if one entry allows it.
@@ -60,7 +60,7 @@ pub struct Grants {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Capability {
-    /// Random bytes.
+    /// Random bytes. They need no grant, but stored projects and descriptions name them.
     Random,
     /// Outgoing HTTP.
     Http,
@@ -77,6 +77,9 @@ pub enum Capability {
 impl Capability {
     /// Every capability.
     pub const ALL: [Self; 6] = [Self::Random, Self::Http, Self::Kubernetes, Self::Probes, Self::Etcd, Self::Secrets];
+
+    /// The capabilities that need a grant.
+    pub const GRANTABLE: [Self; 5] = [Self::Http, Self::Kubernetes, Self::Probes, Self::Etcd, Self::Secrets];
 
     /// Returns the name of the capability's interface in the contract, which is also its key in the grants.
     pub fn name(self) -> &'static str {
@@ -137,7 +140,7 @@ impl Grants {
     /// Whether anything of this capability is granted. If not, its interface is not linked.
     pub fn has(&self, capability: Capability) -> bool {
         match capability {
-            Capability::Random => self.random,
+            Capability::Random => true,
             Capability::Http => !self.http.is_empty(),
             Capability::Kubernetes => !self.kubernetes.is_empty(),
             Capability::Probes => self.probes.is_some(),
@@ -156,8 +159,7 @@ impl Grants {
     /// Returns the refusal that the plugin sees, of kind `denied` or `invalid`.
     pub fn permit(&self, ask: &HostRequest) -> Result<(), HostError> {
         match ask {
-            HostRequest::Random { .. } if self.random => Ok(()),
-            HostRequest::Random { .. } => Err(HostError::denied("random bytes were not granted")),
+            HostRequest::Random { .. } => Ok(()),
             HostRequest::Http(request) => http::permit(&self.http, request),
             HostRequest::KubernetesGet { .. } | HostRequest::KubernetesList { .. } => {
                 kubernetes::permit(&self.kubernetes, ask)

@@ -8,9 +8,6 @@ impl Grants {
     /// Describes each grant as the end of a sentence that begins with "it may". Secrets are named, but never shown.
     pub fn sentences(&self) -> Vec<String> {
         let mut all = Vec::new();
-        if self.random {
-            all.push("get random bytes".to_owned());
-        }
         all.extend(self.http.iter().map(http));
         all.extend(self.kubernetes.iter().map(kubernetes));
         all.extend(self.probes.iter().flat_map(probes));
@@ -116,7 +113,6 @@ mod tests {
         }))
         .unwrap();
         insta::assert_snapshot!(grants.sentences().join("\n"), @r#"
-        get random bytes
         send GET or POST to a.example, *.b.example or 10.0.0.1 over https:// and http:// on port 443 or 8080, even if they resolve to addresses in 10.0.0.0/8, trusting the CAs in /etc/ca.crt, showing the client certificate in /etc/me.crt, through the proxy http://proxy.example:3128
         read every Node (v1)
         read the ConfigMap freeze in ops (v1)

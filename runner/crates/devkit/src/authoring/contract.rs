@@ -118,12 +118,13 @@ fn join_files(files: &[Carried]) -> String {
     texts.join("\n\n") + "\n"
 }
 
-/// Returns a project's world as WIT: the world of each of its roles, and an import for each capability that it
-/// declares.
+/// Returns a project's world as WIT: the world of each of its roles, and an import for random bytes and for each
+/// capability that it declares.
 pub fn world(project: &Project) -> String {
     let mut lines = vec![format!("package {PACKAGE};"), String::new(), format!("world {WORLD} {{")];
     lines.extend(project.roles.iter().map(|role| format!("  include runner:plugin/{role}-plugin@{VERSION};")));
-    lines.extend(project.capabilities.iter().map(|c| format!("  import runner:plugin/{}@{VERSION};", c.name())));
+    let declared = project.capabilities.iter().filter(|capability| **capability != Capability::Random);
+    lines.extend(declared.chain([&Capability::Random]).map(|c| format!("  import runner:plugin/{}@{VERSION};", c.name())));
     lines.push("}\n".to_owned());
     lines.join("\n")
 }
@@ -192,7 +193,7 @@ mod tests {
     fn a_world_has_the_roles_and_capabilities_that_are_declared() {
         let text = world(&project(&[Role::Promotion], &[Capability::Http]));
         let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.4;\n  import \
-                        runner:plugin/http@0.1.4;\n}\n";
+                        runner:plugin/http@0.1.4;\n  import runner:plugin/random@0.1.4;\n}\n";
         assert_eq!(text, expected);
     }
 

@@ -168,7 +168,7 @@ impl Project {
             self.language.name(),
             Role::ALL.map(Role::name).join(", "),
             quoted(self.roles.iter().map(|role| role.name()).collect()),
-            Capability::ALL.map(Capability::name).join(", "),
+            Capability::GRANTABLE.map(Capability::name).join(", "),
             quoted(self.capabilities.iter().map(|capability| capability.name()).collect()),
         )
     }

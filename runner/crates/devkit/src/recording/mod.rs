@@ -2,7 +2,6 @@
 
 pub use format::{FORMAT, Limited};
 pub use read::{Recorded, RecordedPlugin, Recording, read, read_with_contexts};
-pub(crate) use replay::parse_wasi_seed;
 pub use replay::{ReplayProvider, Replayed, replay, replay_with_context};
 pub use scenarios::{scenarios, write_scenarios};
 pub use write::FileRecorder;

@@ -125,7 +125,7 @@ pub async fn replay_with_context(
 }
 
 /// Returns the digest's bytes, which were the seed of WASI's randomness in the run.
-pub(crate) fn parse_wasi_seed(digest: &str) -> Option<[u8; 32]> {
+fn parse_wasi_seed(digest: &str) -> Option<[u8; 32]> {
     let hex = digest.strip_prefix("sha256:")?;
     let bytes: Option<Vec<u8>> = (0..64).step_by(2).map(|i| u8::from_str_radix(hex.get(i..i + 2)?, 16).ok()).collect();
     bytes?.try_into().ok()

@@ -101,11 +101,6 @@ impl RequestPattern {
             })
     }
 
-    /// Whether the pattern is one for random bytes.
-    pub(super) fn is_random(&self) -> bool {
-        self.name == "random"
-    }
-
     fn of(value: Value) -> Result<Self, String> {
         let (name, fields) = match value {
             Value::String(name) => (name, Map::new()),

@@ -11,26 +11,14 @@ use super::file::Scenario;
 use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::situation::{Mistake, Situation};
-use crate::recording::parse_wasi_seed;
-use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, StandalonePlugin, ToldEvent};
 
-/// The seed of WASI's randomness when a question is asked a second time.
-const OTHER_SEED: [u8; 32] = [0xa5; 32];
-
-const DEPENDS_ON_RANDOMNESS: &str = "asked again with different randomness from WASI, it behaved differently. A UUID is the \
-    same in every call without the grant `random`: add `random: true` to the `grants` of the scenario and of the policy. \
-    The order of a hash table is random, too: sort it";
-
 /// Runs a scenario of this file against a component: in a fresh instance, without a cluster or a network, at the
-/// scenario's own time.
-///
-/// A guest that imports WASI is asked twice, with different randomness, because its answer must not depend on it. That
-/// does not apply to a guest with the grant `random`.
+/// scenario's own time, and with the same random bytes each time.
 pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) -> Report {
     let started = Instant::now();
     let heard = Arc::new(Heard::default());
@@ -76,9 +64,7 @@ impl Play<'_> {
             return Ok(());
         }
         let calls = Arc::new(HostCalls::new(&self.scenario.host_calls, self.scenario.host_calls_in_order));
-        let has_random = self.has_random();
-        let seed = if has_random { None } else { parse_wasi_seed(&self.plugin.digest()) };
-        let call = match self.ask(question.clone(), calls.clone(), seed, &[], self.heard.clone()).await {
+        let call = match self.ask(question, calls.clone()).await {
             Ok(call) => call,
             Err(refused) => return self.refused(&refused),
         };
@@ -92,39 +78,20 @@ impl Play<'_> {
         if !self.differences.is_empty() {
             self.differences.extend(describe_denials(&call));
         }
-        if self.plugin.wasi() && !has_random {
-            self.ask_again(question, &call).await;
-        }
         Ok(())
     }
 
-    /// Whether the scenario stands for a run with the grant `random`.
-    fn has_random(&self) -> bool {
-        if let Some(grants) = &self.scenario.grants {
-            return grants.random;
-        }
-        let is_expected = self.scenario.host_calls.iter().any(|call| call.ask.is_random());
-        is_expected || self.plugin.capabilities().contains(&Capability::Random)
-    }
-
-    async fn ask(
-        &self,
-        question: Question,
-        calls: Arc<HostCalls>,
-        wasi_seed: Option<[u8; 32]>,
-        wasi_clock: &[u64],
-        sink: Arc<Heard>,
-    ) -> Result<CallRecord, Problem> {
+    async fn ask(&self, question: Question, calls: Arc<HostCalls>) -> Result<CallRecord, Problem> {
         let context = CallContext {
             settings: Value::Object(self.scenario.settings.clone()),
             grants: self.scenario.grants.clone(),
             answered_already: false,
             limits: Limits::default(),
             now: self.scenario.now,
-            wasi_clock: wasi_clock.to_vec(),
-            wasi_seed,
+            wasi_clock: Vec::new(),
+            wasi_seed: None,
             provider: calls,
-            sink,
+            sink: self.heard.clone(),
         };
         self.plugin.ask_with(self.change.clone(), Arc::clone(&self.change_context), context, question).await
     }
@@ -132,7 +99,7 @@ impl Play<'_> {
     /// Whether the plugin accepts the scenario's settings. In a run, a plugin that does not is asked nothing else.
     async fn accepts_settings(&mut self) -> Result<bool, String> {
         let nothing = Arc::new(HostCalls::new(&[], false));
-        let call = match self.ask(Question::Settings, nothing, None, &[], self.heard.clone()).await {
+        let call = match self.ask(Question::Settings, nothing).await {
             Ok(call) => call,
             Err(refused) => return self.refused(&refused).map(|()| false),
         };
@@ -148,25 +115,6 @@ impl Play<'_> {
         match &self.scenario.expect.refused {
             Some(pattern) if pattern.fits(&refused.message) => Ok(()),
             _ => Err(format!("{}; {}", refused.message, refused.hints.join("; ")).trim_end_matches("; ").to_owned()),
-        }
-    }
-
-    /// Asks the question again, with different randomness from WASI.
-    async fn ask_again(&mut self, question: Question, first: &CallRecord) {
-        let calls = Arc::new(HostCalls::new(&self.scenario.host_calls, self.scenario.host_calls_in_order));
-        let again = self.ask(question, calls, Some(OTHER_SEED), &first.wasi_clock, Arc::default()).await;
-        let Ok(again) = again else { return };
-        let same = match (&first.result, &again.result) {
-            (Ok(first), Ok(again)) => first == again,
-            (Err(first), Err(again)) => first.kind == again.kind && first.message == again.message,
-            _ => false,
-        };
-        if !same || first.asked_redacted() != again.asked_redacted() {
-            self.differences.push(Difference {
-                what: DEPENDS_ON_RANDOMNESS.to_owned(),
-                expected: compare::lines(&first.result),
-                got: compare::lines(&again.result),
-            });
         }
     }
 

@@ -158,7 +158,10 @@ impl RunConfig {
 #[async_trait]
 impl CapabilityProvider for Silent {
     async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
-        NoCapabilities.answer(plugin, grants, ask).await
+        match ask {
+            HostRequest::Random { .. } => self.0.answer(plugin, grants, ask).await,
+            _ => NoCapabilities.answer(plugin, grants, ask).await,
+        }
     }
 
     async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {

@@ -15,7 +15,7 @@ const SCENARIOS: &str = r#"
 name: the request is sent, and output and the clock work
 now: 2031-05-06T07:08:00Z
 settings: {url: "https://tickets.example"}
-grants: {random: true, http: [{hosts: [tickets.example], methods: [POST]}]}
+grants: {http: [{hosts: [tickets.example], methods: [POST]}]}
 hostCalls:
 - ask: {http: {method: POST, url: "https://tickets.example/", headers: {content-type: application/json}, json: {node: newcomer}}}
   reply: {http: {status: 201, headers: {Via: mock}, json: {city: zürich}}}
@@ -25,7 +25,7 @@ expect:
 ---
 name: a request without an answer is an ordinary error
 settings: {url: "https://tickets.example"}
-grants: {random: true, http: [{hosts: [tickets.example], methods: [POST]}]}
+grants: {http: [{hosts: [tickets.example], methods: [POST]}]}
 hostCalls: [{ask: http, refused: {kind: timeout, message: no answer}}]
 expect: {error: "*imeout*"}
 "#;
@@ -89,18 +89,18 @@ impl Site {
 
 /// Builds the project `asks`. Its request must be denied, granted, recorded and replayed in real joins.
 async fn assert_calls_a_server(place: &Place) {
-    declare(place, "asks", r#"["http", "random"]"#);
+    declare(place, "asks", r#"["http"]"#);
     fs::write(place.path("asks/scenarios/health-check.yaml"), SCENARIOS).unwrap();
     assert!(done(&place.runner(&["test", "asks", "--offline"])).contains("2 passed, 0 failed"));
 
     let site = Site::start(Reply::new(201, r#"{"city": "zürich"}"#).with_header("via", "mock")).await;
     let component = place.path("asks/build/asks.wasm");
-    let denial = site.join(&component, json!({ "random": true, "http": site.grant_server("GET") }), 12).await;
+    let denial = site.join(&component, json!({ "http": site.grant_server("GET") }), 12).await;
     assert!(denial.contains("methods: [POST]"), "{denial}");
     assert!(site.server.requests(201).is_empty());
     site.assert_replays().await;
 
-    let joined = site.join(&component, json!({ "random": true, "http": site.grant_server("POST") }), 0).await;
+    let joined = site.join(&component, json!({ "http": site.grant_server("POST") }), 0).await;
     assert!(joined.contains("201 mock zürich"), "{joined}");
     let requests = site.server.requests(201);
     assert_eq!(serde_json::from_slice::<Value>(&requests[0].body).unwrap(), json!({ "node": "n2" }));
@@ -181,6 +181,38 @@ async fn go_posts_with_slacks_library() {
     site.assert_replays().await;
 }
 
+/// Builds the project `draws`, whose finding has a random number.
+async fn assert_draws_anew(place: &Place) {
+    done(&place.build("draws"));
+    let site = Site::start(Reply::new(200, "")).await;
+    let mut drawn = Vec::new();
+    for _ in 0..2 {
+        let said = site.join(&place.path("draws/build/draws.wasm"), json!({}), 11).await;
+        drawn.push(said.split('<').nth(1).unwrap().split_once('>').unwrap().0.to_owned());
+        site.assert_replays().await;
+    }
+    assert_ne!(drawn[0], drawn[1]);
+}
+
+#[tokio::test]
+async fn math_random_is_fresh_in_javascript() {
+    let place = Place::new();
+    place.new_project("draws", "js", &["health-check"]);
+    let source = "import { finding } from 'runner-plugin';\nexport const settings = { url: { default: '' } };
+export const healthCheck = () => [finding('error', 'drawn', `<${Math.random()}>`)];";
+    fs::write(place.path("draws/src/health-check.js"), source).unwrap();
+    assert_draws_anew(&place).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn go_has_fresh_numbers_and_time_zones() {
+    let place = Place::new();
+    place.new_project("draws", "go", &["health-check"]);
+    fs::copy(find_source("draws/health_check.go"), place.path("draws/health_check.go")).unwrap();
+    assert_draws_anew(&place).await;
+}
+
 #[test]
 #[ignore = "cargo xtask test --full"]
 fn go_names_the_capability_that_is_not_declared() {
@@ -192,8 +224,6 @@ fn go_names_the_capability_that_is_not_declared() {
         fs::write(place.path("asks/scenarios/health-check.yaml"), scenario).unwrap();
         done(&place.runner(&["test", "asks", "--offline"]));
     };
-    expect(r#"{fault: trap, log: ['need "random" among the capabilities']}"#);
-    declare(&place, "asks", r#"["random"]"#);
     expect(r#"{error: '*add "http" to the capabilities*'}"#);
 }
 
@@ -204,15 +234,10 @@ fn what_python_lacks_is_an_ordinary_exception() {
     place.new_project("tries", "python", &["health-check"]);
     declare(&place, "tries", r#"["http"]"#);
     // The build installs this.
-    fs::write(place.path("tries/requirements.txt"), "requests==2.32.5\n").unwrap();
+    fs::write(place.path("tries/requirements.txt"), "requests==2.32.5\npython-dateutil==2.9.0.post0\n").unwrap();
     fs::copy(find_source("tries.py"), place.path("tries/src/health_check.py")).unwrap();
     fs::copy(find_source("tries.yaml"), place.path("tries/scenarios/health-check.yaml")).unwrap();
     assert!(done(&place.runner(&["test", "tries"])).contains(" 0 failed"));
-
-    let scenario = "name: a UUID\nsettings: {code: 'uuid.uuid4()'}\nexpect: {findings: [{}]}\n";
-    fs::write(place.path("uuid.yaml"), scenario).unwrap();
-    let failed = place.runner(&["test", "tries/build/tries.wasm", "uuid.yaml"]);
-    assert!(!failed.status.success() && said(&failed).contains("`random: true`"), "{}", said(&failed));
 }
 
 #[test]

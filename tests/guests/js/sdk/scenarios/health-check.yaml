@@ -104,9 +104,13 @@ name: a promise that nothing settles
 settings: { use: never }
 expect: { error: "*nothing will settle" }
 ---
-name: crypto names its capability
+name: crypto needs no capability
 settings: { use: uuid }
-expect: { error: '*add "random" to the capabilities*' }
+expect: { findings: [{ message: "*-*-4*-*-*" }] }
+---
+name: a time zone is not ignored
+settings: { use: zone }
+expect: { error: "*knows no time zones*" }
 ---
 name: a forgotten await is shown with its place
 settings: { use: noAwait }

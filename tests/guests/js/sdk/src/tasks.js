@@ -42,5 +42,6 @@ export const tasks = {
   print: async () => console.log('n=%d', 3, new Map([['a', 1]])) ?? 'done',
   denied: () => fetch(ADDRESS),
   never: () => new Promise(() => {}),
+  zone: async () => new Date().toLocaleString('en', { timeZone: 'Europe/Berlin' }),
   uuid: async () => crypto.randomUUID(),
 };

@@ -37,7 +37,7 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     compiler.arg(work.join("bindings/plugin.c"));
     tools::show(&mut compiler).map_err(|problem| super::explain_undeclared(project, &sources, problem, uses_capability))?;
     let bytes = std::fs::read(&core).map_err(|e| files::problem("read", &core, &e))?;
-    let component = wasi_adapter::assemble(project, bytes, false)?;
+    let component = wasi_adapter::assemble(project, bytes)?;
     std::fs::write(&job.output, component).map_err(|e| files::problem("write", &job.output, &e))
 }
 

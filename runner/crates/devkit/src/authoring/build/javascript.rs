@@ -20,7 +20,7 @@ const PACKAGES: [Package; 2] = [
 ];
 
 /// The interfaces of the contract that every plugin may import.
-const ALWAYS: [&str; 5] = ["facts", "change", "logging", "clock", "settings"];
+const ALWAYS: [&str; 6] = ["facts", "change", "logging", "clock", "settings", "random"];
 
 /// A tool from npm, with the release that runner is tested with.
 #[derive(Clone, Copy)]
@@ -111,10 +111,8 @@ fn source(language: Language, role: Role) -> String {
 /// functions.
 fn entry_text(project: &Project) -> String {
     let mut text = String::from("// Written by `runner plugin build`.\nimport * as guest from 'runner-plugin/guest';\n");
-    for (capability, module) in [(Capability::Http, "fetch"), (Capability::Random, "crypto")] {
-        if project.capabilities.contains(&capability) {
-            text.push_str(&format!("import 'runner-plugin/bind/{module}.js';\n"));
-        }
+    if project.capabilities.contains(&Capability::Http) {
+        text.push_str("import 'runner-plugin/bind/fetch.js';\n");
     }
     let (mut modules, mut exports) = (Vec::new(), String::new());
     for role in &project.roles {

@@ -26,7 +26,7 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
         sources.push(super::source_of(project, &format!("src/{}.py", snake(*role)))?);
     }
     let tool = find_or_install(job)?;
-    dependencies::install(job)?;
+    let environment = dependencies::install(job)?;
     let work = project.work();
     contract::write(project, &work.join("wit"))?;
     files::renew(&work.join("sdk"), files::SDK_PYTHON)?;
@@ -37,7 +37,7 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     componentize.arg("-p").arg(project.dir.join("src")).arg("-p").arg(work.join("sdk")).arg("-p").arg(work.join("entry"));
     // componentize-py takes the author's other packages from the active environment: that is the project's own, in
     // whatever shell this runs.
-    if let Some(folder) = Venv::of(&project.dir).folder() {
+    if let Some(folder) = environment {
         componentize.env("VIRTUAL_ENV", folder);
     }
     // Writes no bytecode files beside the author's sources.

@@ -42,9 +42,10 @@ impl Venv {
         Some(self.dir.join("bin").join(name)).filter(|file| tools::is_executable(file))
     }
 
-    /// Returns the path of a file in the environment.
-    pub(super) fn join(&self, name: &str) -> PathBuf {
-        self.dir.join(name)
+    /// Creates an environment without any package in this folder, in the place of what is there.
+    pub(super) fn create_empty(dir: &Path) -> Result<(), Problem> {
+        let system = tools::need("python3", "it is needed to install the project's dependencies", &[GET_PYTHON])?;
+        tools::run(python(&system).args(["-m", "venv", "--clear", "--without-pip"]).arg(dir)).map(drop)
     }
 
     /// Returns the error for a package that pip considers installed, but that does not run.
@@ -80,11 +81,11 @@ impl Venv {
     }
 
     /// Announces and installs the project's own dependencies. `arguments` are those of `pip install`.
-    pub(super) fn install_dependencies(&self, job: &Job<'_>, arguments: &[String]) -> Result<(), Problem> {
+    pub(super) fn install_dependencies(&self, job: &Job<'_>, arguments: &[&str]) -> Result<(), Problem> {
         let system = tools::need("python3", "it is needed to install the project's dependencies", &[GET_PYTHON])?;
         (job.say)(&format!("installing the project's dependencies with pip into {} ...", self.dir.display()));
         let mut pip = self.pip(&system).map_err(|trouble| trouble.hint("apt-get install python3-venv"))?;
-        pip.args(["install", "--no-user", "--disable-pip-version-check"]).args(arguments);
+        pip.args(["install", "--no-user", "--quiet", "--disable-pip-version-check"]).args(arguments);
         tools::show(pip.current_dir(&job.project.dir))
     }
 

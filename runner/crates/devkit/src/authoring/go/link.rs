@@ -15,7 +15,7 @@ pub(super) fn link(project: &Project, module: &[u8]) -> Result<Vec<u8>, Problem>
     same_roles(project, calls)?;
     same_capabilities(project, &imports)?;
 
-    wasi_adapter::assemble(project, module.to_vec(), calls("runner_random"))
+    wasi_adapter::assemble(project, module.to_vec())
 }
 
 /// Returns the imports of a core module, each as the module's name and the import's name.
@@ -67,10 +67,9 @@ fn same_roles(project: &Project, calls: impl Fn(&str) -> bool) -> Result<(), Pro
 fn same_capabilities(project: &Project, imports: &[(String, String)]) -> Result<(), Problem> {
     let uses = |capability: &Capability| {
         let interface = format!("runner:plugin/{}@", capability.name());
-        let fed = *capability == Capability::Random && imports.iter().any(|(_, import)| import == "runner_random");
-        fed || imports.iter().any(|(module, _)| module.starts_with(&interface))
+        imports.iter().any(|(module, _)| module.starts_with(&interface))
     };
-    let silent = Capability::ALL.into_iter().filter(uses).find(|capability| !project.capabilities.contains(capability));
+    let silent = Capability::GRANTABLE.into_iter().filter(uses).find(|capability| !project.capabilities.contains(capability));
     match silent.map(Capability::name) {
         Some(name) => {
             let what =

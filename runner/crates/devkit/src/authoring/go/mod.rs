@@ -64,6 +64,8 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let bindings = choose_bindings(project, &packages);
     let (overlay, core) = (write_exports(job, &work, &bindings)?, project.work().join("core.wasm"));
     let mut command = go(&["build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-ldflags=-s -w"]);
+    // A plugin has no files, so `time.LoadLocation` needs the database inside.
+    command.arg("-tags=timetzdata");
     command.arg("-overlay").arg(&overlay).arg("-o").arg(work.join(".runner/core.wasm")).arg(".");
     tools::show(command.envs(PLATFORM))?;
 
@@ -122,9 +124,6 @@ fn choose_bindings(project: &Project, packages: &str) -> Vec<&'static str> {
     if links("net/http") {
         let is_declared = project.capabilities.contains(&Capability::Http);
         bindings.push(if is_declared { "export/nethttp" } else { "export/nohttp" });
-    }
-    if links("crypto/rand") && project.capabilities.contains(&Capability::Random) {
-        bindings.push("random");
     }
     bindings
 }

@@ -1,9 +1,8 @@
 ;; What a Go or C program finds where it expects WASI (preview 1): nothing. No files, no arguments, no environment, no sockets. Its
 ;; clock is a virtual one that starts at the time of the call, moves a microsecond with each reading and jumps over
-;; sleeps. What it prints becomes lines of the plugin's log. Random bytes are refused, or those of the contract's `random`.
+;; sleeps. What it prints becomes lines of the plugin's log. Random bytes are those of the contract's `random`.
 ;;
-;; `cargo xtask bindings` makes `deny.wasm` and `deny-random.wasm` of it: the same text, with `random_get` as the one or the other.
-;; wit-component keeps of it what the program calls.
+;; `cargo xtask bindings` makes `deny.wasm` of it. wit-component keeps of it what the program calls.
 (module
   (import "env" "memory" (memory 0))
   (import "runner:plugin/logging@0.1.4" "log" (func $log (param i32 i32 i32)))
@@ -14,19 +13,18 @@
   (global $start (mut i64) (i64.const -1))
   (global $now (mut i64) (i64.const 0))
   ;; What the SDK lends, once it has started; 0 before. At 0: not 0 while nothing may be called but the program itself (during a
-  ;; call to the host, and between the calls to the plugin). At 8: a list's address and length. At 16: 1024 random bytes. Then:
-  ;; the line that is being printed.
+  ;; call to the host, and between the calls to the plugin). From 8 on: the line that is being printed.
   (global $lent (mut i32) (i32.const 0))
   (global $line (mut i32) (i32.const 0))
   (global $room (mut i32) (i32.const 0))
   (global $used (mut i32) (i32.const 0))
   (func (export "runner_lend") (param $at i32) (param $len i32)
     (global.set $lent (local.get $at))
-    (global.set $line (i32.add (local.get $at) (i32.const 1040)))
-    (global.set $room (i32.sub (local.get $len) (i32.const 1040))))
+    (global.set $line (i32.add (local.get $at) (i32.const 8)))
+    (global.set $room (i32.sub (local.get $len) (i32.const 8))))
 
-  ;; Which roles and which source of randomness a program registers can be seen from what it imports.
-  (func (export "runner_health_check") (export "runner_promotion") (export "runner_notifier") (export "runner_random"))
+  ;; Which roles a program registers can be seen from what it imports.
+  (func (export "runner_health_check") (export "runner_promotion") (export "runner_notifier"))
 
   (func $forbidden (result i32)
     (if (result i32) (global.get $lent) (then (i32.load (global.get $lent))) (else (i32.const 0))))
@@ -176,27 +174,24 @@
       (br $next)))
     (i32.const 0))
 
-  ;; Never false randomness: "not supported", at which Go seeds its maps from the clock and `crypto/rand` ends the program.
-  ;; The list that the SDK has lent is then a text, which tells the author what to do.
-  (func (export "random_get_denied") (param i32 i32) (result i32)
-    (if (i32.and (i32.ne (global.get $lent) (i32.const 0)) (i32.eqz (call $forbidden))) (then
-      (call $log (i32.const 2) (i32.load offset=8 (global.get $lent)) (i32.load offset=12 (global.get $lent)))))
-    (i32.const 52))
-  (func (export "random_get_granted") (param $to i32) (param $n i32) (result i32) (local $some i32)
-    ;; What Go asks for while it starts, before the SDK is there, is for its maps only.
-    (if (i32.eqz (global.get $lent)) (then (return (i32.const 52))))
+  ;; Go seeds `math/rand` before the SDK has lent any memory. So the host writes the bytes straight to their place, and their address
+  ;; and length go to address 8, whose content is put back.
+  (global $random_to (mut i32) (i32.const 0))
+  (func (export "random_get") (param $to i32) (param $n i32) (result i32) (local $some i32) (local $saved i64)
     (if (call $forbidden) (then (return (i32.const 6))))
+    (local.set $saved (i64.load (i32.const 8)))
     (block $done (loop $next
       (br_if $done (i32.eqz (local.get $n)))
-      (local.set $some (select (local.get $n) (i32.const 1024) (i32.lt_u (local.get $n) (i32.const 1024))))
-      (call $bytes (local.get $some) (i32.add (global.get $lent) (i32.const 8)))
-      (memory.copy (local.get $to) (i32.load offset=8 (global.get $lent)) (local.get $some))
+      (local.set $some (select (local.get $n) (i32.const 4096) (i32.lt_u (local.get $n) (i32.const 4096))))
+      (global.set $random_to (local.get $to))
+      (call $bytes (local.get $some) (i32.const 8))
       (local.set $to (i32.add (local.get $to) (local.get $some)))
       (local.set $n (i32.sub (local.get $n) (local.get $some)))
       (br $next)))
+    (i64.store (i32.const 8) (local.get $saved))
     (i32.const 0))
   ;; Where the host puts those bytes.
-  (func (export "cabi_import_realloc") (param i32 i32 i32 i32) (result i32) (i32.add (global.get $lent) (i32.const 16)))
+  (func (export "cabi_import_realloc") (param i32 i32 i32 i32) (result i32) (global.get $random_to))
 
   ;; 8: bad descriptor. 76: not capable. 52: not supported.
   (func (export "fd_close") (export "fd_datasync") (export "fd_sync") (param i32) (result i32) (i32.const 8))
