@@ -126,7 +126,11 @@ impl Promotion for Rego {
             };
             let Some(reason) = objection::join_messages(&objections) else { continue };
             let retry_after_ms = objections.iter().filter_map(|objection| objection.retry_after_ms).max();
-            return Ok(if kind == RuleKind::Reject { Verdict::reject(reason) } else { Verdict::Wait { reason, retry_after_ms } });
+            return Ok(if kind == RuleKind::Reject {
+                Verdict::reject(reason)
+            } else {
+                Verdict::Wait { reason, retry_after_ms }
+            });
         }
         failure.map_or(Ok(Verdict::Approve), Err)
     }

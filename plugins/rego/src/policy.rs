@@ -147,9 +147,9 @@ impl<'a> Policy<'a> {
 
     /// Returns the results of each definition of this kind that works by itself. One error ends the evaluation of all of them, and
     /// a policy can ignore that failure.
-    pub(crate) fn salvage(&self, kind: RuleKind, facts: &Facts) -> Vec<Objection> {
+    pub(crate) fn salvage(&mut self, kind: RuleKind, facts: &Facts) -> Vec<Objection> {
         let mut objections = Vec::new();
-        for rule in self.rules.iter().filter(|parts| RuleKind::of(&parts[0]) == Some(kind)) {
+        for rule in self.rules.clone().iter().filter(|parts| RuleKind::of(&parts[0]) == Some(kind)) {
             let definitions = self.list_definitions(rule);
             for kept in &definitions {
                 let mut settings = self.settings.clone();
@@ -168,7 +168,7 @@ impl<'a> Policy<'a> {
     }
 
     /// Lists the modules and the bytes of a rule's definitions, apart from its default.
-    fn list_definitions(&self, rule: &[String]) -> Vec<(usize, Range<usize>)> {
+    fn list_definitions(&mut self, rule: &[String]) -> Vec<(usize, Range<usize>)> {
         let mut definitions = Vec::new();
         for (index, module) in self.engine.get_modules().iter().enumerate() {
             if syntax::read_path(&module.package.refr).join(".") != self.package {

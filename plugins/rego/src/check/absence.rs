@@ -153,7 +153,9 @@ impl Walk<'_> {
 
     /// Reports a test for an empty value, which is undefined for an absent one.
     pub(super) fn check_test_for_empty(&mut self, span: &Span, absence: &Absence) {
-        if let ([reading @ Reading { is_label: false, .. }], Effect::Refuses) = (&absence.readings[..], self.frame.purpose.effect) {
+        if let ([reading @ Reading { is_label: false, .. }], Effect::Refuses) =
+            (&absence.readings[..], self.frame.purpose.effect)
+        {
             self.report_absence(span, reading, "this is undefined");
         }
     }

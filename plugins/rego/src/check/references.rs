@@ -123,7 +123,9 @@ impl<'a> Walk<'a> {
                 };
                 let readings = key.shapes.iter().map(|it| read(FactId(kind, name(it)), source, spell(index), index.span()));
                 let is_label = matches!(owner.shapes[..], [Shape::Labels(_)]);
-                values.with(readings.fold(Absence::POSSIBLE, |all, it| all.and(Reading { is_direct: false, is_label, ..it }.into())))
+                values.with(
+                    readings.fold(Absence::POSSIBLE, |all, it| all.and(Reading { is_direct: false, is_label, ..it }.into())),
+                )
             }
         }
     }
@@ -210,7 +212,9 @@ impl<'a> Walk<'a> {
                     _ => Reading { is_label: name == "sudoUser", ..read(record.name, name) }.into(),
                 })
             }
-            Shape::Labels(kind) => Known::from(Shape::text(Form::Label)).with(Reading { is_label: true, ..read(kind, name) }.into()),
+            Shape::Labels(kind) => {
+                Known::from(Shape::text(Form::Label)).with(Reading { is_label: true, ..read(kind, name) }.into())
+            }
             Shape::Object(fields) => fields.get(name)?.clone(),
             Shape::Map(entry) => entry.1.clone().with(Absence::POSSIBLE),
             Shape::Set(element) => (**element).clone().with(Absence::POSSIBLE),
