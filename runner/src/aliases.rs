@@ -112,10 +112,6 @@ pub(crate) mod plugins {
     }
 }
 
-pub(crate) mod recording {
-    alias! { Script = recording::ReplayProvider; }
-}
-
 pub(crate) mod scenario {
     #[doc(hidden)]
     pub use runner_devkit::scenario::ResponseForm as ReplyForm;

@@ -252,10 +252,8 @@ pub mod plugins {
 
 /// Recordings of what plugins were asked and answered, and their replay.
 pub mod recording {
-    pub use crate::aliases::recording::*;
     pub use runner_devkit::recording::{
-        FORMAT, FileRecorder, Limited, Recorded, RecordedPlugin, Recording, ReplayProvider, Replayed, read, replay,
-        scenarios,
+        FORMAT, FileRecorder, Limited, Recorded, RecordedPlugin, Recording, Replayed, read, replay, scenarios,
     };
 }
 

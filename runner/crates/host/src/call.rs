@@ -142,7 +142,11 @@ impl Callee {
             }
             Err((kind, message)) => Err(PluginFault { kind, message: redactor.line(&message, MAX_TEXT), log: log.tail() }),
         };
-        Called { result, usage, trace: Trace { now, subject, asked, metrics: ctx.read_metrics.clone(), wasi_clock, redactor } }
+        Called {
+            result,
+            usage,
+            trace: Trace { now, subject, asked, metrics: ctx.read_metrics.clone(), wasi_clock, redactor },
+        }
     }
 
     /// Calls the plugin like [`Self::call`], and passes a record of the call to the recorder, if any.

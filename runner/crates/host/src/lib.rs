@@ -8,6 +8,7 @@
 pub use about::About;
 pub use builtin::Builtin;
 pub use component_names::ComponentNames;
+pub use credentials::is_credential_name;
 pub use inspect::{Description, Refusal, inspect, inspect_cached};
 pub use judgement::EntryTerms;
 pub use limits::{Limits, MAX_SIZE};
@@ -33,6 +34,7 @@ mod capabilities;
 mod component_names;
 mod components;
 mod cpu;
+mod credentials;
 mod engine;
 mod fault;
 mod habits;

@@ -11,6 +11,7 @@ use super::bindings::exports::runner::plugin::configuration;
 use super::cache::Cache;
 use super::call::Callee;
 use super::components::Components;
+use super::credentials::Found;
 use super::engine::Engine;
 use super::interface::ComponentInterface;
 use super::interface_name::Granted;
@@ -272,11 +273,16 @@ pub(super) async fn load(
     for (name, secret) in prepare().await? {
         plugin.callee.redactor.learn(&name, &secret);
     }
+    // A setting such as `bearerSecret` only names a secret.
+    let mut in_settings = Found::in_settings(&config.settings);
+    in_settings.0.retain(|value| !config.grants.secrets.contains_key(value));
+    plugin.callee.redactor.learn_credentials(in_settings, false);
     let mut problems = match plugin.exports.configuration.clone() {
         Some(configuration) => check_settings(&plugin.callee, configuration).await.map_err(refuse)?,
         None => Vec::new(),
     };
     problems.extend(metric_uses::list_problems(&config));
+    problems.extend(mistakes::find_secrets_grant(&config.grants));
     for doubt in problems.iter().filter(|problem| problem.is_doubt()) {
         sink.emit(Event::now(doubt.describe_doubt(&config.name).to_event()));
     }

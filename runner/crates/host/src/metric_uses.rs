@@ -64,7 +64,9 @@ impl<'a> Use<'a> {
     fn find_problem(&self, queries: &MetricQueries) -> Option<String> {
         let name = self.name;
         let Some(query) = queries.get(name) else {
-            return Some(format!("{MISTAKE_PREFIX}a rule reads the metric `{name}`, which its entry does not have under `metrics`"));
+            return Some(format!(
+                "{MISTAKE_PREFIX}a rule reads the metric `{name}`, which its entry does not have under `metrics`"
+            ));
         };
         let after_quantile = self.rest.strip_prefix(".quantile");
         if self.is_in_check && (after_quantile.is_some() || self.rest.starts_with(".rate")) {
@@ -74,14 +76,19 @@ impl<'a> Use<'a> {
         }
         let comparison = after_quantile?;
         if query.quantile.is_none() {
-            return Some(format!("{MISTAKE_PREFIX}a rule reads the quantile of `{name}`, but that metric has no `quantile` in the entry"));
+            return Some(format!(
+                "{MISTAKE_PREFIX}a rule reads the quantile of `{name}`, but that metric has no `quantile` in the entry"
+            ));
         }
         let operand = comparison.trim_start().strip_prefix(['<', '>'])?.trim_start_matches(['=', ' ']);
         let limit: f64 = operand.split(|it: char| !it.is_ascii_digit() && it != '.').next()?.parse().ok()?;
         let is_computed =
             operand.trim_start_matches(|it: char| it.is_ascii_digit() || ". ".contains(it)).starts_with(['/', '*', 'e']);
         if query.series.name.ends_with("_seconds") && limit >= MIN_SUSPICIOUS_SECONDS && !is_computed {
-            return Some(format!("{DOUBT_PREFIX}a rule compares `{name}` with {limit} seconds; for {limit} ms, write {}", limit / 1000.0));
+            return Some(format!(
+                "{DOUBT_PREFIX}a rule compares `{name}` with {limit} seconds; for {limit} ms, write {}",
+                limit / 1000.0
+            ));
         }
         None
     }
@@ -100,7 +107,8 @@ mod tests {
     #[test]
     fn what_can_never_work_is_a_mistake() {
         let series = Series { name: "fsync_seconds".to_owned(), labels: [].into() };
-        let query = |quantile| MetricQuery { series: series.clone(), window: Duration::from_secs(10), quantile, is_awaited: true };
+        let query =
+            |quantile| MetricQuery { series: series.clone(), window: Duration::from_secs(10), quantile, is_awaited: true };
         for (key, rule, is_mistake) in [
             ("promotion", "candidate.metric('p99').quantile < 0.016", false),
             ("promotion", "candidate.metric('p99').quantile < 16.0 / 1000.0", false),

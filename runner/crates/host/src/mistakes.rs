@@ -1,5 +1,6 @@
 //! The problems with which a plugin still loads. A mistake refuses each change but a repair, and a doubt is only a warning.
 
+use runner_config::grants::Grants;
 use runner_core::Problem;
 use runner_core::pipeline::Finding;
 
@@ -28,9 +29,20 @@ impl SettingProblem {
     }
 }
 
+/// Returns the mistake of granting Secrets as objects. runner cannot tell what a plugin makes of their values.
+pub(crate) fn find_secrets_grant(grants: &Grants) -> Option<SettingProblem> {
+    let index = grants.kubernetes.iter().position(|grant| grant.api_version == "v1" && grant.kind == "Secret")?;
+    let message = format!(
+        "{MISTAKE_PREFIX}a Secret that is read as an object cannot be kept out of logs; grant each value as in \
+         `secrets: {{NAME: {{kubernetes: {{namespace: …, name: …, key: …}}}}}}`"
+    );
+    Some(SettingProblem { path: format!("grants.kubernetes[{index}]"), message })
+}
+
 /// Returns one problem for all of a plugin's mistakes, or `None` if it has none.
 pub(crate) fn describe_mistakes(plugin: &str, problems: &[SettingProblem]) -> Option<Problem> {
-    let mistakes = problems.iter().filter_map(|problem| Some((&problem.path, problem.message.strip_prefix(MISTAKE_PREFIX)?)));
+    let mistakes =
+        problems.iter().filter_map(|problem| Some((&problem.path, problem.message.strip_prefix(MISTAKE_PREFIX)?)));
     let mut texts = mistakes.map(|(path, message)| format!("{path}: {message}"));
     let first = Problem::new(format!("{plugin} has a mistake: {}", texts.next()?));
     Some(texts.fold(first, |problem, text| problem.hint(format!("also, {text}"))))

@@ -18,6 +18,7 @@ use super::habits::Habits;
 use super::load::{Plugin, PluginConfig};
 use super::load_error;
 use super::loading::{Failed, Loaded, Loading};
+use super::mistakes;
 use super::record::{Question, Recorder, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, notifier_role};
@@ -337,7 +338,10 @@ impl PolicyEngine for Plugins {
         let describe = |plugin: &Arc<Plugin>| {
             let name = &plugin.callee.name;
             let has_rules = |role| !self.has_habit(name, |habits| habits.idle_roles.contains(&role));
-            Some(UnusablePlugin { problem: plugin.mistake.clone()?, has_say: self.has_say(name, plugin.mode, change, has_rules) })
+            // Any role can leak a Secret.
+            let may_leak = mistakes::find_secrets_grant(&plugin.callee.identity.grants).is_some();
+            let has_say = may_leak || self.has_say(name, plugin.mode, change, has_rules);
+            Some(UnusablePlugin { problem: plugin.mistake.clone()?, has_say })
         };
         self.loaded.clone().await.usable.iter().filter(|plugin| self.asked.has(plugin.mode)).filter_map(describe).collect()
     }

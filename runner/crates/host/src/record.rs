@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
+use super::credentials::Found;
 use super::limits::Limits;
-use super::redact::Redactor;
+use super::redact::{self, Redactor};
 use super::role::Role;
 use super::setting_problem::SettingProblem;
 use runner_config::capabilities::{HostError, HostRequest, HostResponse};
@@ -202,15 +203,9 @@ impl CallRecord {
         }
     }
 
-    /// Returns what the plugin asked, with its secrets redacted, as it would be recorded.
-    pub fn asked_redacted(&self) -> Vec<Value> {
-        let secrets = Secrets(self.redactor.clone());
-        let redacted = self.asked.iter().map(|exchange| {
-            let mut ask = serde_json::to_value(&exchange.ask).unwrap_or_default();
-            secrets.redact(&mut ask);
-            ask
-        });
-        redacted.collect()
+    /// Returns the secrets and the credentials that the call has seen.
+    pub fn list_secrets(&self) -> Secrets {
+        Secrets(self.redactor.clone())
     }
 }
 
@@ -234,21 +229,38 @@ impl Exchange {
 }
 
 impl Secrets {
-    /// Collects the secrets that these recorded exchanges asked for. The recording has stand-ins in their place, and
-    /// those are what is redacted.
-    pub fn of(recorded: &[Exchange]) -> Self {
+    /// Collects the secrets of a recorded call. The recording has stand-ins for those that were granted, and one of an earlier
+    /// release still has the other credentials.
+    pub fn of(settings: &Value, recorded: &[Exchange]) -> Self {
         let redactor = Redactor::default();
+        let mut in_settings = Found::in_settings(settings);
         for exchange in recorded {
             if let (HostRequest::Secret { name }, Ok(HostResponse::Secret(text))) = (&exchange.ask, &exchange.answer) {
                 redactor.learn(name, text);
+                in_settings.0.retain(|value| value != name);
             }
+        }
+        redactor.learn_credentials(in_settings, true);
+        for Exchange { ask, answer } in recorded {
+            redactor.learn_credentials(Found::in_request(ask), true);
+            answer.iter().for_each(|answer| redactor.learn_credentials(Found::in_answer(ask, answer), true));
         }
         Self(redactor)
     }
 
-    /// Adds the secrets of this call.
+    /// Adds the secrets of this call that later calls may have, too.
     pub fn learn(&mut self, call: &CallRecord) {
         self.0.join(&call.redactor);
+    }
+
+    /// Whether there were more credentials than can be redacted.
+    pub fn is_incomplete(&self) -> bool {
+        self.0.is_full()
+    }
+
+    /// Returns a redacted text with `*` in the place of each secret and each stand-in.
+    pub fn mask(text: &str) -> String {
+        redact::mask(text)
     }
 
     /// Redacts the secrets in every text of a JSON value.
@@ -275,8 +287,8 @@ impl Secrets {
     }
 }
 
-/// Returns what a replayed plugin gets in place of a secret. A URL is replaced by a URL, so that the plugin goes on as
-/// it did.
+/// Returns what a replayed plugin gets in place of a secret. A URL, a login and an object in JSON keep their form, so that
+/// the plugin goes on as it did.
 fn stand_in(name: &str, text: &str) -> String {
     let scheme = ["https://", "http://"].into_iter().find(|scheme| text.trim_start().starts_with(scheme));
     match scheme {
@@ -286,6 +298,10 @@ fn stand_in(name: &str, text: &str) -> String {
             let has_path = text.trim()[scheme.len()..].trim_end_matches('/').contains(['/', '?']);
             format!("{scheme}{host}.secret.invalid{}", if has_path { "/stand-in" } else { "" })
         }
-        None => format!("[secret {name}]"),
+        None => match serde_json::from_str::<Map<String, Value>>(text) {
+            Ok(fields) => Value::from_iter(fields.into_iter().map(|(key, _)| (key, format!("[secret {name}]")))).to_string(),
+            Err(_) if redact::split_login(text).is_some() => format!("[secret {name}]:[secret {name}]"),
+            Err(_) => format!("[secret {name}]"),
+        },
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 use url::Url;
 
+use super::credentials::Found;
 use super::setting_problem::SettingProblem;
 use super::text::{MAX_NAME, MAX_PATH, MAX_TEXT};
 use runner_core::pipeline::{Finding, Verdict};
@@ -20,9 +21,22 @@ pub(super) struct Redactor(Arc<Mutex<Vec<Known>>>);
 
 #[derive(Clone, PartialEq)]
 struct Known {
-    name: String,
+    /// What stands in its place.
+    replacement: String,
+    /// The longest comes first, because one form may be part of another.
     forms: Vec<String>,
+    /// Whether it is a credential that only one call has seen.
+    is_passing: bool,
 }
+
+/// How the stand-in for a credential begins. A number follows, so it fits into a header, a URL and an expression.
+const STAND_IN: &str = "redacted";
+
+/// How the replacement of a granted secret begins.
+const SECRET_MARK: &str = "[secret ";
+
+/// The most secrets and credentials of one call. Each one is searched for in every text.
+const MAX_KNOWN: usize = 256;
 
 /// Shortest form of a secret that is redacted, in bytes: shorter ones would redact half of every text.
 const SHORTEST: usize = 4;
@@ -34,11 +48,26 @@ const SHORTEST_PART: usize = 12;
 impl Redactor {
     /// Adds a secret, which is redacted from now on.
     pub(super) fn learn(&self, name: &str, secret: &str) {
-        let mut forms = forms(secret);
-        // The longest form comes first, because one form may be part of another.
-        forms.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
-        forms.dedup();
-        self.add(Known { name: name.to_owned(), forms });
+        self.add(Known::new(format!("{SECRET_MARK}{name}]"), forms(secret), false));
+    }
+
+    /// Adds credentials, each with the next stand-in. `is_passing` says that they do not outlive the call.
+    pub(super) fn learn_credentials(&self, found: Found, is_passing: bool) {
+        for credential in found.0 {
+            if self.is_full() {
+                return;
+            }
+            if mask(&self.out(credential.clone())) != "*" {
+                let number = self.known().len() + 1;
+                let forms = dressed(&credential).into_iter().chain([credential]).collect();
+                self.add(Known::new(format!("{STAND_IN}{number}"), forms, is_passing));
+            }
+        }
+    }
+
+    /// Whether there may have been more credentials than this keeps.
+    pub(super) fn is_full(&self) -> bool {
+        self.known().len() >= MAX_KNOWN
     }
 
     /// Returns a copy that knows the same secrets, and learns further ones independently.
@@ -46,11 +75,11 @@ impl Redactor {
         Self(Arc::new(Mutex::new(self.known().clone())))
     }
 
-    /// Adds the secrets that another redactor knows.
+    /// Adds the lasting secrets that another redactor knows.
     pub(super) fn join(&self, other: &Self) {
         if !Arc::ptr_eq(&self.0, &other.0) {
             let theirs = other.known().clone();
-            theirs.into_iter().for_each(|known| self.add(known));
+            theirs.into_iter().filter(|known| !known.is_passing).for_each(|known| self.add(known));
         }
     }
 
@@ -65,19 +94,21 @@ impl Redactor {
     fn add(&self, new: Known) {
         let mut known = self.known();
         if !known.contains(&new) {
-            known.push(new);
+            // A credential may be made from a secret, as that of Basic authentication is. The whole must go before its part.
+            let place = known.iter().position(|other| new.holds(other)).unwrap_or(known.len());
+            known.insert(place, new);
         }
     }
 
-    /// Returns the text with each secret replaced by `[secret NAME]`.
+    /// Returns the text with each secret replaced by `[secret NAME]`, and each credential by its stand-in.
     ///
     /// Finds a secret as it is, in JSON and in Rust's debug form, percent-encoded, in hex and in base64, even inside a
     /// longer text in base64. Also finds the lines of a long secret, and the telling parts of a URL. Does not find
     /// other forms that a guest gives it, such as a hash or one letter per line.
     pub(super) fn out(&self, text: String) -> String {
-        self.known().iter().fold(text, |text, Known { name, forms }| {
+        self.known().iter().fold(text, |text, Known { replacement, forms, .. }| {
             forms.iter().fold(text, |text, form| match text.contains(form.as_str()) {
-                true => text.replace(form.as_str(), &format!("[secret {name}]")),
+                true => text.replace(form.as_str(), replacement),
                 false => text,
             })
         })
@@ -98,9 +129,41 @@ impl Redactor {
     }
 }
 
+impl Known {
+    fn new(replacement: String, mut forms: Vec<String>, is_passing: bool) -> Self {
+        forms.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+        forms.dedup();
+        Self { replacement, forms, is_passing }
+    }
+
+    fn holds(&self, other: &Self) -> bool {
+        self.forms.iter().any(|form| other.forms.iter().any(|part| form.contains(part.as_str())))
+    }
+}
+
+/// Returns the text with `*` in the place of each replacement and each stand-in.
+pub(super) fn mask(text: &str) -> String {
+    let (mut masked, mut rest) = (String::new(), text);
+    while let Some(letter) = rest.chars().next() {
+        let after_secret = rest.strip_prefix(SECRET_MARK).and_then(|it| Some(it.split_once(']')?.1));
+        let number = rest.strip_prefix(STAND_IN).filter(|it| it.starts_with(|it: char| it.is_ascii_digit()));
+        match after_secret.or(number.map(|it| it.trim_start_matches(|it: char| it.is_ascii_digit()))) {
+            Some(after) => {
+                masked.push('*');
+                rest = after;
+            }
+            None => {
+                masked.push(letter);
+                rest = &rest[letter.len_utf8()..];
+            }
+        }
+    }
+    masked
+}
+
 impl std::fmt::Debug for Known {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Known").field("name", &self.name).finish_non_exhaustive()
+        f.debug_struct("Known").field("replacement", &self.replacement).finish_non_exhaustive()
     }
 }
 
@@ -150,11 +213,21 @@ fn forms(secret: &str) -> Vec<String> {
     let mut plain = vec![secret.to_owned(), secret.trim().to_owned(), one_line(secret, usize::MAX)];
     plain.extend(secret.lines().map(|line| line.trim().to_owned()).filter(|line| line.len() >= SHORTEST_PART));
     plain.extend(parts_of_url(secret));
+    plain.extend(split_login(secret).map(|(_, password)| password.to_owned()));
+    // A key file in JSON has the credential in one of its fields.
+    if let Ok(json @ serde_json::Value::Object(_)) = serde_json::from_str(secret) {
+        plain.extend(Found::in_settings(&json).0);
+    }
     plain.sort();
     plain.dedup();
     let mut forms: Vec<String> = plain.iter().flat_map(|text| dressed(text)).chain(plain.iter().cloned()).collect();
     forms.retain(|form| form.len() >= SHORTEST);
     forms
+}
+
+/// Returns the two halves of a secret such as `user:password`.
+pub(super) fn split_login(secret: &str) -> Option<(&str, &str)> {
+    secret.trim().split_once(':').filter(|(user, password)| !password.starts_with("//") && !user.contains(['{', '\n', ' ']))
 }
 
 /// Returns the telling parts of a secret that is a URL: the URL as clients spell it, what comes after its host, and
@@ -276,6 +349,16 @@ mod tests {
             }
         }
         assert_eq!(redactor.out("7333637233742d703473737730726400".to_owned()), "[secret hook]00");
+    }
+
+    #[test]
+    fn a_credential_goes_whole_and_keeps_its_stand_in() {
+        let redactor = knowing("runner:s3cr3t-p4ssw0rd");
+        let basic = "YWRtaW46czNjcjN0LXA0c3N3MHJk";
+        let found = [basic, "s3cr3t-p4ssw0rd", "0123456789", basic, "redacted7"];
+        redactor.learn_credentials(Found(found.map(str::to_owned).into()), true);
+        let said = redactor.out(format!("{basic} s3cr3t-p4ssw0rd 0123456789"));
+        assert_eq!((said.as_str(), mask(&said).as_str()), ("redacted2 [secret hook] redacted3", "* * *"));
     }
 
     #[test]

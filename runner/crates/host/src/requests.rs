@@ -5,6 +5,7 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::capabilities::expect_reply;
+use super::credentials::Found;
 use super::limits::Meter;
 use super::record::Exchange;
 use super::redact::Redactor;
@@ -40,6 +41,7 @@ impl Requests {
         self.meter.count_host_call();
         self.meter.question()?;
         self.meter.take(taken)?;
+        self.redactor.learn_credentials(Found::in_request(&ask), true);
         // The question is recorded before it is answered, so that it is on record even if the call ends in between.
         let index = {
             let mut exchanges = self.lock_exchanges();
@@ -51,6 +53,9 @@ impl Requests {
             // The secret is learned here and not only when it is revealed, because other answers may contain it too,
             // and they are recorded.
             self.redactor.learn(name, text);
+        }
+        if let Ok(answer) = &answer {
+            self.redactor.learn_credentials(Found::in_answer(&ask, answer), true);
         }
         if let Some(exchange) = self.lock_exchanges().get_mut(index) {
             *exchange = Exchange::new(&ask, &answer);

@@ -69,7 +69,8 @@ fn write_all(folder: &Path) -> io::Result<()> {
 /// an empty one for UTC.
 fn fill_first_block(name: &str, slim: &[u8]) -> io::Result<Vec<u8>> {
     let zone = TimeZone::tzif(name, slim).map_err(io::Error::other)?;
-    let second_block = slim.windows(MAGIC.len()).skip(1).position(|bytes| bytes == MAGIC).ok_or(io::ErrorKind::InvalidData)? + 1;
+    let second_block =
+        slim.windows(MAGIC.len()).skip(1).position(|bytes| bytes == MAGIC).ok_or(io::ErrorKind::InvalidData)? + 1;
     let later = zone.following(Timestamp::UNIX_EPOCH).map(|transition| transition.timestamp());
 
     let (mut times, mut kind_of_time, mut kinds, mut abbreviations) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());

@@ -22,8 +22,8 @@ const SILENCE: Duration = Duration::from_secs(15);
 /// See [`forbid_programs`].
 static NO_PROGRAMS: AtomicBool = AtomicBool::new(false);
 
-/// Refuses, in this process, kubeconfigs that get their credentials from a program. In a process that serves many clusters,
-/// such a program could read the keys of all, and hold up all.
+/// Refuses, in this process, kubeconfigs that get their credentials from a program or a `tokenFile`. In a process that serves many
+/// clusters, either could give away the keys of all.
 pub fn forbid_programs() {
     NO_PROGRAMS.store(true, Ordering::Relaxed);
 }
@@ -86,6 +86,11 @@ pub(super) async fn open(kubeconfig: Option<&Path>, server: Option<SocketAddr>) 
     config.default_retry = false;
     runner_tls::name_provider();
 
+    if kubeconfig.is_some() && config.auth_info.token_file.is_some() && NO_PROGRAMS.load(Ordering::Relaxed) {
+        let reason = "its `tokenFile` could send any file of this machine to its server, which a list of clusters does not \
+                      allow: put the token into the kubeconfig as `token`";
+        return Err(unusable(&source, &reason));
+    }
     let server = config.cluster_url.clone();
     let program = credential_program::find(&config.auth_info);
     let client = match &program {

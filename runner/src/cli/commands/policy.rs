@@ -273,7 +273,8 @@ async fn refuse_mistakes(loaded: &Plugins) -> Result<(), Failure> {
 /// Returns a warning if no learner can pass, because the approval's timeout ends before a metric's window.
 fn find_short_timeout(file: &PolicyFile, chosen: &[ChosenPlugin]) -> Option<String> {
     let timeout = file.policy.spec.timeouts.approval?;
-    let (name, _) = chosen.iter().flat_map(|plugin| &plugin.metrics).find(|(_, it)| it.is_awaited && it.window >= timeout.0)?;
+    let (name, _) =
+        chosen.iter().flat_map(|plugin| &plugin.metrics).find(|(_, it)| it.is_awaited && it.window >= timeout.0)?;
     Some(format!("`timeouts.approval` is {timeout}, so a join ends before the window of the metric `{name}` is full"))
 }
 

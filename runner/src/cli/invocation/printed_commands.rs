@@ -50,6 +50,8 @@ const DROPPED_FLAGS: [&str; 17] = [
     "file",
     "filename",
 ];
+/// A shorter value, such as `1h` or `true`, also occurs in other texts.
+const MIN_SECRET_BYTES: usize = 8;
 /// The key of the flags in a journal's set-up.
 const SETUP_KEY: &str = "flags";
 
@@ -62,6 +64,8 @@ pub(crate) struct PrintedCommands {
     program: String,
     flags: Vec<Flag>,
     etcdctl_flags: Vec<Flag>,
+    /// Texts that must not be shown, each with what stands for it.
+    hidden: Vec<(String, String)>,
     /// The flags of each completed subcommand.
     accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
     /// What sets up the nodes of the cluster. It becomes known only when the cluster is looked for.
@@ -109,6 +113,7 @@ impl PrintedCommands {
             program: program.get_name().to_owned(),
             flags,
             etcdctl_flags: Vec::new(),
+            hidden: Vec::new(),
             accepted: Arc::new(accepted.collect()),
             installer: Arc::default(),
         }
@@ -179,6 +184,25 @@ impl PrintedCommands {
         Self { etcdctl_flags, ..self.clone() }
     }
 
+    /// Returns the commands for readers outside of this node. They get no value of etcd's flags, and no plugin's settings.
+    pub(crate) fn for_outside(&self) -> Self {
+        let mut commands = self.clone();
+        for (name, given) in commands.flags.iter_mut().filter_map(|(name, given)| Some((name.as_str(), given.as_mut()?))) {
+            let placeholder = match (name, given.split_once('=')) {
+                ("plugin-settings", Some((plugin, settings))) if !settings.starts_with('@') => format!("{plugin}=JSON"),
+                ("etcd-arg", Some((flag, _))) => format!("{flag}=VALUE"),
+                ("etcd-arg", None) if !given.starts_with('-') => "VALUE".to_owned(),
+                _ => continue,
+            };
+            // Other messages quote them, too, such as etcd's own.
+            let value = given.split_once('=').map_or(given.as_str(), |(_, value)| value);
+            commands.hidden.extend(given.contains('=').then(|| (given.clone(), placeholder.clone())));
+            commands.hidden.extend((value.len() >= MIN_SECRET_BYTES).then(|| (value.to_owned(), "VALUE".to_owned())));
+            *given = placeholder;
+        }
+        commands
+    }
+
     /// Adds the flags that messages of a resumed run will need to a journal's set-up.
     pub(crate) fn store(&self, setup: &mut Value) {
         setup[SETUP_KEY] = serde_json::json!(self.flags);
@@ -195,7 +219,8 @@ impl PrintedCommands {
 
     /// Returns the text with every command that runner has put into it completed.
     pub(crate) fn complete(&self, text: &str) -> String {
-        printed_command::render(text, |command| self.spell(command)).into_owned()
+        let text = printed_command::render(text, |command| self.spell(command)).into_owned();
+        self.hidden.iter().fold(text, |text, (hidden, placeholder)| text.replace(hidden, placeholder))
     }
 
     /// Returns the supervisor's line of shell for a command that does not work on its nodes.

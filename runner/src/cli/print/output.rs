@@ -44,9 +44,10 @@ impl Readers {
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());
-        let mut sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
-        sink.0.extend(context.telemetry.create_sinks(&context.defaults.distribution, context.printer));
-        let readers = Arc::new(Fanout(vec![Arc::new(observer), commands.before(Arc::new(sink))]));
+        let sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
+        let exporters = Fanout(context.telemetry.create_sinks(&context.defaults.distribution, context.printer).collect());
+        let (here, outside) = (commands.before(Arc::new(sink)), commands.for_outside().before(Arc::new(exporters)));
+        let readers = Arc::new(Fanout(vec![Arc::new(observer), here, outside]));
         let warnings = AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed));
         let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings });
         Self { sink, record, background }

@@ -1,9 +1,11 @@
 //! One run from the command line: readers, interrupts, the pipeline, the record.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use runner_core::event::EventSink;
 use runner_core::pipeline::{Failure, Interrupt, Operation, Outcome, Services, execute};
 use runner_core::workflow::Workflow;
@@ -35,22 +37,24 @@ pub(crate) async fn execute_until(
     }
     let readers = Readers::new(context, &commands);
     let printer = context.printer;
-    builtins::keep_copies(&run_config.plugins, state.folder(), |text| printer.print_warning(text));
+    builtins::keep_copies(run_config.plugins.iter().map(|plugin| &plugin.path), state.folder(), |text| {
+        printer.print_warning(text)
+    });
     let recording = state.recording_file(&plan.run);
     let (path, run) = (recording.clone(), plan.run.clone());
-    let recorder = Arc::new(LateRecorder { path, run, printer, file: OnceLock::new() });
+    let recorder = Arc::new(LateRecorder { path, run, printer, file: OnceLock::new(), sources: Mutex::default() });
     if !run_config.plugins.is_empty() {
         recorder.start();
     }
     let to = Some(Arc::clone(&recorder) as Arc<dyn Recorder>);
     let session = run_config.session(&plan, operation != Operation::Join, readers.sink.clone());
     let sink: Arc<dyn EventSink> = match &session {
-        Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.before(session.reporter())])),
+        Some(session) => Arc::new(Fanout(vec![readers.sink.clone(), commands.for_outside().before(session.reporter())])),
         None => readers.sink.clone(),
     };
     let mut services = run_config
         .services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say_verbatim(&text))?;
-    let for_notifiers = commands.clone();
+    let for_notifiers = commands.for_outside();
     services.complete_event = Arc::new(move |event| for_notifiers.complete_event(event));
     services.first_seen_file = Some(state.locate_first_seen());
     let interrupt = begins(&mut services);
@@ -69,9 +73,12 @@ pub(crate) async fn execute_until(
         // A journal that cannot be read counts as unfinished, as the operator has to look at it.
         session.close(state.may_have_unfinished_run()).await;
     }
-    let record = state.record_file(&run);
+    let (record, folder) = (state.record_file(&run), state.folder().to_owned());
     // A slow disk must not hold up the runs of other clusters.
     blocking(move || {
+        // The cluster's policies may have brought further built-in plugins.
+        let sources = recorder.sources.lock().clone();
+        builtins::keep_copies(sources.iter(), &folder, |text| printer.print_warning(text));
         keep_earlier_record(&record);
         if let Err(error) = readers.close(&record) {
             printer.print_warning(&format!("the run's record could not be written to {}: {error}", record.display()));
@@ -99,6 +106,8 @@ struct LateRecorder {
     run: String,
     printer: Printer,
     file: OnceLock<Option<FileRecorder>>,
+    /// Where the recorded plugins come from.
+    sources: Mutex<BTreeSet<PathBuf>>,
 }
 
 impl LateRecorder {
@@ -114,6 +123,7 @@ impl LateRecorder {
 impl Recorder for LateRecorder {
     fn call(&self, call: CallRecord) {
         if let Some(file) = self.start() {
+            self.sources.lock().insert(call.plugin.path.clone());
             file.call(call);
         }
     }

@@ -182,7 +182,8 @@ async fn a_larger_limit_of_learners_has_room_for_a_replacement() {
     let (_learner, id) = stage.cluster.add_by_hand("dead").await;
     stage.cluster.kill(2);
 
-    let said = replace(&stage, &stage.node, &["m3", "--etcd-arg=--max-learners=1"]).finish(SOON).await.expect_code(10).stderr;
+    let said =
+        replace(&stage, &stage.node, &["m3", "--etcd-arg=--max-learners=1"]).finish(SOON).await.expect_code(10).stderr;
     assert!(said.contains(&format!("`runner remove {id}")) && !said.contains("runner promote"), "{said}");
     replace(&stage, &stage.node, &["m3"]).finish(SOON).await.expect_code(0);
     assert_eq!(voters(&stage.cluster).await, ["m1", "m2", "new"]);

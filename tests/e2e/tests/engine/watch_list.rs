@@ -90,27 +90,38 @@ async fn a_list_that_could_mix_up_clusters_is_refused() {
 /// `--all` does not beat what a cluster's own policy says, and its kubeconfig runs no program beside all clusters' keys.
 #[tokio::test]
 async fn a_cluster_has_its_own_rules_and_runs_no_program() {
-    let (scratch, cluster) = (Scratch::new(), RealCluster::start(1, &newest(), Tls::On).await);
+    let scratch = Scratch::new();
     let exec = json!({ "apiVersion": "client.authentication.k8s.io/v1", "command": "touch", "args": [scratch.join("ran")] });
+    refuse_user(&scratch, json!({ "exec": exec }), "it runs a program for its credentials").await;
+    assert!(!scratch.join("ran").exists());
+}
+
+#[tokio::test]
+async fn a_clusters_kubeconfig_names_no_token_file() {
+    let scratch = Scratch::new();
+    refuse_user(&scratch, json!({ "tokenFile": scratch.write("private", "of-another-cluster") }), "`tokenFile`").await;
+}
+
+async fn refuse_user(scratch: &Scratch, user: serde_json::Value, reason: &str) {
+    let cluster = RealCluster::start(1, &newest(), Tls::On).await;
     let kubeconfig = json!({
-        "apiVersion": "v1", "kind": "Config", "current-context": "c", "users": [{ "name": "u", "user": { "exec": exec } }],
+        "apiVersion": "v1", "kind": "Config", "current-context": "c", "users": [{ "name": "u", "user": user }],
         "contexts": [{ "name": "c", "context": { "cluster": "c", "user": "u" } }],
         "clusters": [{ "name": "c", "cluster": { "server": "http://127.0.0.1:1" } }],
     });
     scratch.write("kubeconfig", kubeconfig.to_string());
     let mut own = entry("own", &cluster);
     let rules = json!({ "watch": { "members": ["label:voter"], "except": ["hold"], "voters": 5 } });
-    (own["kubeconfig"], own["policy"]) = ("kubeconfig".into(), policy(&scratch, "own.yaml", &rules));
-    let mut command = watch(&scratch, &[own]);
+    (own["kubeconfig"], own["policy"]) = ("kubeconfig".into(), policy(scratch, "own.yaml", &rules));
+    let mut command = watch(scratch, &[own]);
     command.arg("--voters=3");
     let watcher = Spawned::start(command);
     says(&watcher, "[own] watching for label:voter except hold, until there are 5 voters").await;
     says(&watcher, "[own] the exception hold is no member's name or id yet").await;
     let (mut learner, _) = cluster.add_by_hand("by-hand").await;
     learner.start();
-    says(&watcher, "it runs a program for its credentials").await;
+    says(&watcher, reason).await;
     stop(watcher).await;
-    assert!(!scratch.join("ran").exists());
     assert_eq!(voters(&cluster).await, ["m1"]);
 }
 

@@ -242,10 +242,10 @@ async fn a_secret_is_not_in_the_recording_and_its_call_comes_out_the_same_withou
 #[tokio::test]
 async fn what_does_not_follow_from_the_recording_is_discovered() {
     let scratch = Scratch::new();
-    let (mut recording, _) = record(scratch.path(), json!({ "ask": ["random"], "fail": true })).await;
+    let (mut recording, _) = record(scratch.path(), json!({ "ask": ["memory"], "fail": true })).await;
     let plugin = StandalonePlugin::load(&guest("asker"), None, None).expect("a component");
     let call = recording.calls.last_mut().expect("a call");
-    // Without this answer, the random number seems to have come from elsewhere than from runner.
+    // Without this answer, the size of the memory seems to have come from elsewhere than from runner.
     call.asked.clear();
     let again = recording::replay(&plugin, call).await.expect("it can be asked");
     assert!(again.differences[0].starts_with("asked now, but not in the run: "), "{:?}", again.differences);

@@ -1,7 +1,6 @@
 //! The grant for reads from Kubernetes.
 //!
-//! Kinds are granted one by one, and no pattern matches several. So a Secret is readable only if the operator wrote
-//! `kind: Secret`. Even then `secrets` is the better way, because its text is redacted from all that the plugin says.
+//! Kinds are granted one by one, and no pattern matches several.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -10,7 +9,7 @@ use crate::grants::{HostError, HostRequest};
 
 /// Allows reading objects of one kind.
 ///
-/// For Secrets, use `secrets` instead: what a plugin reads with this grant is not redacted from its logs.
+/// Secrets are refused here: grant their values with `secrets`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KubernetesGrant {

@@ -188,7 +188,11 @@ mod tests {
         for (second, started_at) in (0..).zip([100.0, 100.0, 101.0, 103.0, 103.0, 103.0]) {
             let gauge = |value| Reading { value, ..Reading::default() };
             let page = [(series.clone(), gauge(0.0)), (name_start_time(), gauge(started_at))].into();
-            readings.add(Scrape { member: None, readings: page }, start + second * SECOND, &[(series.clone(), 2 * SECOND)].into());
+            readings.add(
+                Scrape { member: None, readings: page },
+                start + second * SECOND,
+                &[(series.clone(), 2 * SECOND)].into(),
+            );
             has_rate.push(readings.measure(&query(2, None)).unwrap().rate.is_some());
         }
         assert_eq!(has_rate, [false, false, true, false, false, true]);

@@ -7,6 +7,7 @@ use wit_parser::{Resolve, SourceMap, UnresolvedPackageGroup, WorldId};
 
 use super::Project;
 use super::files::{self, Carried};
+use runner_config::grants::Capability;
 use runner_core::Problem;
 
 /// The contract's version.

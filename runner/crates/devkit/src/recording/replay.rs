@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::read::Recorded;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
@@ -14,7 +15,7 @@ use runner_core::Problem;
 use runner_core::change::ChangeContext;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{FaultKind, PluginFault};
-use runner_host::{Answered, CallContext, CallRecord, Exchange, Secrets, StandalonePlugin};
+use runner_host::{Answered, CallContext, CallRecord, Exchange, Secrets, StandalonePlugin, is_credential_name};
 
 /// How many times the recorded limits for time a replay gets. Time is not part of a replay, and this machine may be
 /// slower.
@@ -33,34 +34,65 @@ pub struct Replayed {
 }
 
 /// Answers what a plugin asks from a recording, whatever the grants.
-pub struct ReplayProvider {
-    /// The exchanges, and whether each was used.
-    exchanges: Mutex<Vec<(Exchange, bool)>>,
-    /// The stand-ins for secrets. They are redacted from what the plugin asks, as in the recording.
+struct ReplayProvider {
+    /// The exchanges that are not used yet, each with its request as it is compared.
+    unused: Mutex<Vec<(Value, Exchange)>>,
     secrets: Secrets,
+    /// Whether any HTTP request stands for the next recorded one with its method.
+    ignores_content: bool,
 }
 
 impl ReplayProvider {
-    /// Creates a provider that answers the questions of these exchanges. Each exchange is used once, and a question
-    /// gets the first answer that is left.
-    pub fn new(exchanges: &[Exchange]) -> Self {
-        let secrets = Secrets::of(exchanges);
-        Self { exchanges: Mutex::new(exchanges.iter().map(|e| (e.clone(), false)).collect()), secrets }
+    /// Each exchange is used once, and a question gets the first answer that is left.
+    fn new(recorded: &Recorded, ignores_content: bool) -> Self {
+        let secrets = Secrets::of(&recorded.plugin.settings, &recorded.asked);
+        let provider = Self { unused: Mutex::default(), secrets, ignores_content };
+        *provider.unused.lock() = recorded.asked.iter().map(|it| (provider.describe(&it.ask), it.clone())).collect();
+        provider
     }
 
     fn take(&self, ask: &HostRequest) -> Result<HostResponse, HostError> {
-        let written = |ask: &HostRequest| serde_json::to_value(ask).unwrap_or_default();
-        let mut asked = written(ask);
-        self.secrets.redact(&mut asked);
-        let mut exchanges = self.exchanges.lock();
-        match exchanges.iter_mut().find(|(exchange, used)| !used && written(&exchange.ask) == asked) {
-            Some((exchange, used)) => {
-                *used = true;
-                exchange.answer.clone()
-            }
+        let asked = self.describe(ask);
+        let mut unused = self.unused.lock();
+        match unused.iter().position(|(recorded, _)| *recorded == asked) {
+            Some(index) => unused.remove(index).1.answer,
             None => Err(HostError::new("unavailable", "this question is not in the recording")),
         }
     }
+
+    /// Returns a request without its credentials.
+    fn describe(&self, ask: &HostRequest) -> Value {
+        let mut ask = ask.clone();
+        if let HostRequest::Http(request) = &mut ask {
+            if self.ignores_content {
+                return json!({ "http": { "method": request.method } });
+            }
+            let credentials = request.headers.iter_mut().filter(|header| is_credential_name(&header.name));
+            credentials.for_each(|header| header.value = "*".to_owned());
+        }
+        self.mask(&ask)
+    }
+
+    fn mask(&self, content: &impl Serialize) -> Value {
+        let mut json = serde_json::to_value(content).unwrap_or_default();
+        self.secrets.redact(&mut json);
+        serde_json::from_str(&Secrets::mask(&json.to_string())).unwrap_or(json)
+    }
+
+    /// Go asks for random bytes at every start, so those requests say nothing about the plugin's own code.
+    fn describe_all(&self, asked: &[Exchange]) -> Vec<Value> {
+        asked.iter().filter(|it| !matches!(it.ask, HostRequest::Random { .. })).map(|it| self.describe(&it.ask)).collect()
+    }
+}
+
+/// Names what the call has known, and its recording lacks.
+fn name_missing_secrets(recorded: &Recorded) -> Option<String> {
+    let mut names = recorded.asked.iter().filter_map(|exchange| match (&exchange.ask, &exchange.answer) {
+        (HostRequest::Secret { name }, Ok(_)) => Some(format!("the secret {name}")),
+        _ => None,
+    });
+    let written = json!([recorded.plugin.settings, recorded.asked]).to_string();
+    names.next().or_else(|| (Secrets::mask(&written) != written).then(|| "a credential".to_owned()))
 }
 
 #[async_trait]
@@ -105,6 +137,10 @@ pub async fn replay_with_context(
             limits.wall *= SLOWER;
         }
     }
+    // With the same code and the same inputs, only a secret can make a request differ, as through a signature.
+    let missing = name_missing_secrets(recorded);
+    let is_same_code = component.digest() == plugin.digest;
+    let provider = Arc::new(ReplayProvider::new(recorded, is_same_code && missing.is_some()));
     let context = CallContext {
         settings: plugin.settings.clone(),
         grants: Some(plugin.grants.clone()),
@@ -113,13 +149,17 @@ pub async fn replay_with_context(
         now: recorded.now,
         wasi_clock: recorded.wasi_clock.clone(),
         wasi_seed: parse_wasi_seed(&plugin.digest),
-        provider: Arc::new(ReplayProvider::new(&recorded.asked)),
+        provider: provider.clone(),
         sink: Arc::new(NullSink),
     };
     let call = component.ask_with(recorded.change.clone(), change_context, context, recorded.question.clone()).await?;
-    let mut differences = asked_otherwise(&recorded.asked, &call.asked_redacted());
-    if let Some(difference) = ended_otherwise(&recorded.result, &call.result) {
-        differences.push(difference);
+    let mut differences = asked_otherwise(&provider.describe_all(&recorded.asked), &provider.describe_all(&call.asked));
+    let [then, now] =
+        [&recorded.result, &call.result].map(|it| serde_json::from_value(provider.mask(it)).unwrap_or_else(|_| it.clone()));
+    differences.extend(ended_otherwise(&then, &now));
+    if let Some(secret) = missing.filter(|_| !differences.is_empty()) {
+        let verb = if is_same_code { "depends" } else { "may depend" };
+        differences.push(format!("this {verb} on {secret}, for which the recording has only a stand-in"));
     }
     Ok(Replayed { call, differences })
 }
@@ -131,8 +171,7 @@ fn parse_wasi_seed(digest: &str) -> Option<[u8; 32]> {
     bytes?.try_into().ok()
 }
 
-fn asked_otherwise(recorded: &[Exchange], now: &[Value]) -> Vec<String> {
-    let recorded: Vec<Value> = recorded.iter().map(|e| serde_json::to_value(&e.ask).unwrap_or_default()).collect();
+fn asked_otherwise(recorded: &[Value], now: &[Value]) -> Vec<String> {
     let common = recorded.iter().zip(now).take_while(|(a, b)| a == b).count();
     let said = |what: &Value| what.to_string();
     match (recorded.get(common), now.get(common)) {

@@ -6,17 +6,25 @@ use std::sync::Arc;
 use serde_json::{Map, Value, json};
 
 use super::change::{add_change, add_context};
+use super::plain_words::Words;
 use super::read::Recorded;
+use runner_config::capabilities::HostRequest;
 use runner_core::change::ChangeContext;
 use runner_core::cluster::{AlarmKind, MemberView, View};
 use runner_core::pipeline::{FaultKind, Newcomer, Sample, Verdict};
-use runner_host::{Answered, Exchange, Question};
+use runner_host::{Answered, Exchange, Question, Secrets};
 
 /// Most scenarios that are written for one plugin. More would not be read.
 const MOST: usize = 20;
 
 /// The keys of a scenario's facts, in the order in which they are written.
 const FACT_KEYS: [&str; 7] = ["role", "change", "cluster", "newcomer", "candidate", "samples", "events"];
+
+/// The fields of events that have sentences.
+const TEXT_KEYS: [&str; 6] = ["error", "hints", "message", "reason", "remedy", "summary"];
+
+/// The only headers of a request that a scenario expects. Any other may hold a credential.
+const KEPT_HEADERS: [&str; 3] = ["accept", "content-type", "runner-delay-ms"];
 
 /// Returns a scenario file with at most 20 calls of one plugin. Of the calls that ended in a wait, only the first and
 /// the last are included. Returns `None` if there is nothing to write.
@@ -42,9 +50,6 @@ fn scenario(number: usize, call: &Recorded, context: &ChangeContext) -> Option<S
     let mut parts: Vec<(&str, Value)> = Vec::new();
     parts.push(("name", format!("call {number}: {}", call.question.name()).into()));
     parts.push(("now", call.now.to_string().into()));
-    if call.plugin.settings.as_object().is_some_and(|settings| !settings.is_empty()) {
-        parts.push(("settings", call.plugin.settings.clone()));
-    }
     let mut facts = match &call.question {
         Question::Settings => json!({}),
         Question::HealthCheck { view, newcomer } => {
@@ -63,12 +68,26 @@ fn scenario(number: usize, call: &Recorded, context: &ChangeContext) -> Option<S
         add_change(&mut facts, change);
         add_context(&mut facts["change"], context);
     }
+    let secrets = Secrets::of(&call.plugin.settings, &call.asked);
+    if secrets.is_incomplete() {
+        return None;
+    }
+    let words = &mut choose_words(&mut facts);
+    let mut settings = call.plugin.settings.clone();
+    secrets.redact(&mut settings);
+    words.replace(&mut settings);
+    if settings.as_object().is_some_and(|settings| !settings.is_empty()) {
+        parts.push(("settings", settings));
+    }
     parts.extend(FACT_KEYS.into_iter().map(|key| (key, facts[key].take())).filter(|(_, value)| !value.is_null()));
     if !call.asked.is_empty() {
-        parts.push(("hostCalls", call.asked.iter().map(host_call).collect()));
+        parts.push(("hostCalls", call.asked.iter().map(|exchange| host_call(exchange, &secrets, words)).collect()));
         parts.push(("hostCallsInOrder", true.into()));
     }
-    parts.push(("expect", expect(call)?));
+    let mut expected = expect(call)?;
+    secrets.redact(&mut expected);
+    words.make_pattern(&mut expected);
+    parts.push(("expect", expected));
     let mut text = String::new();
     for (key, value) in parts {
         let part: Map<String, Value> = [(key.to_owned(), value)].into_iter().collect();
@@ -144,29 +163,39 @@ fn sample(sample: &Sample) -> Value {
     })
 }
 
-fn host_call(exchange: &Exchange) -> Value {
-    let mut ask = serde_json::to_value(&exchange.ask).unwrap_or_default();
-    any_secret(&mut ask);
-    match &exchange.answer {
-        Ok(reply) => json!({ "ask": ask, "reply": reply }),
-        Err(refused) => json!({ "ask": ask, "refused": refused }),
+/// Returns the words that the facts bring along. The texts of events bring none, because they may quote a command line.
+fn choose_words(facts: &mut Value) -> Words {
+    let mut words = Words::default();
+    let mut events = facts["events"].take();
+    words.allow(facts);
+    for (key, field) in events.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut).flatten() {
+        match TEXT_KEYS.contains(&key.as_str()) {
+            true => words.replace(field),
+            false => words.allow(field),
+        }
     }
+    facts["events"] = events;
+    words
 }
 
-/// Replaces each secret in a question by `*`. The plugin may have asked with another form of the secret, so any text
-/// may stand there.
-fn any_secret(value: &mut Value) {
-    match value {
-        Value::String(text) => {
-            while let Some(at) = text.find("[secret ") {
-                let Some(end) = text[at..].find(']') else { break };
-                text.replace_range(at..=at + end, "*");
-            }
-        }
-        Value::Array(items) => items.iter_mut().for_each(any_secret),
-        Value::Object(fields) => fields.values_mut().for_each(any_secret),
-        _ => {}
+fn host_call(exchange: &Exchange, secrets: &Secrets, words: &mut Words) -> Value {
+    let mut ask = exchange.ask.clone();
+    if let HostRequest::Http(request) = &mut ask {
+        request.headers.retain(|header| KEPT_HEADERS.iter().any(|kept| header.name.eq_ignore_ascii_case(kept)));
     }
+    let (key, mut answer) = match &exchange.answer {
+        Ok(reply) => ("reply", json!(reply)),
+        Err(refused) => ("refused", json!(refused)),
+    };
+    // The stand-in for a secret and the random bytes are runner's own.
+    if !matches!(ask, HostRequest::Random { .. } | HostRequest::Secret { .. }) {
+        secrets.redact(&mut answer);
+        words.replace(&mut answer);
+    }
+    let mut ask = json!(ask);
+    secrets.redact(&mut ask);
+    words.make_pattern(&mut ask);
+    json!({ "ask": ask, key: answer })
 }
 
 fn expect(call: &Recorded) -> Option<Value> {

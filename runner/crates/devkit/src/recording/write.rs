@@ -145,6 +145,10 @@ impl Writer {
             self.left += 1;
             return Ok(());
         }
+        let credentials = call.list_secrets();
+        if credentials.is_incomplete() {
+            return self.line("left", &Left { calls: 1, why: "it has seen too many credentials".to_owned() });
+        }
         let plugin = self.plugin(&call.plugin)?;
         let mut line = CallLine {
             plugin,
@@ -173,6 +177,10 @@ impl Writer {
                 line.window = Some(self.window(window)?);
             }
             Question::Notifier { events } => line.events = Some(events.to_vec()),
+        }
+        let mut line = serde_json::to_value(line)?;
+        for key in ["asked", "result"] {
+            line.get_mut(key).into_iter().for_each(|part| credentials.redact(part));
         }
         self.line("call", &line)
     }

@@ -132,7 +132,7 @@ impl Trial<'_> {
     ) -> Result<Vec<(Answer<T>, Mode)>, String> {
         let change = &situation.change;
         let mut answers = Vec::new();
-        for PolicyPlugin { component, config, triggers, is_mandatory, metrics } in self.plugins {
+        for PolicyPlugin { component, config, triggers, is_mandatory } in self.plugins {
             let has_role = question.role().is_some_and(|role| component.roles().contains(&role));
             if !has_role || !(triggers.is_asked_about(change.operation) || triggers.guards(change)) {
                 continue;
@@ -153,7 +153,7 @@ impl Trial<'_> {
             let call = component
                 .ask_with(
                     Some(Arc::clone(change)),
-                    Arc::new(select_metrics(&situation.context, metrics)),
+                    Arc::new(select_metrics(&situation.context, &config.terms.metrics)),
                     context,
                     question.clone(),
                 )

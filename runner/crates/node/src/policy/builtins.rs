@@ -10,8 +10,8 @@ use runner_host::{Builtin, digest_of};
 use super::chosen_plugin::ChosenPlugin;
 
 /// Writes the copies that are missing in a member's state folder. A run does not depend on them.
-pub fn keep_copies(plugins: &[ChosenPlugin], folder: &Path, warn: impl Fn(&str)) {
-    for builtin in plugins.iter().filter_map(|plugin| Builtin::find(&plugin.path)) {
+pub fn keep_copies<'a>(sources: impl Iterator<Item = &'a PathBuf>, folder: &Path, warn: impl Fn(&str)) {
+    for builtin in sources.filter_map(|source| Builtin::find(source)) {
         let path = copy_path(folder, &builtin.component.digest());
         if !path.exists()
             && let Err(error) = whole_file::write_private(&path, builtin.component.0)

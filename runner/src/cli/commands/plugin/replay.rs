@@ -10,7 +10,7 @@ use runner_core::pipeline::Failure;
 use runner_core::{runner, user_file};
 use runner_devkit::recording;
 use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read_with_contexts, replay_with_context};
-use runner_host::{StandalonePlugin, digest_of};
+use runner_host::{Builtin, StandalonePlugin, digest_of};
 use runner_node::policy::builtins;
 use runner_node::state::{RecordingFile, StateDir};
 use serde::Serialize;
@@ -72,7 +72,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if let Some(folder) = &args.scenarios {
         return write_scenarios(&recording, &contexts, folder, context);
     }
-    let components = components(&recording, &args.plugin, file.parent().unwrap_or(&file))?;
+    let components = components(&recording, &args.plugin, file.parent().unwrap_or(&file), context)?;
     let mut all = Vec::new();
     for (plugin, component) in components {
         all.push(ask_again(&recording, &contexts, &plugin, component, context.defaults.plugin_cache()).await?);
@@ -151,6 +151,7 @@ fn components(
     recording: &Recording,
     given: &[(String, PathBuf)],
     folder: &Path,
+    context: &Context,
 ) -> Result<Vec<(Arc<RecordedPlugin>, PathBuf)>, Failure> {
     let mut plugins: Vec<Arc<RecordedPlugin>> = Vec::new();
     for call in &recording.calls {
@@ -169,6 +170,12 @@ fn components(
         }
         if let Some(path) = builtins::find_version(&plugin.path, &plugin.digest, folder) {
             return Ok((plugin, path));
+        }
+        if Builtin::find(&plugin.path).is_some() {
+            let source = plugin.path.clone();
+            context
+                .print_warning(&format!("the run has kept no copy of its {}, so this version's is asked", source.display()));
+            return Ok((plugin, source));
         }
         let another = format!("try another component with --plugin {}=FILE", plugin.name);
         let gone = |e: &str| {

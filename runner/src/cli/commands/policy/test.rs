@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_config::capabilities::NoCapabilities;
+use runner_core::event::NullSink;
 use runner_core::pipeline::{Failure, PolicyEngine};
 use runner_devkit::scenario;
 use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
 use runner_host::{PluginConfig, Plugins, StandalonePlugin};
 use runner_node::defaults::Defaults;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_core::event::NullSink;
 
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::args::store::StoreArgs;

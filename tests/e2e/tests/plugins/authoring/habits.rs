@@ -9,7 +9,7 @@ use runner_harness::{
 };
 use serde_json::{Value, json};
 
-use super::{Place, done, edit, refused, said};
+use super::{Place, done, edit, refused};
 
 const SCENARIOS: &str = r#"
 name: the request is sent, and output and the clock work
@@ -179,6 +179,45 @@ async fn go_posts_with_slacks_library() {
     let form = String::from_utf8_lossy(&requests[0].body);
     assert!(form.contains("text=the+run+has+finished") && form.contains("xoxb-T0k3n"), "{form}");
     site.assert_replays().await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn go_logs_in_with_oauth2_and_leaves_no_credential() {
+    let place = Place::new();
+    place.new_project("asks", "go", &["health-check"]);
+    declare(&place, "asks", r#"["http", "secrets"]"#);
+    fs::remove_file(place.path("asks/health_check.go")).unwrap();
+    for file in ["main.go", "go.mod", "go.sum"] {
+        fs::copy(find_source("oauth").join(file), place.path("asks").join(file)).unwrap();
+    }
+    done(&place.runner(&["build", "asks"]));
+
+    let ticket = Reply::new(200, r#"{"state": "open", "handle": "Zk3Qm9XvT1pLw8Rn"}"#);
+    let site = Site::start(ticket.with_header("Set-Cookie", "id=c00kie-value; Secure")).await;
+    let login = Reply::new(200, r#"{"access_token": "live-t0ken", "token_type": "Bearer", "expires_in": 300}"#);
+    site.server.reply_once(login.with_header("Content-Type", "application/json"));
+    let mut http = site.grant_server("GET");
+    http[0]["methods"] = json!(["GET", "POST"]);
+    let (component, grants) =
+        (place.path("asks/build/asks.wasm"), json!({ "http": http, "secrets": { "client": { "env": "SLACK_TOKEN" } } }));
+    assert!(site.join(&component, grants, 11).await.contains("the ticket is open"));
+    let requests = site.server.requests(200);
+    assert_eq!(requests[1].header("authorization"), "Bearer live-t0ken");
+    site.assert_replays().await;
+
+    let state = site.node.state_dir.to_str().unwrap();
+    done(&place.runner(&["replay", "n2", "--state-dir", state, "--scenarios", "exported"]));
+    done(&place.runner(&["test", component.to_str().unwrap(), "exported"]));
+    let files = fs::read_dir(site.node.state_dir.join("n2")).unwrap().map(|entry| entry.unwrap().path());
+    let kept: String = files.filter_map(|path| fs::read_to_string(path).ok()).collect();
+    let exported = fs::read_to_string(place.path("exported/asks.yaml")).unwrap();
+    let basic = requests[0].header("authorization");
+    for credential in ["T0k3n", "live-t0ken", "c00kie", &basic["Basic ".len()..][..8]] {
+        assert!(kept.contains("the ticket is open") && !kept.contains(credential), "{credential}: {kept}");
+        assert!(!exported.contains(credential), "{credential}: {exported}");
+    }
+    assert!(!exported.contains("Zk3Qm9") && exported.contains("proof=*"), "{exported}");
 }
 
 /// Builds the project `draws`, whose finding has a random number.

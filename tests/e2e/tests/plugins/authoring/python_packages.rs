@@ -50,7 +50,10 @@ fn pip_follows_a_nested_file_to_an_edited_library() {
 #[ignore = "cargo xtask test --full"]
 fn pip_installs_what_pyproject_names() {
     let place = make_projects(&[]);
-    let text = format!("[project]\nname = 'p'\nversion = '1'\ndependencies = ['site-rules @ file://{}']\n", place.path("rules").display());
+    let text = format!(
+        "[project]\nname = 'p'\nversion = '1'\ndependencies = ['site-rules @ file://{}']\n",
+        place.path("rules").display()
+    );
     fs::write(place.path("p/pyproject.toml"), text).unwrap();
     assert_follows_the_library(&place);
 }
@@ -60,7 +63,10 @@ fn pip_installs_what_pyproject_names() {
 fn uv_takes_a_package_from_its_workspace() {
     let project = "[project]\nname = 'p'\nversion = '1'\ndependencies = ['site-rules>=1']\n
 [tool.uv.sources]\nsite-rules = {workspace = true}\n";
-    let place = make_projects(&[("pyproject.toml", "[tool.uv.workspace]\nmembers = ['p', 'rules']\n"), ("p/pyproject.toml", project)]);
+    let place = make_projects(&[
+        ("pyproject.toml", "[tool.uv.workspace]\nmembers = ['p', 'rules']\n"),
+        ("p/pyproject.toml", project),
+    ]);
     let of_tests = runner_harness::target_dir().join("tools/python/bin");
     assert!(refused(&place.command(&["build", "p"]).env("PATH", of_tests).output().unwrap()).contains("install uv"));
 

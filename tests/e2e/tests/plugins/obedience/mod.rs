@@ -9,6 +9,7 @@ mod adding_up;
 mod facts;
 mod freshness;
 mod history;
+mod leaks;
 mod metrics;
 mod readiness;
 mod requirement;

@@ -76,10 +76,7 @@ async fn a_run_obeys_the_files_and_only_warns_of_a_mistake() {
     assert_ne!(read_digest(&policy).await, digest);
 
     // `wait_samples` is read by another rule, so it is no objection of its own.
-    write_policy(
-        scratch,
-        "wait_samples := 1\nwait if count(input.window) < wait_samples\nreject_old if true",
-    );
+    write_policy(scratch, "wait_samples := 1\nwait if count(input.window) < wait_samples\nreject_old if true");
     stage.joined_with(&["--policy", policy.to_str().unwrap()]).await.expect_code(11);
     write_policy(scratch, "wait_samples := 1\nwait if count(input.window) < wait_samples");
     stage.joined_with(&["--policy", policy.to_str().unwrap()]).await.expect_code(0);

@@ -69,7 +69,8 @@ fn same_capabilities(project: &Project, imports: &[(String, String)]) -> Result<
         let interface = format!("runner:plugin/{}@", capability.name());
         imports.iter().any(|(module, _)| module.starts_with(&interface))
     };
-    let silent = Capability::GRANTABLE.into_iter().filter(uses).find(|capability| !project.capabilities.contains(capability));
+    let silent =
+        Capability::GRANTABLE.into_iter().filter(uses).find(|capability| !project.capabilities.contains(capability));
     match silent.map(Capability::name) {
         Some(name) => {
             let what =

@@ -34,7 +34,8 @@ pub(super) fn install(job: &Job<'_>) -> Result<Option<PathBuf>, Problem> {
 }
 
 fn find_manager(dir: &Path) -> Manager {
-    let has_marks = |dir: &Path, tool: &str| dir.join(format!("{tool}.lock")).is_file() || has_table(dir, &format!("[tool.{tool}"));
+    let has_marks =
+        |dir: &Path, tool: &str| dir.join(format!("{tool}.lock")).is_file() || has_table(dir, &format!("[tool.{tool}"));
     if has_marks(dir, "poetry") && !dir.join("uv.lock").is_file() {
         Manager::Poetry
     // A member of a workspace has its lock file and its sources at the workspace's root.
@@ -50,7 +51,8 @@ fn has_table(dir: &Path, start: &str) -> bool {
 }
 
 fn install_with_uv(job: &Job<'_>, environment: &Path) -> Result<(), Problem> {
-    let mut uv = Command::new(tools::need("uv", "it installs this project's packages", &["install uv: https://docs.astral.sh/uv/"])?);
+    let mut uv =
+        Command::new(tools::need("uv", "it installs this project's packages", &["install uv: https://docs.astral.sh/uv/"])?);
     // uv builds a local package again only if its pyproject.toml has changed, or if it is told to.
     uv.args(["sync", "--quiet", "--no-dev", "--no-install-project", "--no-editable", "--reinstall"]);
     uv.args(job.offline.then_some("--offline")).env("UV_PROJECT_ENVIRONMENT", environment).env_remove("VIRTUAL_ENV");
@@ -59,7 +61,8 @@ fn install_with_uv(job: &Job<'_>, environment: &Path) -> Result<(), Problem> {
 }
 
 fn install_with_poetry(job: &Job<'_>, environment: &Path) -> Result<(), Problem> {
-    let poetry = tools::need("poetry", "it installs this project's packages", &["install Poetry: https://python-poetry.org/"])?;
+    let poetry =
+        tools::need("poetry", "it installs this project's packages", &["install Poetry: https://python-poetry.org/"])?;
     if job.offline {
         return Err(Problem::new("Poetry installs this project's packages, and has no offline mode").hint("omit --offline"));
     }
