@@ -73,12 +73,12 @@ pub(crate) fn is_from_own_cluster(situation: &Situation, past: &Past) -> bool {
 pub(crate) fn complete(fence: Fence, situation: &Situation, request: &Request) -> Fence {
     let mut removed = list_own_ids(situation);
     removed.extend(fence.removed.into_iter().chain(list_ids(&situation.source)));
-    removed.extend(situation.list_all().map(|survivor| survivor.member.id));
     // The record would make an unrelated cluster at an old address look like the old cluster.
     let is_stranger = |other: &&Survivor| {
         other.is_named_in(&request.ignored_members) && other.reported_cluster.is_some_and(|id| id != fence.cluster_id)
     };
-    removed.extend(situation.list_all().filter(|other| !is_stranger(other)).flat_map(|it| &it.reported_members));
+    let related = situation.list_all().filter(|other| !is_stranger(other));
+    removed.extend(related.flat_map(|it| it.reported_members.iter().copied().chain([it.member.id])));
     removed.remove(&MemberId(0));
 
     let told = situation.list_all().filter_map(|survivor| survivor.presence.status()).map(|status| status.raft_term);
