@@ -30,7 +30,7 @@ use super::state::Subject;
 use super::text::MAX_TEXT;
 use super::wasi;
 use super::zones::{self, Zones};
-use runner_config::capabilities::CapabilityProvider;
+use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
@@ -200,7 +200,7 @@ pub(super) async fn link_and_instantiate(
     };
     let Linked { pre, missing } =
         link::link(&compiled.component, &compiled.interface, granted).map_err(|e| LoadError::WrongShape(chain(&e)))?;
-    let plugin = Plugin {
+    let mut plugin = Plugin {
         exports: Exports::find(&pre, &compiled.interface).map_err(|e| LoadError::WrongShape(chain(&e)))?,
         callee: Callee {
             name: config.name.as_str().into(),
@@ -209,7 +209,8 @@ pub(super) async fn link_and_instantiate(
             limits: config.limits.clone(),
             settings: settings.clone(),
             permission: Permission::Granted(Arc::new(config.grants.clone())),
-            provider: provider.clone(),
+            // Go draws random bytes when it starts. The check of the types must not use up those of a replay.
+            provider: Arc::new(NoCapabilities),
             sink: sink.clone(),
             redactor: Redactor::default(),
             wasi_random: compiled.interface.wasi.then(|| wasi::random(&compiled.digest)),
@@ -234,6 +235,7 @@ pub(super) async fn link_and_instantiate(
         mistake: None,
     };
     check_types(&plugin).await?;
+    plugin.callee.provider = provider.clone();
     Ok((plugin, missing))
 }
 

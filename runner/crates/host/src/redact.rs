@@ -95,7 +95,7 @@ impl Redactor {
         let mut known = self.known();
         if !known.contains(&new) {
             // A credential may be made from a secret, as that of Basic authentication is. The whole must go before its part.
-            let place = known.iter().position(|other| new.holds(other)).unwrap_or(known.len());
+            let place = known.iter().position(|other| new.holds(other) && !other.holds(&new)).unwrap_or(known.len());
             known.insert(place, new);
         }
     }
