@@ -428,7 +428,7 @@ settings:
     }
     deny contains {"msg": "bad team", "details": {"team": input.change.labels.team}} if is_wrong
     deny contains sprintf("no negation, as in OPA: %s", [input.change.labels.ticket]) if input.cluster.quorum > 0
-    deny contains "no team" if { input.cluster.quorum > 9; not input.change.labels.team }
+    deny contains "no team" if { input.cluster.quorum > 9; not input.change.labels.team; not input.change.labels.ticket }
 expect: { findings: [{ message: bad ticket (absent) }, { message: bad team }] }
 ---
 name: a rule reads a member's metrics

@@ -55,7 +55,7 @@ async fn answers(grants: &Value, asks: Value, live: impl CapabilityProvider + 's
 
 #[tokio::test]
 async fn what_is_not_granted_is_refused_at_load_by_name() {
-    for capability in Capability::ALL {
+    for capability in Capability::GRANTABLE {
         let mut grants = everything();
         grants.as_object_mut().unwrap().remove(capability.name());
         let error = load(curious(&grants, json!({})), SystemProvider::default()).ready().await.unwrap_err();
@@ -65,7 +65,7 @@ async fn what_is_not_granted_is_refused_at_load_by_name() {
         assert!(error.hints[0].contains(&format!("for example: {name}: ")), "{:?}", error.hints);
     }
     let error = load(curious(&json!({}), json!({})), SystemProvider::default()).ready().await.unwrap_err();
-    assert_eq!(error.hints.len(), Capability::ALL.len() + 1, "{:?}", error.hints);
+    assert_eq!(error.hints.len(), Capability::GRANTABLE.len() + 1, "{:?}", error.hints);
     load(curious(&everything(), json!({})), SystemProvider::default()).ready().await.unwrap();
 }
 

@@ -74,10 +74,10 @@ now: 2027-02-02T00:00:00Z
 newcomer: {version: 3.5.11}
 expect: {decision: refused, plugin: versions, code: version-too-old}
 ---
-name: other plugins do not judge a removal
+name: a member's own fault does not stop its removal
 now: 2027-03-01T00:00:00Z
-cluster: 3.4.3 x 3
-change: {operation: remove, leaving: cp-3}
+cluster: {healthy: 3.5.16 x 2, members: [{name: old, version: 3.4.3}]}
+change: {operation: remove, leaving: old}
 expect: {decision: allowed}
 ---
 name: nor does a member count that a replacement removes first

@@ -40,6 +40,7 @@ static KINDS: &[Kind] = &[
     Kind { kind: "Pod", plural: "pods", status: true, generation: true, ..USUAL },
     Kind { kind: "Secret", plural: "secrets", ..USUAL },
     Kind { kind: "ServiceAccount", plural: "serviceaccounts", ..USUAL },
+    Kind { group: "apps", kind: "DaemonSet", plural: "daemonsets", ..USUAL },
     Kind { group: "apps", kind: "Deployment", plural: "deployments", status: true, generation: true, ..USUAL },
     Kind { group: "coordination.k8s.io", kind: "Lease", plural: "leases", unconditional: false, put_creates: true, ..USUAL },
     // The same objects as the core's events, in another view.

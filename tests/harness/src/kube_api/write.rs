@@ -247,6 +247,7 @@ fn typed(kind: &Kind, object: Value) -> Outcome<Value> {
             ("", "Pod") => through::<core::v1::Pod>(object),
             ("", "Secret") => through::<core::v1::Secret>(object),
             ("", "ServiceAccount") => through::<core::v1::ServiceAccount>(object),
+            (_, "DaemonSet") => through::<apps::v1::DaemonSet>(object),
             (_, "Deployment") => through::<apps::v1::Deployment>(object),
             (_, "Lease") => through::<coordination::v1::Lease>(object),
             (_, "Event") => through::<events_api::v1::Event>(object),

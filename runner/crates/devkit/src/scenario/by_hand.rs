@@ -4,7 +4,7 @@ use tempfile::TempDir;
 
 use super::{of_bytes, play};
 use runner_host::StandalonePlugin;
-use text::{NUMBERS, notifier, plain, teller};
+use text::{NUMBERS, plain, teller};
 
 #[path = "../../../host/src/tests/text.rs"]
 mod text;
@@ -16,20 +16,13 @@ fn plugin(files: &TempDir, name: &str, text: &str) -> StandalonePlugin {
 }
 
 #[tokio::test]
-async fn a_guest_that_follows_its_own_randomness_fails_its_scenario() {
+async fn random_values_are_the_same_in_each_play() {
     let files = tempfile::tempdir().unwrap();
-    let text = "name: told\nevents: [{kind: run-finished}]\nexpect: {error: '*'}\n";
+    let text = "name: told\nevents: [{kind: run-finished}]\nexpect: {told: true}\n";
     let scenario = of_bytes("s.yaml".as_ref(), text.as_bytes()).unwrap().remove(0);
-    let steady = notifier(
-        NUMBERS,
-        r#"(export "number" (func $number-core))"#,
-        r#"(import "host" "number" (func $n (result i64)))"#,
-        "(drop (call $n)) (call $err)",
-    );
-    let report = play(&scenario, "s.yaml", &plugin(&files, "steady", &steady)).await;
-    assert!(report.passed, "{report}");
-    let report = play(&scenario, "s.yaml", &plugin(&files, "random", &teller(NUMBERS))).await;
-    assert!(!report.passed && report.to_string().contains("with different randomness from WASI"), "{report}");
+    let plugin = plugin(&files, "random", &teller(NUMBERS));
+    let draw = async || play(&scenario, "s.yaml", &plugin).await.differences.remove(0).got;
+    assert_eq!(draw().await, draw().await);
 }
 
 #[tokio::test]

@@ -26,7 +26,7 @@ async fn a_notification_has_no_value_of_a_setting_or_of_etcds_flags() {
     let settings = r#"rules={"modules": ["package etcd\ndeny if not data.key"], "data": {"key": "sesame-1"}}"#;
     let line = ["join", "--standby", "--policy", show(&policy), "--plugin-settings", settings];
     let mut join = super::make_command(&stage, &line);
-    join.arg("--etcd-arg=--initial-cluster-token=sesame-2").env("HOOK", format!("https://127.0.0.1:{port}/"));
+    join.arg("--etcd-arg=--discovery-srv-name=sesame-2").env("HOOK", format!("https://127.0.0.1:{port}/"));
 
     let joined = Spawned::start(join).finish(SOON).await.expect_code(0);
 

@@ -20,7 +20,7 @@ async fn a_check_reads_each_member_and_an_unknown_series_is_an_error() {
         (&[("wrong", "leads: {series: etcd_server_has_leader}")], 11),
         (&[("misspelt", "leads: {series: etcd_server_is_laeder}")], 12),
         (&[("gauge", "leads: {series: etcd_server_is_leader, quantile: 0.5}")], 12),
-        (&[named, ("unnamed", "")], 10),
+        (&[named, ("unnamed", "")], 12),
         (&[("percent", "leads: {series: etcd_server_is_leader, quantile: 99}")], 2),
     ] {
         assert_eq!(run(&stage, Some(&write(entries)), &["check"]).await.code(), Some(code), "{entries:?}");

@@ -90,7 +90,7 @@ async fn a_run_refuses_where_the_check_reports_a_negation_of_an_unknown_fact() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let rule = "deny if { some key in [\"ticket\", \"owner\"]; not startswith(input.change.labels[key], \"ok\") }";
     let policy = write_policy(&stage.cluster.scratch, rule);
-    run(&["policy", "check"], &policy).await.expect_code(2);
+    assert!(run(&["policy", "check"], &policy).await.expect_code(0).stderr.contains("warning: "));
 
     let flags = ["--policy", policy.to_str().unwrap(), "--label=ticket=ok"];
     stage.joined_with(&flags).await.expect_code(11);
@@ -102,7 +102,7 @@ async fn a_run_refuses_where_the_check_cannot_follow_an_absent_value() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     for rules in [
         "names := [\"cp-1\"] if input.change.leavingIsLost\ndeny if not input.newcomer.name in names",
-        "ok := input.change.labels.team in {\"a\"}\ndeny if ok == false",
+        "ok := input.change.overrideReason in {\"a\"}\ndeny if ok == false",
     ] {
         let mut check = stage.node.joining("check", &stage.cluster.endpoints());
         check.arg("--policy").arg(write_policy(&stage.cluster.scratch, rules));
