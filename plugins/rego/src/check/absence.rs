@@ -181,7 +181,8 @@ impl Walk<'_> {
             (LIST, _) => format!("add a rule about `count({owner})`"),
             (_, ANSWER) => format!("say with `{owner}.reachable` what holds for a member that does not answer"),
             _ => format!(
-                "give it a default, as in `object.get({owner}, {key}, \"\")`, or test for it first if it is optional"
+                "give it a default, as in `object.get({owner}, {key}, \"\")`, and choose one that the rule refuses if \
+                 the value is required; only if it is optional, begin the rule with `_ = {owner}[{key}]`"
             ),
         };
         let message = format!("if `{owner}` has no {key}, {consequence}; {advice}");

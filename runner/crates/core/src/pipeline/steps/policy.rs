@@ -171,7 +171,7 @@ fn refuse(run: &mut Run, refusal: Failure) -> Result<(), Failure> {
 /// Does the same, but lets a repair go on with a warning.
 pub(super) async fn refuse_unless_urgent(run: &mut Run, view: &View, refusal: Failure) -> Result<(), Failure> {
     if repair::is_urgent(run, view).await {
-        warn_once(run, refusal.name_code(), &format!("{}; a repair or a resumed run goes on all the same", refusal.message));
+        warn_once(run, refusal.name_code(), &format!("{}; that alone stops no repair and no resumed run", refusal.message));
         return Ok(());
     }
     refuse(run, refusal)

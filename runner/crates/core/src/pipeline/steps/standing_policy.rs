@@ -43,6 +43,7 @@ pub(super) async fn find_objection(run: &mut Run, view: &View) -> Result<Option<
         format!("the change at {:.0} ran under the policy {file} of {host}, and this node has no such file", entry.time);
     let refusal = Failure::refusal(Code::PolicyMissing, message)
         .hint(format!("copy {file} from {host} to this node, with the files that it names"))
+        .hint("if a profile names that file under `paths.policy`, this node needs that profile, too")
         .hint(format!("if the nodes need no policy file any more, run {}", runner!("policy require --lift")));
     Ok(Some(refusal))
 }
