@@ -6,7 +6,7 @@ use url::{Url, form_urlencoded};
 use runner_config::capabilities::{Header, HostRequest, HostResponse};
 
 /// How the names of fields and parameters end that hold a credential, in lower case and without punctuation.
-const NAME_ENDS: [&str; 20] = [
+const NAME_ENDS: [&str; 21] = [
     "accesskey",
     "apikey",
     "assertion",
@@ -22,6 +22,7 @@ const NAME_ENDS: [&str; 20] = [
     "privatekey",
     "routingkey",
     "secret",
+    "secretid",
     "secretkey",
     "sessionid",
     "signature",
@@ -31,6 +32,9 @@ const NAME_ENDS: [&str; 20] = [
 
 /// A shorter value is a word that also occurs in other texts.
 const MIN_BYTES: usize = 8;
+
+/// How the references begin with which an expression of CEL gets a value.
+const FACTS: [&str; 7] = ["candidate.", "change.", "cluster.", "newcomer.", "objects.", "responses.", "variables."];
 
 /// How every JSON Web Token begins: `{"` in base64.
 const JWT_START: &str = "eyJ";
@@ -49,6 +53,9 @@ impl Found {
     pub(crate) fn in_settings(settings: &Value) -> Self {
         let mut found = Self::default();
         found.search_json(settings);
+        // A setting may be an expression, which only says where a credential comes from, or has it in quotes.
+        found.0.retain(|value| !FACTS.iter().any(|fact| value.contains(fact)));
+        found.0.iter_mut().for_each(|value| *value = value.trim_matches(['"', '\'']).to_owned());
         found
     }
 
@@ -133,7 +140,9 @@ impl Found {
     fn search_text(&mut self, text: &str) {
         let words = text.split(|it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it));
         words.filter(|word| word.starts_with(JWT_START) && word.matches('.').count() >= 2).for_each(|word| self.add(word));
-        if let Some(url) = text.starts_with("http").then(|| Url::parse(text).ok()).flatten() {
+        if let Ok(json @ Value::Object(_)) = serde_json::from_str(text) {
+            self.search_json(&json);
+        } else if let Ok(url) = Url::parse(text) {
             url.password().into_iter().for_each(|password| self.add(password));
             url.query_pairs().for_each(|(name, value)| self.search_named(&name, &value));
         }
@@ -168,11 +177,19 @@ mod tests {
             ("Via", "0123456789", r#"{"auth": {"client_token": "0123456789"}, "token_type": "Bearer-type"}"#, "0123456789"),
             ("Author", "0123456789", "access_token=0123456789&scope=everything", "0123456789"),
             ("Idempotency-Key", "0123456789", "hello eyJhbGc.eyJzdWI.c2ln!", "eyJhbGc.eyJzdWI.c2ln"),
+            ("Via", "", r#"{"db": "postgres://app:0123456789@db/x", "secret_id": "9876543210"}"#, "0123456789 9876543210"),
+            ("Via", "", r#"{"text": "{\"password\": \"0123456789\"}"}"#, "0123456789"),
             ("X-Api-Key", "short", r#"{"secretName": "0123456789"}"#, ""),
         ] {
             let headers = vec![Header { name: name.to_owned(), value: value.to_owned() }];
             let response = HostResponse::Http(HttpResponse { status: 200, headers, body: body.into() });
             assert_eq!(Found::in_answer(&HostRequest::Memory, &response).0.join(" "), expected, "{name} {body}");
         }
+    }
+
+    #[test]
+    fn an_expression_is_no_credential() {
+        let query = serde_json::json!({ "access_token": "responses.login.json.token", "api_key": "'0123456789'" });
+        assert_eq!(Found::in_settings(&query).0, ["0123456789"]);
     }
 }

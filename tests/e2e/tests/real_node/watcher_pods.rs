@@ -75,7 +75,7 @@ async fn the_unedited_manifest_obeys_the_nodes_policy_and_needs_no_api() {
     deploy(&plane, MANIFESTS).await;
 
     for node in watched {
-        logs(node, "n3: left alone").await;
+        logs(node, "every learner except n3").await;
     }
     set_policy(NO_PROMOTION);
     for node in watched {
