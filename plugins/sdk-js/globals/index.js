@@ -61,7 +61,7 @@ Math.random = random;
 // QuickJS has no time zones, and would ignore this option.
 for (const name of /** @type {const} */ (['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString'])) {
   const format = Date.prototype[name];
-  Date.prototype[name] = function (/** @type {unknown} */ _locales, /** @type {{ timeZone?: string }} */ options = {}) {
+  Date.prototype[name] = function (/** @type {unknown} */ _locales = undefined, /** @type {{ timeZone?: string }} */ options = {}) {
     if ((options.timeZone ?? 'UTC') !== 'UTC') throw new RangeError(`${name} knows no time zones: use a package with its own data`);
     return format.call(this);
   };
