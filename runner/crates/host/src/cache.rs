@@ -8,7 +8,7 @@
 
 use std::hash::{Hash, Hasher};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use sha2::{Digest, Sha256};
 use wasmtime::component::Component;
@@ -26,7 +26,6 @@ const MAX_SIZE: u64 = 1 << 30;
 /// A private directory of compiled components.
 pub(super) struct Cache {
     folder: Folder,
-    path: PathBuf,
 }
 
 /// Hashes what a file's key is made of: `precompile_compatibility_hash` is only available as a `Hash`.
@@ -39,11 +38,11 @@ impl Cache {
     ///
     /// Fails if the directory cannot be created, is a symbolic link, belongs to another user, or is writable by others.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
-        Folder::create(path).map(|folder| Self { folder, path: path.to_owned() })
+        Folder::create(path).map(|folder| Self { folder })
     }
 
     pub(super) fn path(&self) -> &Path {
-        &self.path
+        self.folder.path()
     }
 
     /// Returns the compiled form of the component with this digest, or `None` if it is not in the cache.
