@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner::capabilities::SystemProvider;
+use runner::capabilities::{CapabilityProvider, NoCapabilities, SystemProvider};
 use runner::event::{Event, EventKind, EventSink};
 use runner::pipeline::{FaultKind, PluginFault, PolicyEngine};
 use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins, StandalonePlugin};
@@ -47,10 +47,14 @@ fn grant_loopback(port: u16) -> Value {
 }
 
 async fn call(config: PluginConfig) -> Outcome {
+    call_with(config, Arc::new(SystemProvider::default())).await
+}
+
+async fn call_with(config: PluginConfig, provider: Arc<dyn CapabilityProvider>) -> Outcome {
     let scratch = Scratch::new();
     let file = scratch.join("decisions.jsonl");
     let recorder = Arc::new(FileRecorder::start(&file, "a-run").unwrap());
-    let (provider, log) = (Arc::new(SystemProvider::default()), Arc::new(Log::default()));
+    let log = Arc::new(Log::default());
     let plugins = Plugins::load_recorded(vec![config], compiled_plugins(), provider, log.clone(), Some(recorder.clone()));
     plugins.ready().await.unwrap();
     let result = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result;
@@ -157,4 +161,13 @@ async fn identifiers_are_fresh_without_a_grant() {
     assert!(identifiers[0] != identifiers[1] && identifiers != second.said.unwrap(), "{identifiers:?}");
     assert_eq!(first.log, Vec::<String>::new());
     assert_replays(&guest(GUEST), &first.recording).await;
+}
+
+/// Without the grant `random`, earlier releases gave repeating bytes, and recorded no seed.
+#[tokio::test]
+async fn a_recording_without_a_seed_replays() {
+    let seedless = call_with(configure(grant_loopback(1), json!(["identifier"])), Arc::new(NoCapabilities)).await;
+    assert_eq!(seedless.said.unwrap().len(), 1);
+    assert!(seedless.recording.calls.iter().all(|call| call.asked.is_empty()));
+    assert_replays(&guest(GUEST), &seedless.recording).await;
 }
