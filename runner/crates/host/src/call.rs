@@ -93,12 +93,15 @@ impl Callee {
         let limits = &self.limits;
         let redactor = self.redactor.copy();
         let log = GuestLog::new(&self.name, limits, self.sink.clone(), redactor.clone());
-        let (world, outputs) = match &self.wasi_random {
-            Some(random) => {
-                let (world, outputs) = wasi::empty_world(random, self.zones.as_deref(), now, &self.tape, limits, &log);
-                (Some(world), Some(outputs))
+        let open = |random: &Vec<u8>| wasi::empty_world(random, self.zones.as_deref(), now, &self.tape, limits, &log);
+        let (world, outputs) = match self.wasi_random.as_ref().map(open).transpose() {
+            Ok(opened) => opened.unzip(),
+            Err(error) => {
+                // Without the database, Python's dateutil takes every zone for UTC.
+                let message = format!("cannot open the time zone database: {error}");
+                let fault = PluginFault { kind: FaultKind::Instantiate, message, log: Vec::new() };
+                return Called { result: Err(fault), usage: Usage::default(), trace: Trace::default() };
             }
-            None => (None, None),
         };
         let cpu = Arc::new(CpuMeter::default());
         let mut store = self.store(Ctx::new(limits, self.given(&log, &redactor, subject.clone()), now, world), &cpu);

@@ -44,7 +44,7 @@ pub struct Description {
     pub granted: Option<Vec<String>>,
     /// Whether it checks its settings when it is loaded.
     pub checks_settings: bool,
-    /// Whether it imports WASI. It gets an empty world: no files, no sockets, no environment.
+    /// Whether it imports WASI. It gets no sockets, no environment, and no files but the time zones.
     pub wasi: bool,
     /// The functions and resources of the contract that it imports and this runner lacks. It fails if it calls one of
     /// these.
@@ -188,8 +188,8 @@ impl fmt::Display for Description {
         writeln!(f, "  settings  {settings}")?;
         block(f, "roles", self.roles.iter().map(|role| format!("{role}: {}", role.question())))?;
         let (wasi, others): (Vec<_>, Vec<_>) = self.imports.iter().partition(|name| name.starts_with("wasi:"));
-        let world =
-            (!wasi.is_empty()).then(|| format!("WASI, {} interfaces: no files, no sockets, no environment", wasi.len()));
+        let world = (!wasi.is_empty())
+            .then(|| format!("WASI, {} interfaces: no files but time zones, no sockets, no environment", wasi.len()));
         block(f, "imports", others.iter().map(|name| format!("{name}: {}", meaning(name))).chain(world))?;
         if !self.capabilities.is_empty() {
             writeln!(f, "\nIt wants to")?;
@@ -267,7 +267,7 @@ mod tests {
           settings  checked by the plugin when it is loaded
           roles     health-check: is the cluster healthy enough for this node to join?
           imports   runner:plugin/facts@0.1.0: the cluster as runner observed it
-                    WASI, 2 interfaces: no files, no sockets, no environment
+                    WASI, 2 interfaces: no files but time zones, no sockets, no environment
 
         It wants to
           send HTTP requests (to the hosts that you grant)

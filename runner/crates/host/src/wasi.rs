@@ -85,7 +85,7 @@ pub(super) fn empty_world(
     shown: &[u64],
     limits: &Limits,
     log: &GuestLog,
-) -> (WasiCtx, Outputs) {
+) -> wasmtime::Result<(WasiCtx, Outputs)> {
     let tape = Arc::new(Mutex::new(Tape { next: shown.iter().copied().collect(), shown: Vec::new() }));
     let outputs = Outputs::new(limits, log, tape.clone());
     let clock = CallClock { now, start: Instant::now(), tape };
@@ -104,12 +104,10 @@ pub(super) fn empty_world(
         .allow_tcp(false)
         .allow_udp(false)
         .allow_ip_name_lookup(false);
-    if let Some(zones) = zones
-        && let Err(error) = builder.preopened_dir(zones.path(), zones::GUEST_PATH, FsPerms::ReadOnly)
-    {
-        log.say(LogLevel::Warn, &format!("the time zone database is gone: {error}"));
+    if let Some(zones) = zones {
+        builder.preopened_dir(zones.path(), zones::GUEST_PATH, FsPerms::ReadOnly)?;
     }
-    (builder.build(), outputs)
+    Ok((builder.build(), outputs))
 }
 
 /// Returns the random bytes for a plugin, from a seed that is normally the component's digest: 4 KiB that look random,

@@ -26,7 +26,7 @@ async fn a_short_sleep_is_granted_and_costs_no_processor_time() {
     let (result, usage) = call(files.component("naps", &sleeper(50_000_000)), &seen).await;
     result.unwrap();
     assert!(usage.wall >= Duration::from_millis(50) && usage.wall >= usage.cpu + Duration::from_millis(25), "{usage:?}");
-    assert_eq!(seen.notes(), ["imports WASI, but gets no files, no sockets and no environment"]);
+    assert_eq!(seen.notes(), ["imports WASI, but gets no sockets, no environment, and no files but the time zones"]);
 }
 
 #[tokio::test]
